@@ -404,7 +404,9 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
 void launch_init(struct launch *l, const struct launch_spec *spec, uint64_t first_ticket,
                  uint64_t seed, int64_t now_ms)
 {
-    *l = (struct launch){.spec = *spec, .first_ticket = first_ticket};
+    l->spec = *spec;
+    memset(&l->digest, 0, offsetof(struct launch, queue) - offsetof(struct launch, digest));
+    l->first_ticket = first_ticket;
     FLY_CHECK(spec->region_count <= REGION_LIST_MAX);
     launch_digest(spec, &l->digest);
     l->home = key_home(&spec->key, spec->root_tag);

@@ -155,8 +155,8 @@ struct launch {
     struct hold_id bound; /* the one to close */
     struct hold_id replaces;
     struct fly_rng rng;
-    struct launch_call queue[LAUNCH_QUEUE_MAX];
     uint32_t queue_count;
+    struct launch_call queue[LAUNCH_QUEUE_MAX]; /* last: half of all, and not zeroed at first */
 };
 
 /* `first_ticket`: tickets first_ticket, +1, … are this launch's; at most LAUNCH_TRIES_MAX + 8. */

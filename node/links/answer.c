@@ -6,13 +6,16 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/id.h"
 #include "proto/wire/trace.h"
 
 enum { DETAIL_MAX = 16 * 1024 };
 
 void slice_format(uint32_t tag, char out[static SLICE_TEXT_SIZE])
 {
-    (void)snprintf(out, SLICE_TEXT_SIZE, "%06x", tag & 0xffffff);
+    const uint8_t bytes[] = {(uint8_t)(tag >> 16), (uint8_t)(tag >> 8), (uint8_t)tag};
+
+    fly_hex_encode(bytes, sizeof bytes, out);
 }
 
 void call_log(enum fly_log_level level, const char *event, const struct fly_field *fields,

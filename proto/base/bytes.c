@@ -9,18 +9,6 @@ struct fly_writer fly_writer_over(void *data, size_t max)
     return (struct fly_writer){.data = data, .max = max};
 }
 
-void fly_put_bytes(struct fly_writer *w, const void *data, size_t size)
-{
-    if (w->failed || w->max - w->size < size) {
-        w->failed = true;
-        return;
-    }
-    if (size > 0) {
-        memcpy(w->data + w->size, data, size);
-        w->size += size;
-    }
-}
-
 void fly_put_string8(struct fly_writer *w, const char *text)
 {
     size_t size = strlen(text);
@@ -33,17 +21,6 @@ void fly_put_string8(struct fly_writer *w, const char *text)
 struct fly_reader fly_reader_over(const void *data, size_t size)
 {
     return (struct fly_reader){.data = data, .size = size};
-}
-
-void fly_get_copy(struct fly_reader *r, void *out, size_t size)
-{
-    const uint8_t *p = size > 0 ? fly_get_bytes(r, size) : NULL;
-
-    if (p != NULL) {
-        memcpy(out, p, size);
-    } else if (size > 0) {
-        memset(out, 0, size);
-    }
 }
 
 void fly_get_string8(struct fly_reader *r, char *out, size_t max)

@@ -32,7 +32,7 @@ struct fly_reader {
     bool failed;
 };
 
-/* --- numbers: here, since logs, snapshots and frames consist of them --- */
+/* --- numbers and runs of bytes: here, since logs, snapshots and frames consist of them --- */
 
 static inline uint64_t fly_little_endian(uint64_t value)
 {
@@ -75,6 +75,15 @@ static inline uint8_t *fly_put_place(struct fly_writer *w, size_t size)
     }
     w->size += size;
     return w->data + w->size - size;
+}
+
+static inline void fly_put_bytes(struct fly_writer *w, const void *data, size_t size)
+{
+    uint8_t *p = size > 0 ? fly_put_place(w, size) : NULL;
+
+    if (p != NULL) {
+        memcpy(p, data, size);
+    }
 }
 
 static inline void fly_put_u8(struct fly_writer *w, uint8_t value)
@@ -125,6 +134,17 @@ static inline const uint8_t *fly_get_bytes(struct fly_reader *r, size_t size)
     return r->data + r->offset - size;
 }
 
+static inline void fly_get_copy(struct fly_reader *r, void *out, size_t size)
+{
+    const uint8_t *p = size > 0 ? fly_get_bytes(r, size) : NULL;
+
+    if (p != NULL) {
+        memcpy(out, p, size);
+    } else if (size > 0) {
+        memset(out, 0, size);
+    }
+}
+
 static inline uint8_t fly_get_u8(struct fly_reader *r)
 {
     const uint8_t *p = fly_get_bytes(r, 1);
@@ -156,12 +176,10 @@ static inline uint64_t fly_get_u64(struct fly_reader *r)
 /* --- the rest --- */
 
 struct fly_writer fly_writer_over(void *data, size_t max);
-void fly_put_bytes(struct fly_writer *w, const void *data, size_t size);
 /* One length byte, then the characters: for names of at most 255 bytes (FLY_CHECKed). */
 void fly_put_string8(struct fly_writer *w, const char *text);
 
 struct fly_reader fly_reader_over(const void *data, size_t size);
-void fly_get_copy(struct fly_reader *r, void *out, size_t size);
 /* Reads what fly_put_string8 wrote into out[max], NUL-terminated; fails when it does not fit or
  * holds a NUL. */
 void fly_get_string8(struct fly_reader *r, char *out, size_t max);

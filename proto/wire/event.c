@@ -118,7 +118,9 @@ static void pack_numbers(msgpack_packer *packer, const struct number_field *numb
     }
 }
 
-size_t event_encode(const struct event *event, uint8_t out[static EVENT_BODY_BYTES_MAX])
+/* Flattened: the compiler then sees through the packer's callback. */
+__attribute__((flatten)) size_t event_encode(const struct event *event,
+                                             uint8_t out[static EVENT_BODY_BYTES_MAX])
 {
     const struct number_field numbers[] = {
         {FIELD_CORES, event->cores},

@@ -91,7 +91,6 @@ bool key_valid(const struct fly_key *key)
 
 uint32_t key_home(const struct fly_key *key, uint32_t root_tag)
 {
-    FLY_CHECK(key_valid(key));
     return key_minted(key) ? key_tag(key) : root_tag;
 }
 

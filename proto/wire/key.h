@@ -56,7 +56,7 @@ void key_format(const struct fly_key *key, char out[static FLY_KEY_TEXT_SIZE]);
 
 /* Starts with 00, or with F1 and has a nonzero tag and the right check. */
 bool key_valid(const struct fly_key *key);
-/* FLY_CHECKs key_valid. A hashed key is at home in the root slice named by the cluster record. */
+/* Of a valid key. A hashed one is at home in the root slice named by the cluster record. */
 uint32_t key_home(const struct fly_key *key, uint32_t root_tag);
 bool key_minted(const struct fly_key *key);
 /* Seconds since the Unix epoch; 0 for hashed keys. */
