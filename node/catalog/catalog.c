@@ -42,7 +42,7 @@ struct catalog *catalog_init(void *memory, const struct catalog_config *config)
     p += aligned(CATALOG_SLICES_MAX * sizeof(struct slice));
     index_init(&c->by_tag, p, CATALOG_SLICES_MAX);
     p += aligned(index_size(CATALOG_SLICES_MAX));
-    index_init(&c->by_name, p, config->machines_max);
+    index_init(&c->by_name, p, 0);
     c->machine_free = CATALOG_NONE;
     c->shard_free = CATALOG_NONE;
     return c;
@@ -65,7 +65,9 @@ uint32_t catalog_region_place(const struct catalog *c, const char *code)
 {
     uint32_t i = 0;
 
-    while (i < c->region_count && strcasecmp(c->regions[i].code, code) != 0) {
+    /* most differ in their first letter, of whatever case */
+    while (i < c->region_count && (((c->regions[i].code[0] ^ code[0]) & ~0x20) != 0 ||
+                                   strcasecmp(c->regions[i].code, code) != 0)) {
         i++;
     }
     return i;

@@ -33,6 +33,7 @@ struct shard {
     uint32_t count;    /* of them */
     uint32_t region_next, region_prev;
     uint32_t slice_next, slice_prev; /* slice_next: of the free ones too */
+    uint32_t found; /* the machine that had room when one was looked for last; CATALOG_NONE */
     /* Of the machines that are not cordoned, unless `dirty`. */
     bool dirty;
     uint32_t best; /* most free cores, then memory; CATALOG_NONE: all are cordoned */

@@ -102,24 +102,28 @@ static bool region_open(const struct catalog_region *region)
     return strcmp(region->status, "maintenance") != 0 && strcmp(region->status, "offline") != 0;
 }
 
-/* Whether a machine of the shard seems to have room. */
+/* Whether a machine of the shard seems to have room. Each launch takes from the roomiest, so while
+ * launches go on that one is not known: any will do, and the search goes on where the last ended.
+ */
 static bool shard_fits(const struct catalog *c, struct shard *shard, uint32_t cores,
                        uint64_t memory_bytes)
 {
-    catalog_shard_refresh(c, shard);
-    if (shard->best == CATALOG_NONE || c->machines[shard->best].cores_free < cores ||
-        shard->memory_free_max_bytes < memory_bytes) {
+    if (!shard->dirty &&
+        (shard->best == CATALOG_NONE || c->machines[shard->best].cores_free < cores ||
+         shard->memory_free_max_bytes < memory_bytes)) {
         return false;
     }
-    if (c->machines[shard->best].memory_free_bytes >= memory_bytes) {
-        return true;
-    }
-    for (uint32_t i = shard->machines; i != CATALOG_NONE; i = c->machines[i].next) {
-        const struct machine *m = &c->machines[i];
+    uint32_t at = shard->dirty ? shard->found : shard->best;
+    for (uint32_t left = shard->count; left > 0; left--) {
+        at = at != CATALOG_NONE ? at : shard->machines;
+        const struct machine *m = &c->machines[at];
         if (!m->cordoned && m->cores_free >= cores && m->memory_free_bytes >= memory_bytes) {
+            shard->found = at;
             return true;
         }
+        at = m->next;
     }
+    catalog_shard_refresh(c, shard); /* the next such question is answered at once */
     return false;
 }
 
@@ -303,6 +307,7 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
         if (trust == NOT_PLACED || !shard_fits(c, shard, cores, memory_bytes)) {
             continue;
         }
+        catalog_shard_refresh(c, shard);
         uint32_t free_cores = c->machines[shard->best].cores_free;
         uint64_t rank = (uint64_t)(trust == LIVE) << 63 |
                         (uint64_t)(least ? UINT32_MAX - free_cores : free_cores) << 31 |

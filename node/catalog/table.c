@@ -50,6 +50,7 @@ static struct shard *shard_add(struct catalog *c, struct slice *s, uint32_t regi
                             .region_prev = CATALOG_NONE,
                             .slice_next = s->shards,
                             .slice_prev = CATALOG_NONE,
+                            .found = CATALOG_NONE,
                             .best = CATALOG_NONE};
     if (shard->region_next != CATALOG_NONE) {
         c->shards[shard->region_next].region_prev = place;
@@ -186,6 +187,19 @@ void catalog_count(struct catalog *c, const struct machine *m, bool in)
     }
 }
 
+/* The index of names doubles as machines come: a few of them in a large one have a page each. */
+static void grow_names(struct catalog *c)
+{
+    if (2 * c->machine_places <= c->by_name.mask + 1) {
+        return;
+    }
+    memset(c->by_name.places, 0, index_size(c->machine_places));
+    index_init(&c->by_name, c->by_name.places, c->machine_places);
+    for (uint32_t i = 0; i + 1 < c->machine_places; i++) { /* none is free, but the newest */
+        index_add(&c->by_name, catalog_hash_name(c, c->machines[i].name), i);
+    }
+}
+
 static uint32_t take_place(struct catalog *c)
 {
     uint32_t place = c->machine_free;
@@ -194,7 +208,12 @@ static uint32_t take_place(struct catalog *c)
         c->machine_free = c->machines[place].next;
         return place;
     }
-    return c->machine_places < c->config.machines_max ? c->machine_places++ : CATALOG_NONE;
+    if (c->machine_places == c->config.machines_max) {
+        return CATALOG_NONE;
+    }
+    c->machine_places++;
+    grow_names(c);
+    return c->machine_places - 1;
 }
 
 /* Without any cores or memory yet; NULL: a table is full, and nothing was changed but for a bare
@@ -251,6 +270,7 @@ void catalog_machine_drop(struct catalog *c, struct machine *m)
     } else {
         shard->machines = m->next;
     }
+    shard->found = shard->found == place ? m->next : shard->found;
     shard->count--;
     c->regions[shard->region].machines--;
     c->slices[shard->slice].sums.machines--;
