@@ -62,7 +62,7 @@ bool host_take_state(struct host *h)
         return false;
     }
     FLY_CHECK(picture_encode(&h->picture, view, &data, &size) == FLY_OK);
-    picture_drop(&h->picture, h->owner, view);
+    slice_view_drop(owner_state(h->owner), view);
     h->state = (struct fly_bytes){data, size};
     return true;
 }

@@ -62,6 +62,7 @@ void host_owner_unmake(struct host *h)
         h->memory_max = wanted > h->memory_max ? wanted : h->memory_max;
         FLY_CHECK(munmap(h->owner, h->owner_bytes) == 0);
         h->owner = NULL;
+        picture_fini(&h->picture);
     }
 }
 
@@ -189,7 +190,7 @@ static void on_release(void *user, void *view)
 {
     struct host *h = user;
 
-    picture_drop(&h->picture, h->owner, view);
+    slice_view_drop(owner_state(h->owner), view);
 }
 
 static enum fly_status on_restore(void *user, const uint8_t *data, size_t size,

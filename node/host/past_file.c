@@ -12,9 +12,12 @@ static const char name[] = "past";
 void past_copy_take(struct past_copy *copy, const struct retain *r, uint32_t slice,
                     uint64_t incarnation)
 {
-    past_copy_drop(copy);
-    copy->data = malloc(past_size_max(r));
-    FLY_CHECK(copy->data != NULL);
+    if (copy->max < past_size_max(r)) {
+        past_copy_drop(copy);
+        copy->max = past_size_max(r);
+        copy->data = malloc(copy->max);
+        FLY_CHECK(copy->data != NULL);
+    }
     copy->size = past_encode(r, slice, incarnation, copy->data);
 }
 

@@ -13,6 +13,8 @@
 struct past_copy {
     uint8_t *data; /* NULL: none */
     size_t size;
+    size_t
+        max; /* the memory serves the next copy too: fresh pages would stop the loop for longer */
 };
 
 /* On the loop: costs a copy of the ring. */

@@ -1,7 +1,6 @@
 #include "node/host/picture.h"
 
-#include <stdlib.h>
-
+#include "node/slice/journal.h"
 #include "node/slice/snapshot.h"
 
 void *picture_take(struct picture *p, struct owner *owner)
@@ -22,16 +21,15 @@ enum fly_status picture_encode(const struct picture *p, void *view, uint8_t **da
     if (p->past.data != NULL) {
         past_copy_store(&p->past, p->dir);
     }
-    *data = malloc(max);
+    *data = journal_malloc(max);
     if (*data != NULL) {
         *size = snapshot_encode(view, *data, max);
     }
     return *data != NULL ? FLY_OK : FLY_RESOURCE_EXHAUSTED;
 }
 
-void picture_drop(struct picture *p, struct owner *owner, void *view)
+void picture_fini(struct picture *p)
 {
-    slice_view_drop(owner_state(owner), view);
     past_copy_drop(&p->past);
 }
 

@@ -10,15 +10,15 @@
 
 struct picture {
     const char *dir;       /* of the slice; "": none, and no events */
-    struct past_copy past; /* of the one under way */
+    struct past_copy past; /* of the last one */
 };
 
-/* On the loop: cheap. NULL: not now. */
+/* On the loop: cheap. NULL: not now. It ends with slice_view_drop. */
 void *picture_take(struct picture *p, struct owner *owner);
 /* On any thread; *data is from malloc. */
 enum fly_status picture_encode(const struct picture *p, void *view, uint8_t **data, size_t *size);
-/* On the loop, once for each that was taken. */
-void picture_drop(struct picture *p, struct owner *owner, void *view);
+/* When no picture is under way. */
+void picture_fini(struct picture *p);
 /* After a snapshot was read: what led there, as far as the folder has it. */
 void picture_past(const struct picture *p, struct owner *owner);
 

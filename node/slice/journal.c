@@ -257,6 +257,7 @@ static void close_raft_done(struct raft *raft)
 {
     struct journal *j = raft->data;
     raft_uv_close(&j->io);
+    journal_aside_closing(false);
     uv_close((uv_handle_t *)&j->turn, close_turn_done);
 }
 
@@ -264,6 +265,7 @@ void journal_close(struct journal *j, void (*closed)(void *user), void *user)
 {
     FLY_CHECK(!j->closing);
     j->closing = true;
+    journal_aside_closing(true);
     j->closed = closed;
     j->closed_user = user;
     uv_idle_stop(&j->turn);
@@ -417,6 +419,7 @@ static enum fly_status start(struct journal *j, bool found_anew, uint64_t term, 
 static enum fly_status open_raft(struct journal *j, bool found_anew, uint64_t term,
                                  uint64_t last_index, struct fly_error *error)
 {
+    journal_heap_set();
     journal_transport_init(&j->transport);
     journal_fsm_init(j);
     int code = raft_uv_init(&j->io, j->config.loop, j->dir, &j->transport);

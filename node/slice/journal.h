@@ -139,6 +139,9 @@ struct journal_report {
     uint64_t ignored_files;  /* unknown names, left alone */
 };
 
+/* malloc for what may be a whole snapshot: quicker to fill. */
+void *journal_malloc(size_t size);
+
 /* Called in order: the newest snapshot first (when there is one), then every entry after it. Data
  * is borrowed for the call. An error ends the walk and is handed back. */
 struct journal_visitor {

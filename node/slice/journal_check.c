@@ -47,7 +47,7 @@ static enum fly_status read_all(int fd, const char *file, size_t max, uint8_t **
                              max);
     }
     size_t want = (size_t)info.st_size, have = 0;
-    uint8_t *memory = malloc(want + 1);
+    uint8_t *memory = journal_malloc(want + 1);
     if (memory == NULL) {
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: no memory for %zu bytes", file,
                              want);

@@ -136,7 +136,7 @@ void journal_view_drop(struct journal *j)
     if (j->viewing) {
         j->config.hooks.release(j->config.user, j->view);
     }
-    free(j->encoded);
+    journal_aside_free(j->encoded, j->encoded_size);
     j->encoded = NULL;
     j->encoded_size = 0;
     j->view = NULL;

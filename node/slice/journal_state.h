@@ -126,6 +126,14 @@ void journal_io_wrap(struct journal *j);
 enum fly_status journal_io_forgotten(const struct journal *j, struct fly_error *error);
 void journal_transport_init(struct raft_uv_transport *transport);
 
+/* journal_heap.c: libraft allocates by journal_malloc from now on. */
+void journal_heap_set(void);
+
+/* journal_aside.c. Frees what malloc gave, of which `size` bytes were used. */
+void journal_aside_free(void *data, size_t size);
+/* While a journal closes, a write may be under way: libraft waits for the kernel as it means to. */
+void journal_aside_closing(bool begins);
+
 /* journal_restore.c: a segment_visitor's `snapshot`, whose user is the journal. */
 enum fly_status journal_restore_begin(void *user, uint64_t index, uint64_t term,
                                       const uint8_t *data, size_t size, struct fly_error *error);

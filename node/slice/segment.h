@@ -28,11 +28,11 @@
 
 enum {
     SEGMENT_NAME_MAX = 64,
-    SEGMENT_HEAD_SIZE = 8,       /* format of a segment file */
-    SEGMENT_WRAP_SIZE = 32,      /* before the bytes of a command */
-    SEGMENT_METADATA_SIZE = 32,  /* a metadata file */
-    SEGMENT_SNAPSHOT_HEAD = 32,  /* before the bytes of a snapshot */
-    SEGMENT_FILE_MAX = 1u << 30, /* bytes of any file we read */
+    SEGMENT_HEAD_SIZE = 8,         /* format of a segment file */
+    SEGMENT_WRAP_SIZE = 32,        /* before the bytes of a command */
+    SEGMENT_METADATA_SIZE = 32,    /* a metadata file */
+    SEGMENT_SNAPSHOT_HEAD = 32,    /* before the bytes of a snapshot */
+    SEGMENT_FILE_MAX = 0x7ffff000, /* bytes of any file: the most that one write() takes */
 };
 
 /* libraft's CRC-32: polynomial 04C11DB7, highest bit first, no initial value, no inversion. Eight
