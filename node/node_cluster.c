@@ -21,6 +21,7 @@ enum {
     FEED_WAITING_MAX = 32 << 20,
     FEED_TELL_MS = 60000,     /* what the feed refused is told once in so long */
     SOFTWARE_MEMORY = 6 << 8, /* nodes from 0.6.0 on read COMMAND_MEMORY */
+    SOFTWARE_SERIES = 10 << 8,
 };
 
 /* A message of the feed on its way to the loop. */
@@ -611,6 +612,9 @@ static void bound_slice(struct node *n)
 {
     if (n->host != NULL && front_older_than(n->front, SOFTWARE_MEMORY) == NULL) {
         host_bound_memory(n->host);
+    }
+    if (n->host != NULL && front_older_than(n->front, SOFTWARE_SERIES) == NULL) {
+        host_allow_series(n->host);
     }
 }
 

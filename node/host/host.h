@@ -95,6 +95,8 @@ void host_turn(struct host *h, struct owner_now now);
 int64_t host_deadline(const struct host *h);
 /* All nodes can read a log that bounds its slice's memory: from now on ours does. */
 void host_bound_memory(struct host *h);
+/* Likewise one that joins finished keys to series. */
+void host_allow_series(struct host *h);
 /* The slice was founded by this process: it had no log before. */
 bool host_founded(const struct host *h);
 /* Leads, and its disk answers: what health says. */

@@ -81,6 +81,13 @@ void host_bound_memory(struct host *h)
     }
 }
 
+void host_allow_series(struct host *h)
+{
+    if (h->owner != NULL) {
+        owner_allow_series(h->owner);
+    }
+}
+
 void host_stats(const struct host *h, struct host_stats *out)
 {
     *out = (struct host_stats){.recoveries = h->recoveries, .failures = h->failures};

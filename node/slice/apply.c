@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "node/slice/apply_parts.h"
-#include "node/slice/finished.h"
 #include "node/slice/work_entry.h"
 #include "proto/base/check.h"
 #include "proto/wire/vmid.h"
@@ -388,6 +387,9 @@ static enum slice_code apply_command(struct step *t, const struct command *c)
         return apply_loss(t, c);
     case COMMAND_MEMORY:
         return apply_memory(t, c);
+    case COMMAND_SERIES:
+        totals(t)->series = true;
+        return SLICE_OK;
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
     case COMMAND_RUN:
@@ -423,7 +425,8 @@ static enum fly_status batch_check(struct slice_state *s, const uint8_t *data, s
     enum fly_status status = entry_head_decode(&r, head, error);
 
     for (unsigned i = 0; status == FLY_OK && i < head->count; i++) {
-        status = entry_command_decode(&r, &c, error);
+        status = entry_command_check(&r, &c, error);
+        slice_record_prefetch(s, &c.key);
         if (status == FLY_OK && c.type == COMMAND_FOUND && s->core.totals.tag == 0) {
             status = state_fits(s, c.machines_max, c.records_max, error);
         }
@@ -477,7 +480,7 @@ enum fly_status slice_apply(struct slice_state *s, const uint8_t *data, size_t s
     struct command c = {.type = 0};
     for (unsigned i = 0; i < out->head.count; i++) {
         struct step t = {.s = s, .head = &out->head, .out = out, .result = &out->results[i]};
-        FLY_CHECK(entry_command_decode(&r, &c, NULL) == FLY_OK);
+        entry_command_read(&r, &c);
         t.by = asker_of(&c, asker);
         *t.result =
             (struct slice_result){.record = SLICE_NONE, .event = SLICE_NONE, .machine = SLICE_NONE};

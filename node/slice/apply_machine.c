@@ -148,6 +148,7 @@ enum slice_code apply_machine(struct step *t, const struct command *c)
     case COMMAND_OBSERVE:
     case COMMAND_WANT:
     case COMMAND_MEMORY:
+    case COMMAND_SERIES:
     default:
         FLY_UNREACHABLE();
     }

@@ -1,6 +1,5 @@
 #include "node/slice/book.h"
 
-#include <sodium.h>
 #include <string.h>
 
 #include "proto/base/bytes.h"
@@ -26,8 +25,8 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     uint8_t *p = memory;
 
     FLY_CHECK(flights_max >= 1 && flights_max < UINT32_C(1) << SLOT_BITS);
-    *b = (struct book){
-        .flights_max = flights_max, .state = state, .apart = apart, .hash_seed = hash_seed};
+    *b = (struct book){.flights_max = flights_max, .state = state, .apart = apart};
+    key_hash_init(&b->key_hash, hash_seed);
     b->flights = memory;
     p += aligned(flights_max * sizeof(struct flight));
     index_init(&b->by_key, p, flights_max);
@@ -44,19 +43,9 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     }
 }
 
-static uint32_t hash_key(const struct book *b, const char *subject, const struct fly_key *key)
+static uint32_t hash_key(const struct book *b, const struct fly_key *key)
 {
-    uint8_t seed[crypto_shorthash_KEYBYTES] = {0};
-    uint8_t data[FLY_KEY_SIZE + FLY_SUBJECT_SIZE];
-    uint8_t hash[crypto_shorthash_BYTES];
-    size_t size = strlen(subject);
-
-    FLY_CHECK(size < FLY_SUBJECT_SIZE);
-    fly_store_u64(seed, b->hash_seed);
-    memcpy(data, key->bytes, FLY_KEY_SIZE);
-    memcpy(data + FLY_KEY_SIZE, subject, size);
-    (void)crypto_shorthash(hash, data, FLY_KEY_SIZE + size, seed);
-    return fly_load_u32(hash);
+    return key_hash_scatter(key_hash_of(&b->key_hash, key));
 }
 
 static uint32_t slot_of(const struct book *b, const struct flight *f)
@@ -83,13 +72,15 @@ struct flight *book_add(struct book *b, const struct command *command, enum flig
     } else {
         return NULL;
     }
-    *f = (struct flight){.state = state, .command = *command};
+    f->command = *command; /* most of it, and so not zeroed before */
+    memset(&f->reserve, 0, sizeof *f - offsetof(struct flight, reserve));
+    f->state = state;
     fly_list_append(&b->lists[state], &f->link);
     b->flight_count++;
     f->keyed = command_launches(command->type) || command->type == COMMAND_BIND ||
                command->type == COMMAND_CANCEL;
     if (f->keyed) {
-        f->hash = hash_key(b, command->subject, &command->key);
+        f->hash = hash_key(b, &command->key);
         index_add(&b->by_key, f->hash, slot_of(b, f));
     }
     if (reserve != NULL) {
@@ -135,7 +126,7 @@ void book_drop(struct book *b, struct flight *f)
 
 struct flight *book_find(const struct book *b, const char *subject, const struct fly_key *key)
 {
-    struct index_cursor at = index_search(&b->by_key, hash_key(b, subject, key));
+    struct index_cursor at = index_search(&b->by_key, hash_key(b, key));
 
     for (;;) {
         uint32_t slot = index_next(&b->by_key, &at);

@@ -9,6 +9,7 @@
 #ifndef FLY_SLICE_BOOK_H
 #define FLY_SLICE_BOOK_H
 
+#include "node/slice/key_hash.h"
 #include "node/slice/labels.h"
 #include "node/slice/rooms.h"
 #include "node/slice/state.h"
@@ -43,7 +44,7 @@ struct flight {
     struct hold_id id;  /* LAUNCH RUN only */
     int64_t expires_ms; /* HELD: boot clock */
     uint64_t batch;     /* PROPOSED */
-    uint32_t hash;      /* of (subject, key) */
+    uint32_t hash;      /* of the key */
     bool keyed;         /* in the index by key: LAUNCH, RUN, BIND, CANCEL */
     struct waiter waiters[FLIGHT_WAITERS_MAX];
     uint32_t waiter_count;
@@ -66,7 +67,7 @@ struct book {
     const struct slice_state *state;
     const char *apart; /* name of a machine that is chosen by name only; "": none */
     uint64_t hold_counter;
-    uint64_t hash_seed;
+    struct key_hash key_hash;
 };
 
 size_t book_size(uint32_t flights_max, uint32_t machines_max);

@@ -2,9 +2,9 @@
 
 #include "proto/base/check.h"
 
-/* An entry: a slot + 1, and above it a little of its item's hash, so that most other items are
- * passed over without a look at them; 0: none. */
-enum { SLOT_BITS = 28 };
+/* An entry: a slot + 1; above it whether others may follow, and a little of its item's hash, so
+ * that most other items are passed over without a look at them or at their links; 0: none. */
+enum { SLOT_BITS = 26, MORE = 1 << SLOT_BITS, HASH_AT = SLOT_BITS + 1 };
 
 static size_t aligned(size_t size)
 {
@@ -52,7 +52,7 @@ static uint32_t bucket_of(const struct buckets *b, uint32_t hash)
 
 static uint32_t entry_of(uint32_t slot, uint32_t hash)
 {
-    return (slot + 1) | (hash * UINT32_C(0x9e3779b1)) >> SLOT_BITS << SLOT_BITS;
+    return (slot + 1) | (hash * UINT32_C(0x9e3779b1)) >> HASH_AT << HASH_AT;
 }
 
 static uint32_t slot_in(uint32_t entry)
@@ -60,10 +60,15 @@ static uint32_t slot_in(uint32_t entry)
     return (entry & ((UINT32_C(1) << SLOT_BITS) - 1)) - 1;
 }
 
+static uint32_t behind(const struct buckets *b, uint32_t entry)
+{
+    return (entry & MORE) != 0 ? b->links[slot_in(entry)] : 0;
+}
+
 static void put_first(struct buckets *b, uint32_t bucket, uint32_t entry)
 {
     b->links[slot_in(entry)] = b->heads[bucket];
-    b->heads[bucket] = entry;
+    b->heads[bucket] = entry | (b->heads[bucket] != 0 ? MORE : 0);
 }
 
 /* Divides the next bucket between itself and a new one. */
@@ -77,7 +82,7 @@ static void split(struct buckets *b)
     while (at != 0) {
         uint32_t slot = slot_in(at);
         uint32_t hash = b->hash(b->user, slot);
-        at = b->links[slot];
+        at = behind(b, at);
         put_first(b, bucket_of(b, hash), entry_of(slot, hash));
     }
 }
@@ -122,6 +127,11 @@ void buckets_settle(struct buckets *b)
     b->later = 0;
 }
 
+void buckets_prefetch(const struct buckets *b, uint32_t hash)
+{
+    __builtin_prefetch(&b->heads[bucket_of(b, hash)], 1);
+}
+
 void buckets_drop(struct buckets *b, uint32_t slot)
 {
     uint32_t *at = &b->heads[bucket_of(b, b->hash(b->user, slot))];
@@ -130,17 +140,17 @@ void buckets_drop(struct buckets *b, uint32_t slot)
         FLY_CHECK(*at != 0);
         at = &b->links[slot_in(*at)];
     }
-    *at = b->links[slot];
+    *at = behind(b, *at);
     b->count--;
 }
 
 /* The first of these entries whose item may have the hash. */
 static uint32_t look(const struct buckets *b, uint32_t entry, uint32_t hash)
 {
-    const uint32_t wanted = entry_of(0, hash) >> SLOT_BITS;
+    const uint32_t wanted = entry_of(0, hash) >> HASH_AT;
 
-    while (entry != 0 && entry >> SLOT_BITS != wanted) {
-        entry = b->links[slot_in(entry)];
+    while (entry != 0 && entry >> HASH_AT != wanted) {
+        entry = behind(b, entry);
     }
     return entry != 0 ? slot_in(entry) : UINT32_MAX;
 }

@@ -41,6 +41,8 @@ void buckets_add(struct buckets *b, uint32_t slot);
  * memory, and is found after buckets_settle. Nothing else may happen in between. */
 void buckets_add_later(struct buckets *b, uint32_t slot);
 void buckets_settle(struct buckets *b);
+/* An item of this hash will soon be asked for: its bucket may be fetched from memory. */
+void buckets_prefetch(const struct buckets *b, uint32_t hash);
 /* FLY_CHECKs that it is there. */
 void buckets_drop(struct buckets *b, uint32_t slot);
 /* The slots that may have this hash, one after the other; UINT32_MAX: no more. */

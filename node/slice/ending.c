@@ -2,7 +2,7 @@
 
 #include "proto/base/check.h"
 
-#define HEAD UINT32_C(0x80000000)
+#define END UINT32_C(0x80000000)
 
 static size_t aligned(size_t size)
 {
@@ -11,15 +11,16 @@ static size_t aligned(size_t size)
 
 size_t ending_size(uint32_t slot_max)
 {
-    return ENDING_STEPS * sizeof(uint32_t) + 2 * aligned((size_t)slot_max * sizeof(uint32_t));
+    return 2 * ENDING_STEPS * sizeof(uint32_t) + 2 * aligned((size_t)slot_max * sizeof(uint32_t));
 }
 
 void ending_init(struct ending *e, void *memory, uint32_t slot_max)
 {
-    uint8_t *links = (uint8_t *)memory + ENDING_STEPS * sizeof(uint32_t);
+    uint8_t *links = (uint8_t *)memory + 2 * ENDING_STEPS * sizeof(uint32_t);
 
-    FLY_CHECK(slot_max < HEAD - 1);
+    FLY_CHECK(slot_max < END - 1);
     *e = (struct ending){.heads = memory, .next = (uint32_t *)(void *)links};
+    e->tails = e->heads + ENDING_STEPS;
     links += aligned((size_t)slot_max * sizeof(uint32_t));
     e->prev = (uint32_t *)(void *)links;
 }
@@ -35,40 +36,39 @@ static uint32_t place_of(int64_t step)
     return (uint32_t)(step % ENDING_STEPS);
 }
 
+/* Makes two neighbours of each other; either may be the end of its list. */
+static void link(struct ending *e, uint32_t prev, uint32_t next)
+{
+    if ((prev & END) != 0) {
+        e->heads[prev & ~END] = (next & END) != 0 ? 0 : next;
+    } else {
+        e->next[prev - 1] = next;
+    }
+    if ((next & END) != 0) {
+        e->tails[next & ~END] = prev;
+    } else {
+        e->prev[next - 1] = prev;
+    }
+}
+
 void ending_put(struct ending *e, uint32_t slot, int64_t at_ms)
 {
     int64_t step = at_ms / ENDING_STEP_MS + 1; /* when it is over */
     uint32_t place = place_of(step > e->step ? step : e->step);
-    uint32_t first = e->heads[place];
 
     FLY_CHECK(e->prev[slot] == 0);
-    e->next[slot] = first;
-    e->prev[slot] = HEAD | place;
-    if (first != 0) {
-        e->prev[first - 1] = slot + 1;
-    }
-    e->heads[place] = slot + 1;
+    link(e, e->heads[place] != 0 ? e->tails[place] : END | place, slot + 1);
+    link(e, slot + 1, END | place);
     e->count++;
 }
 
 void ending_drop(struct ending *e, uint32_t slot)
 {
-    uint32_t prev = e->prev[slot];
-    uint32_t next = e->next[slot];
-
-    if (prev == 0) {
-        return;
+    if (e->prev[slot] != 0) {
+        link(e, e->prev[slot], e->next[slot]);
+        e->prev[slot] = 0;
+        e->count--;
     }
-    if ((prev & HEAD) != 0) {
-        e->heads[prev & ~HEAD] = next;
-    } else {
-        e->next[prev - 1] = next;
-    }
-    if (next != 0) {
-        e->prev[next - 1] = prev;
-    }
-    e->prev[slot] = 0;
-    e->count--;
 }
 
 uint32_t ending_first(const struct ending *e)
@@ -78,7 +78,7 @@ uint32_t ending_first(const struct ending *e)
 
 uint32_t ending_next(const struct ending *e, uint32_t slot)
 {
-    return e->next[slot] - 1;
+    return (e->next[slot] & END) != 0 ? UINT32_MAX : e->next[slot] - 1;
 }
 
 /* The next step behind the present one that has a slot; it may be the same place a round later.

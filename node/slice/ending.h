@@ -1,9 +1,10 @@
 /*
  * ending - which VMs' time is up, and when the next one's is.
  *
- * A wheel of short steps, each with a list of record slots. A VM whose time is further away than a
- * round is met once a round. Putting and dropping cost the same for any number of VMs; memory is
- * one zeroed block of which only used slots are touched. Pure.
+ * A wheel of short steps, each with a list of record slots in the order in which they were put. A
+ * VM whose time is further away than a round is met once a round. Putting and dropping cost the
+ * same for any number of VMs; memory is one zeroed block of which only used slots are touched.
+ * Pure.
  */
 #ifndef FLY_SLICE_ENDING_H
 #define FLY_SLICE_ENDING_H
@@ -16,8 +17,9 @@ enum { ENDING_STEP_MS = 64, ENDING_STEPS = 4096 };
 
 struct ending {
     uint32_t *heads; /* by step: its first slot + 1 */
-    uint32_t *next;  /* by slot, + 1 */
-    uint32_t *prev;  /* the same; highest bit and the step: it is the first; 0: it is not here */
+    uint32_t *tails; /* its last, if it has any */
+    uint32_t *next;  /* by slot, + 1; highest bit and the step: there is none */
+    uint32_t *prev;  /* the same; 0: it is not here */
     uint32_t count;
     int64_t step; /* at which the wheel stands: all before it were looked at */
 };

@@ -32,9 +32,6 @@ static void key_get(struct fly_reader *r, struct command *c)
 {
     fly_get_copy(r, c->key.bytes, FLY_KEY_SIZE);
     fly_get_string8(r, c->subject, sizeof c->subject);
-    if (!r->failed && !key_valid(&c->key)) {
-        r->failed = true;
-    }
 }
 
 static void put_size(struct fly_writer *w, const struct command *c)
@@ -47,6 +44,28 @@ static void get_size(struct fly_reader *r, struct command *c)
 {
     c->cores = fly_get_u32(r);
     c->memory_bytes = fly_get_u64(r);
+}
+
+static void machine_put(struct fly_writer *w, const struct command *c)
+{
+    fly_put_string8(w, c->name);
+    if (c->type == COMMAND_MACHINE_ADD) {
+        fly_put_string8(w, c->region);
+    }
+    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+        put_size(w, c);
+    }
+}
+
+static void machine_get(struct fly_reader *r, struct command *c)
+{
+    fly_get_string8(r, c->name, sizeof c->name);
+    if (c->type == COMMAND_MACHINE_ADD) {
+        fly_get_string8(r, c->region, sizeof c->region);
+    }
+    if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
+        get_size(r, c);
+    }
 }
 
 static void launch_put(struct fly_writer *w, const struct command *c)
@@ -81,7 +100,6 @@ static void launch_get(struct fly_reader *r, struct command *c)
 /* Another VM like that of the command before, which `c` still is. */
 static void follow_get(struct fly_reader *r, struct command *c)
 {
-    c->key = key_next(&c->key, 1);
     c->hold = (struct hold_id){.slice = 0};
     c->replaces = c->hold;
     c->machine = fly_get_u32(r);
@@ -153,18 +171,13 @@ static void body_put(struct fly_writer *w, const struct command *c)
         fly_put_u64(w, c->term);
         break;
     case COMMAND_MACHINE_ADD:
-        fly_put_string8(w, c->name);
-        fly_put_string8(w, c->region);
-        put_size(w, c);
-        break;
     case COMMAND_MACHINE_RESIZE:
-        fly_put_string8(w, c->name);
-        put_size(w, c);
-        break;
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
-        fly_put_string8(w, c->name);
+        machine_put(w, c);
+        break;
+    case COMMAND_SERIES:
         break;
     case COMMAND_LOSS:
         fly_put_u64(w, c->incarnation);
@@ -227,18 +240,11 @@ static bool body_get(struct fly_reader *r, struct command *c)
         c->term = fly_get_u64(r);
         return true;
     case COMMAND_MACHINE_ADD:
-        fly_get_string8(r, c->name, sizeof c->name);
-        fly_get_string8(r, c->region, sizeof c->region);
-        get_size(r, c);
-        return true;
     case COMMAND_MACHINE_RESIZE:
-        fly_get_string8(r, c->name, sizeof c->name);
-        get_size(r, c);
-        return true;
     case COMMAND_MACHINE_REMOVE:
     case COMMAND_MACHINE_CORDON:
     case COMMAND_MACHINE_UNCORDON:
-        fly_get_string8(r, c->name, sizeof c->name);
+        machine_get(r, c);
         return true;
     case COMMAND_LOSS:
         c->incarnation = fly_get_u64(r);
@@ -248,6 +254,8 @@ static bool body_get(struct fly_reader *r, struct command *c)
     case COMMAND_MEMORY:
         c->memory_bytes = fly_get_u64(r);
         c->whole_max = fly_get_u32(r);
+        return true;
+    case COMMAND_SERIES:
         return true;
     case COMMAND_LAUNCH:
     case COMMAND_LAUNCH_FOR:
@@ -427,8 +435,9 @@ enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
     return batch_head_get(r, SLICE_BATCH_COMMANDS_MAX, out, error);
 }
 
-enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
-                                     struct fly_error *error)
+/* All but what takes a hash: the check of its key, and the key of one that follows. */
+static enum fly_status command_get(struct fly_reader *r, struct command *out,
+                                   struct fly_error *error)
 {
     unsigned type = fly_get_u8(r);
     size_t size = fly_get_u16(r);
@@ -457,4 +466,35 @@ enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
         return fly_error_set(error, FLY_DATA_LOSS, "command of type %u is malformed", type);
     }
     return FLY_OK;
+}
+
+enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
+                                    struct fly_error *error)
+{
+    enum fly_status status = command_get(r, out, error);
+
+    /* that of zeros, which a command without a key has, is a valid one */
+    if (status == FLY_OK && !out->follows && !key_valid(&out->key)) {
+        return fly_error_set(error, FLY_DATA_LOSS, "command of type %u is malformed", out->type);
+    }
+    return status;
+}
+
+void entry_command_read(struct fly_reader *r, struct command *out)
+{
+    FLY_CHECK(command_get(r, out, NULL) == FLY_OK);
+    if (out->follows) {
+        out->key = key_next(&out->key, 1);
+    }
+}
+
+enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
+                                     struct fly_error *error)
+{
+    enum fly_status status = entry_command_check(r, out, error);
+
+    if (status == FLY_OK && out->follows) {
+        out->key = key_next(&out->key, 1);
+    }
+    return status;
 }

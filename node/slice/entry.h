@@ -52,7 +52,8 @@ enum command_type {
     COMMAND_LAUNCH_FOR = 19,  /* LAUNCH of a VM whose time is up some day */
     COMMAND_LAUNCH_NEXT = 20, /* the launch before it once more: only on the wire, see `follows` */
     COMMAND_LABELLED = 21,    /* a launch of any type with labels: only on the wire */
-    COMMAND_LAST = COMMAND_LABELLED
+    COMMAND_SERIES = 22, /* from here on keys that end one behind the other share a brief record */
+    COMMAND_LAST = COMMAND_SERIES
 };
 
 /* It makes a VM: LAUNCH, LAUNCH_FOR, RUN. */
@@ -134,6 +135,11 @@ enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
 /* `out` holds the command before it, and for the first one anything else than a launch. */
 enum fly_status entry_command_decode(struct fly_reader *r, struct command *out,
                                      struct fly_error *error);
+/* The same in two passes, each with one half of the hashes that keys take: the first leaves out the
+ * key of a command that follows, the second is for bytes that passed the first. */
+enum fly_status entry_command_check(struct fly_reader *r, struct command *out,
+                                    struct fly_error *error);
+void entry_command_read(struct fly_reader *r, struct command *out);
 
 /* Whether `c` does nothing but tell who asks for each DESTROY and WANT behind it, until the next of
  * its kind: it releases the key of zeros, which is nobody's. So every node can read it, also one

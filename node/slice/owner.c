@@ -123,6 +123,11 @@ size_t owner_next_batch(struct owner *o, struct owner_now now, uint8_t *out, siz
     return entry_end(&w);
 }
 
+static bool of_memory(enum command_type type)
+{
+    return type == COMMAND_MEMORY || type == COMMAND_SERIES;
+}
+
 /* Answers every waiter of the flight with REFUSED and ends it. */
 static void refuse_flight(struct owner *o, struct flight *f, enum fly_status status,
                           const char *text)
@@ -135,7 +140,7 @@ static void refuse_flight(struct owner *o, struct flight *f, enum fly_status sta
             owner_answer_refused(o, w->ticket, w->kind, status, text);
         }
     }
-    o->memory_asked &= f->command.type != COMMAND_MEMORY;
+    o->memory_asked &= !of_memory(f->command.type);
     book_drop(&o->book, f);
 }
 
@@ -182,7 +187,7 @@ void owner_stop(struct owner *o, enum fly_status status, const char *text)
 static bool is_ours(const struct flight *f)
 {
     return f->command.type == COMMAND_FOUND || f->command.type == COMMAND_LEAD ||
-           f->command.type == COMMAND_LOSS || f->command.type == COMMAND_MEMORY;
+           f->command.type == COMMAND_LOSS || of_memory(f->command.type);
 }
 
 void owner_quarantine(struct owner *o, enum fly_status status, const char *text)
@@ -261,6 +266,16 @@ void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max
         slice_totals(o->state)->memory_max != memory_max &&
         slice_memory_used(o->state) <= memory_max) {
         o->memory_asked = book_add(&o->book, &bound, FLIGHT_WAITING, NULL) != NULL;
+    }
+}
+
+void owner_allow_series(struct owner *o)
+{
+    const struct command series = {.type = COMMAND_SERIES};
+    const struct slice_totals *sum = slice_totals(o->state);
+
+    if (may_speak(o) && !o->memory_asked && !sum->series && sum->finished > 0) {
+        o->memory_asked = book_add(&o->book, &series, FLIGHT_WAITING, NULL) != NULL;
     }
 }
 
@@ -400,7 +415,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
             /* entries that were not applied yet when this one was stamped may be ahead of it */
             o->lead_slice_ms += slice_totals(o->state)->slice_ms - e->head.slice_ms;
         }
-        o->memory_asked &= e->types[i] != COMMAND_MEMORY;
+        o->memory_asked &= !of_memory(e->types[i]);
         land(o, f, &e->results[i]);
     }
     look_at_machines(o);

@@ -69,6 +69,8 @@ struct owner *owner_init(void *memory, const struct owner_config *config);
  * whole; nothing happens if it does so already, while more is taken, or while the owner may not
  * speak. Only when all nodes can read that (MEMORY). */
 void owner_bound_memory(struct owner *o, uint64_t memory_max, uint32_t whole_max);
+/* Likewise SERIES, once the slice has brief records: until then older nodes can read its log. */
+void owner_allow_series(struct owner *o);
 
 /* The machine that runs workloads, which need not be in the slice yet; "": none, as at first. Not
  * in the log: the shell says it at each start. */

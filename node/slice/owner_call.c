@@ -434,6 +434,7 @@ void owner_call(struct owner *o, const struct owner_call *c, struct owner_now no
                  c->kind != OWNER_WANT && c->kind != OWNER_OBSERVE;
 
     o->counters.calls++;
+    slice_record_prefetch(o->state, &c->key);
     if (o->stopped) {
         refuse(o, c, o->stop_status, o->stop_text);
         return;

@@ -7,7 +7,8 @@
  */
 #include "node/slice/owner_parts.h"
 
-enum { AGAIN_MS = 10000 };
+/* One tick ends so many, lest those of one step stop the loop together. */
+enum { AGAIN_MS = 10000, TICK_ENDS_MAX = 512 };
 
 static void put(struct owner *o, uint32_t slot)
 {
@@ -45,7 +46,7 @@ void owner_ending_applied(struct owner *o)
 }
 
 /* Those of the present step. False: no more can be under way now. */
-static bool end_step(struct owner *o, int64_t slice_ms)
+static bool end_step(struct owner *o, int64_t slice_ms, uint32_t flights_max)
 {
     uint32_t next = SLICE_NONE;
 
@@ -54,11 +55,10 @@ static bool end_step(struct owner *o, int64_t slice_ms)
         if (slice_vm_ends(o->state, slot) > slice_ms) {
             continue; /* in a later round */
         }
-        if (o->book.flight_count >= o->book.flights_max / 2) { /* the rest is for people */
+        if (o->book.flight_count >= flights_max) {
             return false;
         }
-        const struct command destroy = {.type = COMMAND_DESTROY,
-                                        .vm = slice_record_at(o->state, slot)->vm};
+        const struct command destroy = {.type = COMMAND_DESTROY, .vm = slice_vm_id(o->state, slot)};
         (void)book_add(&o->book, &destroy, FLIGHT_WAITING, NULL);
         ending_drop(&o->ending, slot);
         ending_put(&o->ending, slot, slice_ms + AGAIN_MS);
@@ -68,10 +68,13 @@ static bool end_step(struct owner *o, int64_t slice_ms)
 
 void owner_ending_tick(struct owner *o, int64_t boot_ms, int64_t slice_ms)
 {
+    const uint32_t half = o->book.flights_max / 2; /* the rest is for people */
+    const uint32_t most = o->book.flight_count + TICK_ENDS_MAX;
+
     if (boot_ms < o->ending_due_ms) {
         return;
     }
-    while (end_step(o, slice_ms)) {
+    while (end_step(o, slice_ms, most < half ? most : half)) {
         if (!ending_pass(&o->ending, slice_ms)) {
             int64_t due_ms = ending_due_ms(&o->ending);
             o->ending_due_ms = due_ms == INT64_MAX ? INT64_MAX : boot_ms + (due_ms - slice_ms);

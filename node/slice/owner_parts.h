@@ -28,7 +28,7 @@ struct owner {
     struct desk desk;         /* the slice's queues */
     struct ending ending;     /* VMs whose time is up some day */
     int64_t ending_due_ms;    /* boot clock */
-    bool memory_asked;        /* a MEMORY is under way */
+    bool memory_asked;        /* a MEMORY or SERIES is under way */
     char host[FLY_NAME_SIZE]; /* machine that runs workloads; "": none */
     uint64_t term;
     int64_t lead_boot_ms; /* slice time = lead_slice_ms + boot clock since lead_boot_ms */

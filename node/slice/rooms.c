@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
 enum side { LOW = 0, HIGH = 1 };
@@ -28,10 +29,13 @@ void rooms_init(struct rooms *r, void *memory, uint64_t seed)
 
 static int compare(const struct room *a, uint64_t a_turn, const struct room *b, uint64_t b_turn)
 {
-    int order = memcmp(a->region, b->region, sizeof a->region);
-
-    if (order != 0) {
-        return order;
+    for (size_t i = 0; i < sizeof a->region;
+         i += sizeof(uint64_t)) { /* any order of regions does */
+        const uint64_t x = fly_load_u64((const uint8_t *)a->region + i);
+        const uint64_t y = fly_load_u64((const uint8_t *)b->region + i);
+        if (x != y) {
+            return x < y ? -1 : 1;
+        }
     }
     if (a->cores != b->cores) {
         return a->cores < b->cores ? -1 : 1;
@@ -83,7 +87,11 @@ static void rotate(struct rooms *r, uint32_t at)
 static void sum_up_to_root(struct rooms *r, uint32_t at)
 {
     for (; at != 0; at = r->nodes[at].parent) {
+        const uint64_t before = r->nodes[at].memory_most;
         sum_up(r, at);
+        if (r->nodes[at].memory_most == before) {
+            return; /* and so is all above it */
+        }
     }
 }
 

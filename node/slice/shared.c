@@ -58,6 +58,18 @@ static bool has_bytes(const struct shared *s, uint32_t number, const void *bytes
     return string->refs > 0 && string->size == size && memcmp(string->bytes, bytes, size) == 0;
 }
 
+bool shared_is(const struct shared *s, uint32_t number, const char *text)
+{
+    return number == 0 ? text[0] == '\0' : has_bytes(s, number, text, strlen(text));
+}
+
+void shared_take_again(struct shared *s, uint32_t number)
+{
+    if (number != 0) {
+        ((struct shared_string *)chunks_write(&s->strings, number))->refs++;
+    }
+}
+
 uint32_t shared_find(const struct shared *s, const void *bytes, size_t size)
 {
     uint32_t hash = size == 0 ? 0 : hash_of(s, bytes, size);
@@ -80,7 +92,7 @@ uint32_t shared_take(struct shared *s, const void *bytes, size_t size)
         *recent != 0 && has_bytes(s, *recent, bytes, size) ? *recent : shared_find(s, bytes, size);
     if (number != 0) {
         *recent = number;
-        ((struct shared_string *)chunks_write(&s->strings, number))->refs++;
+        shared_take_again(s, number);
         return number;
     }
     if (size == 0) {

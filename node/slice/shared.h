@@ -39,6 +39,10 @@ uint32_t shared_take(struct shared *s, const void *bytes, size_t size);
 void shared_give_back(struct shared *s, uint32_t number);
 /* 0: nobody has them. */
 uint32_t shared_find(const struct shared *s, const void *bytes, size_t size);
+/* For one user more of a number that somebody has. */
+void shared_take_again(struct shared *s, uint32_t number);
+/* Whether this is the text of a number that somebody has. */
+bool shared_is(const struct shared *s, uint32_t number, const char *text);
 /* The string of a number; an empty one for 0. `pictured`: as it was when the picture was taken. */
 const struct shared_string *shared_at(const struct shared *s, uint32_t number, bool pictured);
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "node/slice/finished.h"
 #include "node/slice/record.h"
 #include "node/slice/snapshot_record.h"
 #include "node/slice/state_parts.h"
@@ -15,7 +14,7 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_WORK,
+    VERSION = SNAPSHOT_SERIES,
     VERSION_FIRST = 1,
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128,
@@ -41,6 +40,9 @@ static unsigned version_of(const struct slice_view *view)
     struct slice_record r;
     bool runs = false;
 
+    if (view->core.totals.series) {
+        return SNAPSHOT_SERIES;
+    }
     if (work_viewed(&view->state->work)) {
         return SNAPSHOT_WORK;
     }
@@ -106,6 +108,27 @@ static void put_machines(struct fly_writer *w, const struct slice_view *view)
     }
 }
 
+static void put_finished(struct fly_writer *w, unsigned version, const struct slice_view *view,
+                         struct snapshot_before *before)
+{
+    char subject[FLY_SUBJECT_SIZE];
+    uint32_t count = 0;
+
+    for (uint32_t at = 0; at < view->core.totals.finished; at += count) {
+        const struct finished *f = finished_pictured(view, at, &count);
+        for (uint32_t i = 0; i < count; i++) {
+            const bool same = at + i > 0 && f[i].subject == before->finished.subject;
+            if (!same) {
+                const struct shared_string *s =
+                    shared_at(&view->state->strings, f[i].subject, true);
+                memcpy(subject, s->bytes, s->size);
+                subject[s->size] = '\0';
+            }
+            snapshot_finished_put(w, version, before, &f[i], same ? NULL : subject);
+        }
+    }
+}
+
 /* The living first, then each expiry queue in its order: decoding rebuilds the queues by it. */
 static void put_records(struct fly_writer *w, unsigned version, const struct slice_view *view)
 {
@@ -126,13 +149,7 @@ static void put_records(struct fly_writer *w, unsigned version, const struct sli
             snapshot_record_put(w, version, &before, &r);
         }
     }
-    for (uint32_t i = 0; i < core->totals.finished; i++) {
-        const struct finished *f = finished_pictured(view, i);
-        const struct shared_string *string = shared_at(&view->state->strings, f->subject, true);
-        char subject[FLY_SUBJECT_SIZE] = "";
-        memcpy(subject, string->bytes, string->size);
-        snapshot_finished_put(w, &before, f, subject);
-    }
+    put_finished(w, version, view, &before);
 }
 
 size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
@@ -144,7 +161,10 @@ size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max)
     put_head(&w, version, &view->core);
     put_machines(&w, view);
     put_records(&w, version, view);
-    if (version >= SNAPSHOT_WORK) {
+    if (version >= SNAPSHOT_SERIES) {
+        fly_put_u8(&w, work_viewed(&view->state->work));
+    }
+    if (work_viewed(&view->state->work)) {
         work_snapshot_put(&view->state->work, &w);
     }
     FLY_CHECK(!w.failed);
@@ -176,6 +196,7 @@ static enum fly_status get_head(struct fly_reader *r, unsigned *version, struct 
                              "snapshot version %u is newer than this node's %d: upgrade flynode",
                              *version, VERSION);
     }
+    sum->series = *version >= SNAPSHOT_SERIES;
     sum->tag = fly_get_u32(r);
     sum->incarnation = fly_get_u64(r);
     sum->machines_max = fly_get_u32(r);
@@ -352,7 +373,7 @@ static enum fly_status get_records(struct slice_state *s, struct fly_reader *r, 
     const struct slice_totals *sum = &s->core.totals;
     struct slice_record in;
 
-    if (count > (sum->memory_max == 0 ? sum->records_max : s->finished_base)) {
+    if (count > (sum->memory_max == 0 ? sum->records_max : s->finished.first_slot)) {
         return damaged(error, "more records than the slice allows");
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -365,27 +386,41 @@ static enum fly_status get_records(struct slice_state *s, struct fly_reader *r, 
     return FLY_OK;
 }
 
-static enum fly_status get_finished(struct slice_state *s, struct fly_reader *r,
+static enum fly_status get_finished(struct slice_state *s, struct fly_reader *r, unsigned version,
                                     struct snapshot_before *before, uint32_t count,
                                     struct fly_error *error)
 {
-    char subject[FLY_SUBJECT_SIZE];
-    struct finished f;
-    uint32_t last_s = 0;
+    struct finished *f = &before->finished;
 
-    if (count > s->finished_max - CHUNK_ITEMS) {
+    if (count > s->finished.max - CHUNK_ITEMS) {
         return damaged(error, "more finished keys than the slice allows");
     }
     for (uint32_t i = 0; i < count; i++) {
-        snapshot_finished_get(r, before, subject, &f);
-        if (r->failed || !finished_possible(s, &f) || f.expires_s < last_s || !strings_fit(s)) {
+        const uint32_t last_s = f->expires_s;
+        const bool other = snapshot_finished_get(r, version, before) || i == 0;
+        if (r->failed || !finished_possible(s, f) || f->expires_s < last_s || !strings_fit(s)) {
             return damaged(error, "finished key");
         }
-        last_s = f.expires_s;
-        f.subject = shared_take(&s->strings, subject, strlen(subject)) & SHARED_MAX;
-        state_key_index(s, finished_add(s, &f));
+        if (other) {
+            f->subject =
+                shared_take(&s->strings, before->subject, strlen(before->subject)) & SHARED_MAX;
+        } else {
+            shared_take_again(&s->strings, f->subject);
+        }
+        finished_add(s, f);
     }
     return FLY_OK;
+}
+
+static enum fly_status get_work(struct slice_state *s, struct fly_reader *r, unsigned version,
+                                struct fly_error *error)
+{
+    const unsigned queues = version >= SNAPSHOT_SERIES ? fly_get_u8(r) : version == SNAPSHOT_WORK;
+
+    if (queues > 1) {
+        return damaged(error, "head of the queues");
+    }
+    return queues == 1 ? work_snapshot_get(&s->work, r, error) : FLY_OK;
 }
 
 enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size_t size,
@@ -414,7 +449,7 @@ enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size
     sum.records = 0;
     sum.finished = 0;
     s->core.totals = sum;
-    state_expect(s, records, finished, version >= SNAPSHOT_MEMORY);
+    state_expect(s, records, version >= SNAPSHOT_MEMORY);
     if (sum.tag == 0 && (machines > 0 || records > 0 || finished > 0)) {
         return damaged(error, "content without a slice");
     }
@@ -423,10 +458,10 @@ enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size
         status = get_records(s, &r, version, &before, records, error);
     }
     if (status == FLY_OK) {
-        status = get_finished(s, &r, &before, finished, error);
+        status = get_finished(s, &r, version, &before, finished, error);
     }
-    if (status == FLY_OK && version >= SNAPSHOT_WORK) {
-        status = work_snapshot_get(&s->work, &r, error);
+    if (status == FLY_OK) {
+        status = get_work(s, &r, version, error);
     }
     if (status == FLY_OK && !fly_reader_done(&r)) {
         status = damaged(error, "bytes behind the last record");

@@ -1,8 +1,7 @@
 /*
- * snapshot - a slice's state as bytes, and back. Version 6 is written where there are queues;
- * version 3 is written where some VM has a workload, otherwise 2, which knows none: an older node
- * may go on with it. Version 1 (no cordons, founding time and losses) is still read; an unknown
- * version is refused.
+ * snapshot - a slice's state as bytes, and back. The oldest version from 2 on that can say all is
+ * written: an older node may go on with it. Version 1 (no cordons, founding time and losses) is
+ * still read; an unknown version is refused.
  *
  * Encoding reads an immutable view and may run on another thread than apply. Layout: PROTOCOL.md.
  * A snapshot that decodes is internally consistent: sums, uniqueness and bounds are checked, so a

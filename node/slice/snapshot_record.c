@@ -278,36 +278,90 @@ void snapshot_record_get(struct fly_reader *r, unsigned version, struct snapshot
 
 /* --- brief records --- */
 
-enum { FINISHED_CANCELLED = 1, FINISHED_SAME_SUBJECT = 2 };
+/* Version 7 leaves out what the record before tells; the others know the first two bits only. */
+enum {
+    FINISHED_CANCELLED = 1,
+    FINISHED_SAME_SUBJECT = 2,
+    FINISHED_SAME_MINT = 4,
+    FINISHED_SAME_DIGEST = 8,
+    FINISHED_SAME_END = 16,
+    FINISHED_NEXT_NUMBER = 32,
+    FINISHED_SERIES = 64,
+    MINT_BYTES = FINISHED_KEY_BYTES - FLY_KEY_RANDOM_SIZE, /* tag and time */
+};
 
-void snapshot_finished_put(struct fly_writer *w, struct snapshot_before *before,
-                           const struct finished *f, const char *subject)
+static uint64_t number_behind(const struct finished *f)
 {
-    bool same = strcmp(before->subject, subject) == 0;
-
-    fly_put_u8(
-        w, (uint8_t)((f->cancelled ? FINISHED_CANCELLED : 0) | (same ? FINISHED_SAME_SUBJECT : 0)));
-    put_subject(w, same, before, subject);
-    fly_put_bytes(w, f->key, sizeof f->key);
-    fly_put_bytes(w, f->digest, sizeof f->digest);
-    fly_put_u32(w, f->expires_s);
-    fly_put_u32(w, f->number);
-    fly_put_u8(w, f->number_high);
+    return finished_number(f) + f->more + 1;
 }
 
-void snapshot_finished_get(struct fly_reader *r, struct snapshot_before *before,
-                           char subject[static FLY_SUBJECT_SIZE], struct finished *out)
+static unsigned in_common(const struct finished *before, const struct finished *f)
 {
-    unsigned what = fly_get_u8(r);
+    return (memcmp(before->key, f->key, MINT_BYTES) == 0 ? FINISHED_SAME_MINT : 0U) |
+           (memcmp(before->digest, f->digest, sizeof f->digest) == 0 ? FINISHED_SAME_DIGEST : 0U) |
+           (before->expires_s == f->expires_s ? FINISHED_SAME_END : 0U) |
+           (number_behind(before) == finished_number(f) ? FINISHED_NEXT_NUMBER : 0U) |
+           (f->more > 0 ? FINISHED_SERIES : 0U);
+}
 
-    get_subject(r, (what & FINISHED_SAME_SUBJECT) != 0, before, subject);
-    *out = (struct finished){.cancelled = what & FINISHED_CANCELLED};
-    fly_get_copy(r, out->key, sizeof out->key);
-    fly_get_copy(r, out->digest, sizeof out->digest);
-    out->expires_s = fly_get_u32(r);
-    out->number = fly_get_u32(r);
-    unsigned high = fly_get_u8(r);
-    out->number_high = high & 0xf;
-    r->failed = r->failed || what > (FINISHED_CANCELLED | FINISHED_SAME_SUBJECT) || high > 0xf ||
-                (out->cancelled == 1) != (out->number == 0 && high == 0);
+void snapshot_finished_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
+                           const struct finished *f, const char *subject)
+{
+    const bool same = subject == NULL || strcmp(before->subject, subject) == 0;
+    const unsigned what = (finished_number(f) == 0 ? FINISHED_CANCELLED : 0U) |
+                          (same ? FINISHED_SAME_SUBJECT : 0U) |
+                          (version >= SNAPSHOT_SERIES ? in_common(&before->finished, f) : 0U);
+
+    fly_put_u8(w, (uint8_t)what);
+    put_subject(w, same, before, subject);
+    if ((what & FINISHED_SAME_MINT) == 0) {
+        fly_put_bytes(w, f->key, MINT_BYTES);
+    }
+    fly_put_bytes(w, f->key + MINT_BYTES, FLY_KEY_RANDOM_SIZE);
+    if ((what & FINISHED_SAME_DIGEST) == 0) {
+        fly_put_bytes(w, f->digest, sizeof f->digest);
+    }
+    if ((what & FINISHED_SAME_END) == 0) {
+        fly_put_u32(w, f->expires_s);
+    }
+    if ((what & FINISHED_NEXT_NUMBER) == 0) {
+        fly_put_u32(w, f->number);
+        fly_put_u8(w, f->number_high);
+    }
+    if ((what & FINISHED_SERIES) != 0) {
+        fly_put_u8(w, f->more);
+    }
+    before->finished = *f;
+}
+
+bool snapshot_finished_get(struct fly_reader *r, unsigned version, struct snapshot_before *before)
+{
+    const unsigned what = fly_get_u8(r);
+    const unsigned known = version >= SNAPSHOT_SERIES ? 2 * FINISHED_SERIES : FINISHED_SAME_MINT;
+    struct finished *f = &before->finished;
+    uint64_t number = number_behind(f);
+
+    if ((what & FINISHED_SAME_SUBJECT) == 0) {
+        fly_get_string8(r, before->subject, sizeof before->subject);
+    }
+    if ((what & FINISHED_SAME_MINT) == 0) {
+        fly_get_copy(r, f->key, MINT_BYTES);
+    }
+    fly_get_copy(r, f->key + MINT_BYTES, FLY_KEY_RANDOM_SIZE);
+    if ((what & FINISHED_SAME_DIGEST) == 0) {
+        fly_get_copy(r, f->digest, sizeof f->digest);
+    }
+    if ((what & FINISHED_SAME_END) == 0) {
+        f->expires_s = fly_get_u32(r);
+    }
+    if ((what & FINISHED_NEXT_NUMBER) == 0) {
+        number = fly_get_u32(r);
+        number |= (uint64_t)fly_get_u8(r) << 32;
+    }
+    const unsigned more = (what & FINISHED_SERIES) != 0 ? fly_get_u8(r) : 0;
+    finished_set_number(f, number);
+    f->more = more % FINISHED_SERIES_MAX;
+    r->failed = r->failed || what >= known || number > VMID_NUMBER_MAX ||
+                more >= FINISHED_SERIES_MAX || ((what & FINISHED_CANCELLED) != 0) != (number == 0);
+    return (what & FINISHED_SAME_SUBJECT) == 0;
 }

@@ -15,12 +15,15 @@ enum {
     SNAPSHOT_MEMORY = 4,
     SNAPSHOT_LABELS = 5,
     SNAPSHOT_WORK = 6, /* with queues behind the records */
+    SNAPSHOT_SERIES =
+        7, /* with shorter brief records, and a byte that says whether there are queues */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */
 struct snapshot_before {
     char subject[FLY_SUBJECT_SIZE];
     struct hold_id hold;
+    struct finished finished;
 };
 
 void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
@@ -30,10 +33,10 @@ void snapshot_record_put(struct fly_writer *w, unsigned version, struct snapshot
 void snapshot_record_get(struct fly_reader *r, unsigned version, struct snapshot_before *before,
                          struct slice_record *out);
 
-void snapshot_finished_put(struct fly_writer *w, struct snapshot_before *before,
+/* subject: NULL where its number is that of the brief record before. */
+void snapshot_finished_put(struct fly_writer *w, unsigned version, struct snapshot_before *before,
                            const struct finished *f, const char *subject);
-/* The number of its subject is the caller's to fill in. */
-void snapshot_finished_get(struct fly_reader *r, struct snapshot_before *before,
-                           char subject[static FLY_SUBJECT_SIZE], struct finished *out);
+/* Into `before`, all but the number of its subject. True: that is another subject than before. */
+bool snapshot_finished_get(struct fly_reader *r, unsigned version, struct snapshot_before *before);
 
 #endif

@@ -3,13 +3,12 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "node/slice/finished.h"
 #include "node/slice/record.h"
 #include "node/slice/state_parts.h"
 #include "proto/base/check.h"
 #include "proto/wire/vmid.h"
 
-enum { KEY_LOAD = 2, NUMBER_LOAD = 4 };
+enum { KEY_LOAD = 1, NUMBER_LOAD = 4 };
 
 static const struct slice_machine no_machine;
 static const struct slice_record no_record;
@@ -51,9 +50,9 @@ size_t slice_state_size(const struct slice_config *config)
            aligned(chunks_size(sizeof(struct slice_machine), config->machines_max)) +
            aligned(chunks_size(sizeof(struct packed_record), max.records)) +
            aligned(chunks_size(sizeof(struct packed_run), max.records)) +
-           aligned(chunks_size(sizeof(struct finished), max.finished)) +
-           aligned(shared_size(max.strings)) + aligned(index_size(config->machines_max)) +
-           aligned(buckets_size(max.records + max.finished, KEY_LOAD)) +
+           aligned(finished_size(max.finished)) + aligned(shared_size(max.strings)) +
+           aligned(index_size(config->machines_max)) +
+           aligned(buckets_size(max.records, KEY_LOAD)) +
            aligned(buckets_size(max.records, NUMBER_LOAD)) + aligned(work_size(config->jobs_max));
 }
 
@@ -87,14 +86,13 @@ struct slice_state *slice_state_init(void *memory, const struct slice_config *co
     init_chunks(&s->machines, &at, sizeof(struct slice_machine), config->machines_max);
     init_chunks(&s->records, &at, sizeof(struct packed_record), max.records);
     init_chunks(&s->runs, &at, sizeof(struct packed_run), max.records);
-    init_chunks(&s->finished, &at, sizeof(struct finished), max.finished);
-    s->finished_max = max.finished;
-    s->finished_base = max.records;
+    finished_init(&s->finished, carve(&at, finished_size(max.finished)), max.finished, max.records);
+    key_hash_init(&s->key_hash, config->hash_seed);
     shared_init(&s->strings, carve(&at, shared_size(max.strings)), max.strings, config->hash_seed);
     index_init(&s->machine_by_name, carve(&at, index_size(config->machines_max)),
                config->machines_max);
-    buckets_init(&s->record_by_key, carve(&at, buckets_size(max.records + max.finished, KEY_LOAD)),
-                 max.records + max.finished, KEY_LOAD, hash_of_slot, s);
+    buckets_init(&s->record_by_key, carve(&at, buckets_size(max.records, KEY_LOAD)), max.records,
+                 KEY_LOAD, hash_of_slot, s);
     buckets_init(&s->record_by_number, carve(&at, buckets_size(max.records, NUMBER_LOAD)),
                  max.records, NUMBER_LOAD, hash_of_number, s);
     work_init(&s->work, carve(&at, work_size(config->jobs_max)), config->jobs_max,
@@ -127,19 +125,12 @@ static const struct packed_record *packed_at(const struct slice_state *s, uint32
     return chunks_at(&s->records, slot);
 }
 
-static const struct finished *finished_at(const struct slice_state *s, uint32_t slot)
-{
-    return chunks_at(&s->finished, slot - s->finished_base);
-}
-
-/* Of the bytes that a brief record keeps; not of the subject: few users share a key. */
+/* Not of the subject: few users share a key. */
 static uint32_t hash_of_slot(const void *user, uint32_t slot)
 {
     const struct slice_state *s = user;
 
-    return hash_bytes(
-        s, slot < s->finished_base ? packed_at(s, slot)->key.bytes + 1 : finished_at(s, slot)->key,
-        FINISHED_KEY_BYTES);
+    return key_hash_of(&s->key_hash, &packed_at(s, slot)->key);
 }
 
 /* Numbers count up and nobody chooses them: neighbours share a page of the table. */
@@ -172,7 +163,7 @@ const struct slice_machine *slice_machine_at(const struct slice_state *s, uint32
 const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t slot)
 {
     struct open_records *open = s->open;
-    bool brief = slot >= s->finished_base && slot != SLICE_NONE;
+    bool brief = slot >= s->finished.first_slot && slot != SLICE_NONE;
 
     if (!brief && slot >= s->core.records_used) {
         return &no_record;
@@ -186,39 +177,31 @@ const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t
     open->next = (at + 1) % SLICE_OPEN_MAX;
     open->slot[at] = slot;
     if (brief) {
-        finished_open(s, finished_at(s, slot), &open->at[at]);
+        finished_open(s, slot, &open->at[at]);
     } else {
         record_open(s, slot, false, &open->at[at]);
     }
     return &open->at[at];
 }
 
-static bool has_key(const struct slice_state *s, uint32_t slot, uint32_t subject,
-                    const struct fly_key *key)
+void slice_record_prefetch(const struct slice_state *s, const struct fly_key *key)
 {
-    if (slot < s->finished_base) {
-        const struct packed_record *p = packed_at(s, slot);
-        return key_equal(&p->key, key) && p->subject == subject;
-    }
-    const struct finished *f = finished_at(s, slot);
-    return memcmp(f->key, key->bytes + 1, sizeof f->key) == 0 && f->subject == subject &&
-           key_minted(key);
+    buckets_prefetch(&s->record_by_key, key_hash_of(&s->key_hash, key));
 }
 
 uint32_t slice_record_find(const struct slice_state *s, const char *subject,
                            const struct fly_key *key)
 {
-    uint32_t user = shared_find(&s->strings, subject, strlen(subject));
-    uint32_t hash = hash_bytes(s, key->bytes + 1, FINISHED_KEY_BYTES);
-    uint32_t slot = SLICE_NONE;
+    const uint32_t hash = key_hash_of(&s->key_hash, key);
 
-    if (user != 0 || subject[0] == '\0') {
-        slot = buckets_first(&s->record_by_key, hash);
+    for (uint32_t slot = buckets_first(&s->record_by_key, hash); slot != SLICE_NONE;
+         slot = buckets_next(&s->record_by_key, hash, slot)) {
+        const struct packed_record *p = packed_at(s, slot);
+        if (key_equal(&p->key, key) && shared_is(&s->strings, p->subject, subject)) {
+            return slot;
+        }
     }
-    while (slot != SLICE_NONE && !has_key(s, slot, user, key)) {
-        slot = buckets_next(&s->record_by_key, hash, slot);
-    }
-    return slot;
+    return finished_find(s, subject, key);
 }
 
 uint32_t slice_vm_find(const struct slice_state *s, uint64_t vm)
@@ -253,6 +236,11 @@ int64_t slice_vm_ends(const struct slice_state *s, uint32_t slot)
     bool lives = p != NULL && p->kind == RECORD_VM && p->state != VM_DESTROYED;
 
     return lives ? (int64_t)p->over_ms : 0;
+}
+
+uint64_t slice_vm_id(const struct slice_state *s, uint32_t slot)
+{
+    return packed_at(s, slot)->vm;
 }
 
 bool slice_vm_runs(const struct slice_state *s, uint32_t slot)
@@ -302,7 +290,7 @@ struct slice_view *slice_view_take(struct slice_state *s)
     chunks_picture_take(&s->machines);
     chunks_picture_take(&s->records);
     chunks_picture_take(&s->runs);
-    chunks_picture_take(&s->finished);
+    chunks_picture_take(&s->finished.items);
     chunks_picture_take(&s->strings.strings);
     work_view_take(&s->work);
     s->view = (struct slice_view){.core = s->core, .state = s};
@@ -316,7 +304,7 @@ void slice_view_drop(struct slice_state *s, struct slice_view *view)
     chunks_picture_drop(&s->machines);
     chunks_picture_drop(&s->records);
     chunks_picture_drop(&s->runs);
-    chunks_picture_drop(&s->finished);
+    chunks_picture_drop(&s->finished.items);
     chunks_picture_drop(&s->strings.strings);
     work_view_drop(&s->work);
     s->viewed = false;
@@ -408,10 +396,10 @@ bool state_has_room(const struct slice_state *s)
            s->strings.count + sum->machines_max + 4 <= s->strings.max;
 }
 
-void state_expect(struct slice_state *s, uint32_t records, uint32_t finished, bool unseen)
+void state_expect(struct slice_state *s, uint32_t records, bool unseen)
 {
-    if (records <= s->finished_base && finished <= s->finished_max) { /* else it is damaged */
-        buckets_expect(&s->record_by_key, records + finished);
+    if (records <= s->finished.first_slot) { /* else it is damaged */
+        buckets_expect(&s->record_by_key, records);
         buckets_expect(&s->record_by_number, records);
         s->loading = unseen;
     }
@@ -421,11 +409,6 @@ void state_loaded(struct slice_state *s)
 {
     buckets_settle(&s->record_by_key);
     s->loading = false;
-}
-
-void state_key_index(struct slice_state *s, uint32_t slot)
-{
-    (s->loading ? buckets_add_later : buckets_add)(&s->record_by_key, slot);
 }
 
 uint32_t state_record_add(struct slice_state *s, const char *subject, const struct fly_key *key)
@@ -443,7 +426,7 @@ uint32_t state_record_add(struct slice_state *s, const char *subject, const stru
     struct packed_record *p = chunks_write(&s->records, slot);
     *p = (struct packed_record){.key = *key, .kind = RECORD_BOUND, .next = SLICE_NONE};
     p->subject = shared_take(&s->strings, subject, strlen(subject)) & SHARED_MAX;
-    state_key_index(s, slot);
+    (s->loading ? buckets_add_later : buckets_add)(&s->record_by_key, slot);
     s->core.totals.records++;
     return slot;
 }

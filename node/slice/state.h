@@ -148,9 +148,10 @@ struct slice_totals {
     uint64_t vms_created; /* highest creation number */
     uint64_t memory_max;  /* from the last MEMORY; 0: records_max counts */
     uint32_t whole_max;   /* likewise: keys in their last life that stay whole */
+    bool series;          /* the log said SERIES */
     uint32_t machines;
     uint32_t records;     /* whole ones */
-    uint32_t finished;    /* brief ones */
+    uint32_t finished;    /* brief ones; a series is one */
     uint32_t vms_started; /* not destroyed, whatever state they are in */
     uint32_t labelled;    /* VMs with labels, destroyed ones too */
     uint64_t term;        /* of the last LEAD */
@@ -191,12 +192,16 @@ const struct slice_record *slice_record_at(const struct slice_state *s, uint32_t
 /* SLICE_NONE when there is none. O(1) expected. Brief records have slots too, behind all others. */
 uint32_t slice_record_find(const struct slice_state *s, const char *subject,
                            const struct fly_key *key);
+/* This key is about to be looked for: memory is asked for its place meanwhile. */
+void slice_record_prefetch(const struct slice_state *s, const struct fly_key *key);
 uint32_t slice_vm_find(const struct slice_state *s, uint64_t vm);
 uint32_t slice_machine_find(const struct slice_state *s, const char *name);
 /* Whether a VM that runs something, or did, is in this slot; cheaper than to open it. */
 bool slice_vm_runs(const struct slice_state *s, uint32_t slot);
 /* When the time of the VM in this slot is up, as `ends_ms`; cheaper than to open it. */
 int64_t slice_vm_ends(const struct slice_state *s, uint32_t slot);
+/* Of the VM that is in this slot; likewise. */
+uint64_t slice_vm_id(const struct slice_state *s, uint32_t slot);
 /* Slots that there can be, brief records aside. */
 uint32_t slice_records_max(const struct slice_config *config);
 /* Whether the record's launch was of this spec. */

@@ -6,6 +6,8 @@
 
 #include "node/slice/buckets.h"
 #include "node/slice/chunks.h"
+#include "node/slice/finished.h"
+#include "node/slice/key_hash.h"
 #include "node/slice/shared.h"
 #include "node/slice/state.h"
 #include "node/slice/work_parts.h"
@@ -48,14 +50,13 @@ struct slice_state {
     struct slice_core core;
     uint32_t free_record; /* head of the free list through `next`, slot + 1; 0: none */
     struct chunks machines;
-    struct chunks records; /* packed_record */
-    struct chunks runs;    /* packed_run of the same slots */
-    struct chunks finished;
-    uint32_t finished_max;
-    uint32_t finished_base; /* slot of the first place in `finished` */
+    struct chunks records;         /* packed_record */
+    struct chunks runs;            /* packed_run of the same slots */
+    struct finished_ring finished; /* its slots are behind those of the records */
     struct shared strings;
     struct index machine_by_name;
-    struct buckets record_by_key; /* the brief ones too */
+    struct key_hash key_hash;
+    struct buckets record_by_key;
     struct buckets record_by_number;
     struct open_records *open;
     uint64_t memory_wanted; /* by an entry or a snapshot that was refused for it */
@@ -78,10 +79,8 @@ struct slice_record *state_record_write(struct slice_state *s, uint32_t slot);
 void state_settle(struct slice_state *s);
 /* An empty state is about to get so many records; `unseen`: nobody looks for one before all are
  * there, and state_loaded was called. */
-void state_expect(struct slice_state *s, uint32_t records, uint32_t finished, bool unseen);
+void state_expect(struct slice_state *s, uint32_t records, bool unseen);
 void state_loaded(struct slice_state *s);
-/* Indexes a record by its key. */
-void state_key_index(struct slice_state *s, uint32_t slot);
 /* A free record slot with key and subject set and indexed by them. */
 uint32_t state_record_add(struct slice_state *s, const char *subject, const struct fly_key *key);
 /* Indexes a record that became a VM. */

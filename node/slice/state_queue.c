@@ -3,10 +3,10 @@
  */
 #include <string.h>
 
-#include "node/slice/finished.h"
 #include "node/slice/record.h"
 #include "node/slice/state_parts.h"
 #include "proto/base/check.h"
+#include "proto/wire/vmid.h"
 
 unsigned state_queue_of(const struct slice_record *r)
 {
@@ -52,13 +52,27 @@ uint32_t state_queue_next(const struct slice_view *view, uint32_t slot)
 
 void state_shorten(struct slice_state *s)
 {
-    while (s->core.totals.memory_max != 0 &&
-           s->core.queues[QUEUE_MINTED].count > s->core.totals.whole_max) {
+    const struct expiry_queue *q = &s->core.queues[QUEUE_MINTED];
+    const uint32_t whole_max = s->core.totals.whole_max;
+
+    if (s->core.totals.memory_max == 0) {
+        return;
+    }
+    for (uint32_t slot = q->head, left = q->count; left > whole_max; left--) {
+        const struct packed_record *p = chunks_at(&s->records, slot);
+        slice_record_prefetch(s, &p->key);
+        slot = p->next;
+    }
+    while (q->count > whole_max) {
         uint32_t slot = state_queue_pop(s, QUEUE_MINTED);
-        const struct slice_record *r = slice_record_at(s, slot);
-        const struct finished f =
-            finished_of(r, shared_take(&s->strings, r->subject, strlen(r->subject)));
+        const struct packed_record *p = chunks_at(&s->records, slot);
+        struct finished f = {.expires_s = (uint32_t)(((int64_t)p->expires_ms + 999) / 1000),
+                             .subject = p->subject};
+        finished_set_number(&f, p->kind == RECORD_VM ? vmid_number(p->vm) : 0);
+        memcpy(f.key, p->key.bytes + 1, sizeof f.key);
+        memcpy(f.digest, p->digest.bytes, sizeof f.digest);
+        shared_take_again(&s->strings, f.subject);
         state_record_drop(s, slot);
-        state_key_index(s, finished_add(s, &f));
+        finished_join(s, &f);
     }
 }

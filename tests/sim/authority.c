@@ -208,6 +208,7 @@ static void append_over(struct sim_world *w, struct sim_slice *s)
     }
     if (s->config.slice.memory_max != 0 && sim_chance(w, 100)) { /* all nodes are new by now */
         owner_bound_memory(s->owner, s->config.slice.memory_max, s->whole_max);
+        owner_allow_series(s->owner);
     }
     if (sim_chance(w, 100)) {
         check_recovered(w, s); /* looking at all of it after every entry would take too long */

@@ -88,6 +88,7 @@ static const struct {
     {COMMAND_WANT, SLICE_OK},           {COMMAND_WANT, SLICE_REPLAYED},
     {COMMAND_OBSERVE, SLICE_OK},        {COMMAND_OBSERVE, SLICE_REPLAYED},
     {COMMAND_MEMORY, SLICE_OK},         {COMMAND_LAUNCH_FOR, SLICE_OK},
+    {COMMAND_SERIES, SLICE_OK},
 };
 
 void cover_hit(enum cover what)

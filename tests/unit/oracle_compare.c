@@ -107,6 +107,7 @@ static const char *compare_totals(const struct slice_totals *a, const struct sli
     DIFFER(vms_created);
     DIFFER(memory_max);
     DIFFER(whole_max);
+    DIFFER(series);
     DIFFER(machines);
     DIFFER(records);
     DIFFER(finished);

@@ -10,7 +10,7 @@
 
 static size_t records_max(const struct slice_config *config)
 {
-    return config->records_max + config->memory_max / SLICE_FINISHED_BYTES;
+    return config->records_max + config->memory_max / SLICE_FINISHED_BYTES * 16;
 }
 
 struct oracle *oracle_create(const struct slice_config *config)
@@ -126,17 +126,40 @@ static void forget_the_old(struct oracle *o)
 
     for (int queue = 0; queue < 4; queue++) {
         struct oracle_record *x = NULL;
-        while (left > 0 && (x = oldest(o, queue, o->totals.slice_ms)) != NULL) {
+        while ((x = oldest(o, queue, o->totals.slice_ms)) != NULL && (left > 0 || x->behind)) {
             uint32_t mint_s = key_mint_s(&x->r.key);
             if (mint_s > o->totals.purged_mint_s) {
                 o->totals.purged_mint_s = mint_s;
             }
-            *(x->r.brief ? &o->totals.finished : &o->totals.records) -= 1;
+            *(x->r.brief ? &o->totals.finished : &o->totals.records) -= !x->behind;
             o->forgotten++;
-            left--;
+            left -= !x->behind;
             *x = o->records[--o->count];
         }
     }
+}
+
+/* Whether a record that has just become brief is the next of the newest other one. */
+static bool goes_on(const struct oracle *o, const struct oracle_record *x)
+{
+    const struct oracle_record *newest = NULL;
+
+    for (uint32_t i = 0; i < o->count; i++) {
+        const struct oracle_record *y = &o->records[i];
+        if (y != x && y->r.brief && (newest == NULL || y->dying > newest->dying)) {
+            newest = y;
+        }
+    }
+    if (!o->totals.series || newest == NULL) {
+        return false;
+    }
+    const struct slice_record *a = &newest->r;
+    const struct slice_record *b = &x->r;
+    const struct fly_key next = key_next(&a->key, 1);
+    return a->kind == RECORD_VM && b->kind == RECORD_VM && b->number == a->number + 1 &&
+           key_equal(&next, &b->key) && b->key.bytes[13] % 16 != 0 &&
+           strcmp(a->subject, b->subject) == 0 && a->expires_ms == b->expires_ms &&
+           memcmp(&a->digest, &b->digest, 3) == 0;
 }
 
 /* Of the minted keys in their last life the newest stay whole. */
@@ -151,11 +174,12 @@ static void shorten(struct oracle *o)
         whole += o->records[i].r.expires_ms != 0 && queue_of(&o->records[i].r) == 1;
     }
     for (; whole > o->totals.whole_max; whole--) {
-        struct slice_record *r = &oldest(o, 1, INT64_MAX)->r;
-        r->brief = true;
-        r->expires_ms = (r->expires_ms + 999) / 1000 * 1000;
+        struct oracle_record *x = oldest(o, 1, INT64_MAX);
+        x->r.brief = true;
+        x->r.expires_ms = (x->r.expires_ms + 999) / 1000 * 1000;
+        x->behind = goes_on(o, x);
         o->totals.records--;
-        o->totals.finished++;
+        o->totals.finished += !x->behind;
     }
 }
 
@@ -698,6 +722,9 @@ static enum slice_code run(struct oracle *o, const struct command *c, struct ora
         }
         o->totals.memory_max = c->memory_bytes;
         o->totals.whole_max = c->whole_max;
+        return SLICE_OK;
+    case COMMAND_SERIES:
+        o->totals.series = true;
         return SLICE_OK;
     case COMMAND_MACHINE_ADD:
     case COMMAND_MACHINE_RESIZE:

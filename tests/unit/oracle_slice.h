@@ -12,6 +12,7 @@
 struct oracle_record {
     struct slice_record r;
     uint64_t dying; /* order in which last lives began */
+    bool behind;    /* brief, and in one series with the brief one before it */
 };
 
 struct oracle {

@@ -70,8 +70,31 @@ static void test_against_a_list(void **state)
     free(memory);
 }
 
+/* VMs of one launch end in their order, so that their keys make a series. */
+static void test_in_the_order_of_putting(void **state)
+{
+    struct ending e;
+    void *memory = calloc(1, ending_size(SLOTS));
+
+    (void)state;
+    assert_non_null(memory);
+    ending_init(&e, memory, SLOTS);
+    ending_start(&e, 1000);
+    ending_put(&e, 7, 0);
+    ending_put(&e, 3, 0);
+    ending_put(&e, 9, 0);
+    ending_drop(&e, 9);
+    ending_put(&e, 5, 0);
+    assert_int_equal(ending_first(&e), 7);
+    assert_int_equal(ending_next(&e, 7), 3);
+    assert_int_equal(ending_next(&e, 3), 5);
+    assert_int_equal(ending_next(&e, 5), UINT32_MAX);
+    free(memory);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_against_a_list)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_against_a_list),
+                                       cmocka_unit_test(test_in_the_order_of_putting)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

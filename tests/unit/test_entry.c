@@ -60,6 +60,8 @@ static struct command some_command(enum command_type type)
         c.memory_bytes = 512000000;
         c.whole_max = 131072;
         return c;
+    case COMMAND_SERIES:
+        return c;
     case COMMAND_DESTROY:
         c.vm = 1234567;
         return c;

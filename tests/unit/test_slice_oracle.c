@@ -41,6 +41,7 @@ struct duel {
     unsigned tally[SLICE_STALE + 1];
     unsigned purged;
     unsigned copies;
+    unsigned joined; /* steps at whose end a series was there */
 };
 
 static uint64_t below(struct duel *d, uint64_t bound)
@@ -153,8 +154,9 @@ static void random_command(struct duel *d, struct command *c)
         {COMMAND_FOUND, 1},       {COMMAND_MACHINE_CORDON, 3}, {COMMAND_MACHINE_UNCORDON, 3},
         {COMMAND_LOSS, 1},        {COMMAND_RUN, 20},           {COMMAND_WANT, 20},
         {COMMAND_OBSERVE, 40},    {COMMAND_MEMORY, 2},         {COMMAND_LAUNCH_FOR, 10},
+        {COMMAND_SERIES, 1},
     };
-    uint64_t pick = below(d, 226);
+    uint64_t pick = below(d, 227);
     unsigned i = 0;
 
     memset(c, 0, sizeof *c);
@@ -214,6 +216,31 @@ static void random_command(struct duel *d, struct command *c)
     }
 }
 
+/* VMs of one launch, and their ends in the same order, but for one now and then. */
+static void put_series(struct duel *d, struct fly_writer *w)
+{
+    const uint64_t count = 2 + below(d, 30);
+    struct command c = {.type = COMMAND_LAUNCH,
+                        .subject = "alice",
+                        .machine = (uint32_t)below(d, 3),
+                        .cores = 1,
+                        .memory_bytes = 1};
+    struct fly_key *key = &d->keys[below(d, KEYS)];
+
+    new_key(d, key);
+    c.key = *key;
+    d->keys[below(d, KEYS)] = key_next(&c.key, (int32_t)below(d, count + 1));
+    for (uint64_t i = 0; i < count; i++) {
+        c.follows = i > 0;
+        assert_true(entry_put(w, &c));
+    }
+    for (uint64_t i = 1; i <= count; i++) {
+        c = (struct command){.type = COMMAND_DESTROY,
+                             .vm = vmid_make(TAG, d->oracle->totals.vms_created + i)};
+        assert_true(below(d, 20) == 0 || entry_put(w, &c));
+    }
+}
+
 static size_t random_batch(struct duel *d, uint8_t *out)
 {
     struct batch_head head = {.wall_ms = d->wall_ms,
@@ -228,6 +255,10 @@ static size_t random_batch(struct duel *d, uint8_t *out)
     if (below(d, 40) == 0) {
         c = (struct command){.type = COMMAND_LEAD, .term = d->oracle->totals.term + below(d, 3)};
         assert_true(entry_put(&w, &c));
+    }
+    if (d->config.memory_max != 0 && below(d, 8) == 0 &&
+        d->oracle->totals.vms_created < VMID_NUMBER_MAX / 2) {
+        put_series(d, &w);
     }
     while (count-- > 0) {
         random_command(d, &c);
@@ -286,6 +317,7 @@ static void apply_to_both(struct duel *d, const uint8_t *data, size_t size)
         }
     }
     d->purged += d->oracle->totals.purged_mint_s != purged_mint_s;
+    d->joined += d->oracle->count > d->oracle->totals.records + d->oracle->totals.finished;
     const char *what = oracle_compare(d->oracle, d->state);
     if (what != NULL) {
         fail_at(d, what);
@@ -400,6 +432,7 @@ static void test_duels(void **unused)
     };
     unsigned tally[SLICE_STALE + 1] = {0};
     unsigned purged = 0;
+    unsigned joined = 0;
 
     (void)unused;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -407,6 +440,7 @@ static void test_duels(void **unused)
             struct duel d = {.what = rows[i].what, .config = rows[i].config, .seed = seed};
             run(&d, 500);
             purged += d.purged;
+            joined += d.joined;
             assert_true(d.copies > 5);
             for (size_t c = 0; c <= SLICE_STALE; c++) {
                 tally[c] += d.tally[c];
@@ -420,6 +454,7 @@ static void test_duels(void **unused)
         }
     }
     assert_true(purged > 50);
+    assert_true(joined > 500);
 }
 
 int main(void)
