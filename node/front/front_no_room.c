@@ -81,9 +81,11 @@ static void say_full(const struct launch *l, const char *hint, struct refusal *r
                     region, spec->cores, asked, room->cores_free_max, most);
     } else {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "region %s has no room for %u cores and %s now: the slices whose machines are "
-                    "large enough are full",
-                    region, spec->cores, asked);
+                    "region %s has no room for %u cores and %s now: the %s", region, spec->cores,
+                    asked,
+                    room->cordoned > 0 /* by their owners' word: the catalog may not have it yet */
+                        ? "machines that are large enough are cordoned, or full"
+                        : "slices whose machines are large enough are full");
     }
 }
 
