@@ -29,6 +29,12 @@ static uint32_t slice_of_tag(struct sim_world *w, uint32_t tag)
     sim_fail(w, "a call to slice %06x, which is not there", tag);
 }
 
+static uint64_t ticket_bit(const struct sim_launch *l, uint64_t ticket)
+{
+    return ticket - l->first_ticket < LAUNCH_TRIES_MAX ? UINT64_C(1) << (ticket - l->first_ticket)
+                                                       : 0;
+}
+
 static void finish(struct sim_world *w, struct sim_edge *e, struct sim_launch *l)
 {
     const struct launch_result r = *launch_result(&l->launch);
@@ -38,6 +44,10 @@ static void finish(struct sim_world *w, struct sim_edge *e, struct sim_launch *l
               sim_key_text(&l->launch.spec.key), (int)r.end, (int)r.code, (int)r.status,
               (unsigned long long)r.vm_id, r.tries);
     l->used = false;
+    if (r.end == LAUNCH_NOT_DONE && r.code == OWNER_ELSEWHERE && l->opens != 0 && !l->bound) {
+        sim_fail(w, "NOT_DONE for key %s, and an Open of it may still arrive",
+                 sim_key_text(&l->launch.spec.key));
+    }
     check_full(w, &l->launch, w->keys[w->calls[l->call].key].home, l->no_room);
     check_call_end(w, l->call, &r);
     if (!sim_chance(w, w->faults.answer_lost)) {
@@ -65,6 +75,8 @@ static void pump(struct sim_world *w, struct sim_edge *e)
                 cover_hit(COVER_ASIDE_LOST);
                 continue;
             }
+            l->opens |= c.call.kind == OWNER_OPEN ? ticket_bit(l, c.call.ticket) : 0;
+            l->bound |= c.call.kind == OWNER_BIND;
             net_send_call(w, e, slice, &c.call, &w->calls[l->call]);
         }
         if (launch_result(&l->launch)->end != LAUNCH_RUNNING) {
@@ -263,6 +275,9 @@ static void tell(struct sim_world *w, struct sim_edge *e, const struct sim_event
         struct sim_launch *l = &e->launches[i];
         if (!l->used || m->ticket - l->first_ticket >= LAUNCH_TRIES_MAX + 8) {
             continue;
+        }
+        if (event->kind == SIM_ANSWER || event->kind == SIM_NOT_SENT) {
+            l->opens &= ~ticket_bit(l, m->ticket);
         }
         if (event->kind == SIM_ANSWER) {
             const bool counts = m->ticket == l->launch.ticket &&
