@@ -14,7 +14,7 @@
 #include "proto/wire/past.h"
 #include "tests/unit/journal_room.h"
 
-enum { TAG = 0x757c22, FLOCK = 256, EVENTS_MAX = 1 << 20, SNAPSHOT_BYTES = 8 << 20 };
+enum { TAG = 0x757c22, FLOCK = 256, EVENTS_MAX = 1 << 20 };
 
 struct stage {
     struct room *room; /* its folder and its loop */
@@ -160,11 +160,13 @@ static void live(struct stage *s)
     struct host_stats stats = {.ready = false};
 
     ask(s, 1, &machine);
-    while (stats.journal.snapshots == 0) {
-        /* once the snapshot is being written, little follows it, however slow the disk is */
-        const uint32_t count = stats.journal.log_bytes < SNAPSHOT_BYTES ? FLOCK : 1;
-        ask(s, count, &launch);
-        ask(s, count, &destroy);
+    for (uint64_t before = 0; stats.journal.log_bytes >= before; host_stats(s->host, &stats)) {
+        before = stats.journal.log_bytes; /* counts from 0 again when a snapshot begins */
+        ask(s, FLOCK, &launch);
+        ask(s, FLOCK, &destroy);
+    }
+    while (stats.journal.snapshots == 0) { /* nothing follows it meanwhile, however slow the disk */
+        turn(s);
         host_stats(s->host, &stats);
     }
     ask(s, FLOCK, &launch);
