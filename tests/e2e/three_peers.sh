@@ -7,6 +7,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 
 peer_arguments=()
+peer_cores=1024 # of each machine
 
 own_etcd() {
     . "$root/tests/unpacked.sh"
@@ -24,7 +25,7 @@ three_peers() {
     {
         echo name,region,address,cores,memory_bytes,status
         for i in 0 1 2; do
-            echo "sin-$i,SIN,10.0.0.$i:1,1024,4096000000000,available"
+            echo "sin-$i,SIN,10.0.0.$i:1,$peer_cores,4096000000000,available"
         done
     } >"$tmp/machines.csv"
     cluster_init p1 --region SIN
