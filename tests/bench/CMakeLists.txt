@@ -9,6 +9,10 @@ endforeach()
 target_sources(bench_dev PRIVATE control.c figure.c)
 target_sources(bench_lasting PRIVATE figure.c)
 
+add_library(fly_turns MODULE turns.c)
+target_link_libraries(fly_turns PRIVATE fly_options)
+set_target_properties(fly_turns PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
 add_subdirectory(rpc)
 add_subdirectory(dash)
 add_subdirectory(feed)

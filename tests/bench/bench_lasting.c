@@ -13,16 +13,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <time.h>
 
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/rng.h"
 #include "proto/rpc/channel.h"
 #include "proto/wire/key.h"
 #include "tests/bench/figure.h"
 
-enum { IN_FLIGHT_MAX = 1024, STEPS_MAX = 3600, TIMEOUT_MS = 20000 };
+enum { IN_FLIGHT_MAX = 1024, CHANNEL_CALLS = 128, TIMEOUT_MS = 20000 };
 
 struct lasting {
     const char *addr;
@@ -35,20 +37,23 @@ struct lasting {
     unsigned ttl_s;
     unsigned count; /* VMs of a launch */
     unsigned total; /* launches; 0: as many as the seconds last */
-    struct rpc_channel *channel;
+    struct rpc_channel *channels[IN_FLIGHT_MAX / CHANNEL_CALLS];
     uint32_t tag;
-    sem_t room;
+    _Atomic bool over;
+    _Atomic uint64_t started;
+    sem_t ended; /* once for each of the calls in flight */
     _Atomic uint64_t done;
     _Atomic int64_t slowest_ns; /* of the step */
 };
 
 struct call {
     struct lasting *bench;
+    struct rpc_channel *channel;
     int64_t begin_ns;
-    _Atomic bool busy;
+    struct fly_rng rng;
 };
 
-static void open_channel(struct lasting *b)
+static void open_channel(struct lasting *b, struct rpc_channel **channel)
 {
     Fly__V1__Hello hello = FLY__V1__HELLO__INIT;
     uint8_t packed[8192];
@@ -58,16 +63,18 @@ static void open_channel(struct lasting *b)
     FLY_CHECK(fly__v1__hello__get_packed_size(&hello) <= sizeof packed);
     const struct rpc_channel_config config = {
         .url = b->addr, .hello = {packed, fly__v1__hello__pack(&hello, packed)}};
-    if (rpc_channel_open(&b->channel, &config, &error) != FLY_OK) {
+    if (rpc_channel_open(channel, &config, &error) != FLY_OK) {
         (void)fprintf(stderr, "bench: %s\n", error.text);
         exit(1);
     }
-    struct fly_bytes bytes = rpc_channel_hello(b->channel);
+    struct fly_bytes bytes = rpc_channel_hello(*channel);
     Fly__V1__HelloReply *answer = fly__v1__hello_reply__unpack(NULL, bytes.size, bytes.data);
     FLY_CHECK(answer != NULL && answer->n_tags > 0);
     b->tag = answer->tags[0]->tag;
     fly__v1__hello_reply__free_unpacked(answer, NULL);
 }
+
+static void start(struct lasting *b, struct call *call);
 
 static void on_done(void *user, struct rpc_reply *reply)
 {
@@ -84,10 +91,10 @@ static void on_done(void *user, struct rpc_reply *reply)
         b->slowest_ns = took;
     }
     b->done += b->count;
-    call->busy = false;
-    (void)sem_post(&b->room);
+    start(b, call);
 }
 
+/* Each answer starts the next launch, as in a client with an event loop. */
 static void start(struct lasting *b, struct call *call)
 {
     Fly__V1__LaunchRequest launch = FLY__V1__LAUNCH_REQUEST__INIT;
@@ -96,7 +103,11 @@ static void start(struct lasting *b, struct call *call)
     uint8_t random[FLY_KEY_RANDOM_SIZE];
     struct fly_key key;
 
-    FLY_CHECK(getrandom(random, sizeof random, 0) == (ssize_t)sizeof random);
+    if (b->over || (b->total != 0 && b->started++ >= b->total)) {
+        (void)sem_post(&b->ended);
+        return;
+    }
+    fly_rng_fill(&call->rng, random, sizeof random);
     key_mint(&key, b->tag, (uint32_t)(fly_clock_wall_ms() / 1000), random);
     launch.region = (char *)(uintptr_t)b->region;
     launch.cores = 1;
@@ -106,7 +117,8 @@ static void start(struct lasting *b, struct call *call)
     many.launch = &launch;
     many.count = b->count;
     call->begin_ns = figure_clock_ns();
-    FLY_CHECK(rpc_channel_start(b->channel, b->count > 1 ? &rpc_edge_launch_many : &rpc_edge_launch,
+    FLY_CHECK(rpc_channel_start(call->channel,
+                                b->count > 1 ? &rpc_edge_launch_many : &rpc_edge_launch,
                                 b->count > 1 ? &many.base : &launch.base, &options, on_done, call,
                                 NULL) == FLY_OK);
 }
@@ -124,59 +136,64 @@ static double node_mb(const struct lasting *b)
     return (double)pages * 4096 / 1e6;
 }
 
+/* False: the launches have ended before that time. */
+static bool wait_until(struct lasting *b, int64_t ns)
+{
+    const struct timespec until = {.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
+
+    if (sem_clockwait(&b->ended, CLOCK_MONOTONIC, &until) != 0) {
+        return true;
+    }
+    (void)sem_post(&b->ended);
+    return false;
+}
+
 static void run(struct lasting *b)
 {
     static struct call calls[IN_FLIGHT_MAX];
-    static double rates[STEPS_MAX];
-    int64_t begin_ns = figure_clock_ns();
+    const int64_t begin_ns = figure_clock_ns();
     int64_t step_ns = begin_ns;
     int64_t cpu_ns = figure_cpu_ns(b->node);
+    double first_per_s = 0;
     uint64_t done = 0;
-    uint64_t started = 0;
-    unsigned steps = 0;
-    unsigned at = 0;
 
-    (void)sem_init(&b->room, 0, b->in_flight);
-    for (bool over = false; !over;) {
-        while (sem_wait(&b->room) != 0) {
-        }
-        while (calls[at].busy) {
-            at = (at + 1) % b->in_flight;
-        }
-        calls[at].bench = b;
-        calls[at].busy = true;
-        start(b, &calls[at]);
-        started++;
-        int64_t now = figure_clock_ns();
-        over = b->total != 0 ? started == b->total
-                             : now - begin_ns >= (int64_t)b->seconds * 1000000000;
-        if (now - step_ns < (int64_t)b->step_s * 1000000000 && !over) {
-            continue;
-        }
-        uint64_t all = b->done;
-        int64_t node_ns = figure_cpu_ns(b->node);
-        double count = (double)(all - done);
-        rates[steps] = count * 1e9 / (double)(now - step_ns);
+    (void)sem_init(&b->ended, 0, 0);
+    for (unsigned i = 0; i < b->in_flight; i++) {
+        uint64_t seed = 0;
+        FLY_CHECK(getrandom(&seed, sizeof seed, 0) == (ssize_t)sizeof seed);
+        fly_rng_seed(&calls[i].rng, seed);
+        calls[i].bench = b;
+        calls[i].channel = b->channels[i / CHANNEL_CALLS];
+        start(b, &calls[i]);
+    }
+    for (int64_t seconds = b->step_s; !b->over; seconds += b->step_s) {
+        const bool last = b->total == 0 && seconds >= b->seconds;
+        b->over = !wait_until(b, begin_ns + (last ? b->seconds : seconds) * 1000000000) || last;
+        const int64_t now = figure_clock_ns();
+        const int64_t node_ns = figure_cpu_ns(b->node);
+        const uint64_t all = b->done;
+        const double count = all > done ? (double)(all - done) : 1;
+        const double per_s = (double)(all - done) * 1e9 / (double)(now - step_ns);
         (void)printf("{\"seconds\":%.0f,\"vms\":%llu,\"per_s\":%.0f,\"node_cpu_us\":%.1f,"
                      "\"node_mb\":%.1f,\"slowest_ms\":%.1f}\n",
-                     (double)(now - begin_ns) / 1e9, (unsigned long long)all, rates[steps],
+                     (double)(now - begin_ns) / 1e9, (unsigned long long)all, per_s,
                      (double)(node_ns - cpu_ns) / 1e3 / count, node_mb(b),
                      (double)b->slowest_ns / 1e6);
         (void)fflush(stdout);
-        steps += steps + 1 < STEPS_MAX;
+        first_per_s = step_ns == begin_ns ? per_s : first_per_s;
         b->slowest_ns = 0;
         done = all;
         cpu_ns = node_ns;
         step_ns = now;
     }
     for (unsigned i = 0; i < b->in_flight; i++) {
-        while (sem_wait(&b->room) != 0) {
+        while (sem_wait(&b->ended) != 0) {
         }
     }
     double per_s = (double)b->done * 1e9 / (double)(figure_clock_ns() - begin_ns);
     (void)printf("{\"summary\":\"lasting\",\"vms\":%llu,\"per_s\":%.0f,\"first_per_s\":%.0f,"
                  "\"ratio\":%.3f}\n",
-                 (unsigned long long)b->done, per_s, rates[0], per_s / rates[0]);
+                 (unsigned long long)b->done, per_s, first_per_s, per_s / first_per_s);
 }
 
 enum { ADDR = 1, TOKEN, NODE, REGION, SECONDS, STEP, IN_FLIGHT, TTL, TOTAL, COUNT };
@@ -231,7 +248,7 @@ int main(int argc, char **argv)
         {"region", REGION, "R", 0, "Where", 0},
         {"seconds", SECONDS, "N", 0, "How long [600]", 0},
         {"step", STEP, "N", 0, "Seconds of a step [10]", 0},
-        {"in-flight", IN_FLIGHT, "N", 0, "Launches at a time [256]", 0},
+        {"in-flight", IN_FLIGHT, "N", 0, "Launches at a time, 128 on a connection [256]", 0},
         {"ttl", TTL, "N", 0, "Seconds that a VM lives; 0: for ever [2]", 0},
         {"count", COUNT, "N", 0, "VMs of a launch [1]", 0},
         {"total", TOTAL, "N", 0, "So many launches, instead of --seconds", 0},
@@ -242,8 +259,12 @@ int main(int argc, char **argv)
 
     (void)argp_parse(&argp, argc, argv, 0, NULL, &b);
     FLY_CHECK(b.addr != NULL && b.token != NULL && b.node != 0 && b.in_flight > 0 && b.step_s > 0);
-    open_channel(&b);
+    for (unsigned i = 0; i * CHANNEL_CALLS < b.in_flight; i++) {
+        open_channel(&b, &b.channels[i]);
+    }
     run(&b);
-    rpc_channel_close(b.channel);
+    for (unsigned i = 0; i * CHANNEL_CALLS < b.in_flight; i++) {
+        rpc_channel_close(b.channels[i]);
+    }
     return 0;
 }

@@ -175,8 +175,23 @@ static void snapshots(struct bench *b)
     free(data);
 }
 
+/* The event of a launch or an end: what a machine has left is another twentieth. */
+static void change(struct catalog *catalog, uint32_t slice, uint32_t machine, uint64_t seq,
+                   struct fly_rng *rng)
+{
+    struct event e = {.slice = slice,
+                      .seq = seq,
+                      .type = EVENT_VM_STARTED,
+                      .machine_cores_free = (uint32_t)fly_rng_below(rng, 7),
+                      .machine_memory_free_bytes = fly_rng_below(rng, 7)};
+
+    (void)snprintf(e.machine, sizeof e.machine, "m-%u-%u", slice, machine);
+    FLY_CHECK(catalog_apply(catalog, &e) == FLY_OK);
+}
+
 /* Four slices of 65,536 machines in one region, which have a twentieth of their cores and memory
- * left, in pieces of any size. The edge chooses two slices, and an owner its machine. */
+ * left, in pieces of any size. The edge chooses two slices, each time after a machine has changed,
+ * and an owner its machine. */
 static void choices(struct bench *b)
 {
     enum { SLICES = 4, CHOICES = 1000000, CORES = 64 };
@@ -206,6 +221,12 @@ static void choices(struct bench *b)
     }
     int64_t begin = cpu_ns();
     for (uint32_t i = 0; i < CHOICES; i++) {
+        change(catalog, 1 + i % SLICES, i / SLICES % MACHINES, 2 + i, &b->rng);
+    }
+    const int64_t changes_ns = cpu_ns() - begin;
+    begin = cpu_ns() + changes_ns;
+    for (uint32_t i = 0; i < CHOICES; i++) {
+        change(catalog, 1 + i % SLICES, i / SLICES % MACHINES, 2 + CHOICES + i, &b->rng);
         found += catalog_choose(catalog, "SIN", 1 + i % 6, 1 + i / 6 % 6, &b->rng, slices, 2);
     }
     put("choose_slice_us", (double)(cpu_ns() - begin) / 1e3 / CHOICES);
@@ -245,7 +266,6 @@ int main(int argc, char **argv)
     launch(&b, vms);
     before = resident_mb();
     destroy_all(&b);
-    put("finished_key_bytes", (double)(slice_memory_used(owner_state(b.owner))) / 2 / vms);
-    put("finished_growth_bytes", (resident_mb() - before) * 1e6 / vms);
+    put("finished_key_bytes", (resident_mb() - before) * 1e6 / vms);
     return 0;
 }
