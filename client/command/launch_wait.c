@@ -60,6 +60,10 @@ static enum fly_status look(struct launch_wait *wait, struct session *session)
     enum fly_status status = session_call_again(session, &rpc_edge_status, &request.base, CALL_MS,
                                                 &reply, &wait->failure);
     const Fly__V1__StatusReply *told = (const Fly__V1__StatusReply *)reply.message;
+    if (status == FLY_OK) { /* earlier tries may have failed */
+        failure_fini(&wait->failure);
+        wait->failure = (struct failure){0};
+    }
     if (status == FLY_OK && told->vm != NULL) {
         rpc_reply_fini(&wait->reply);
         rpc_reply_move(&wait->reply, &reply);

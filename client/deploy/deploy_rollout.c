@@ -216,8 +216,9 @@ static int wait_for_copy(struct deploy_rollout *r, const Fly__V1__Vm *vm)
     }
     launch_wait_init(&wait, command, vm);
     launch_wait(&wait, command, 0); /* whatever building and sending took */
-    /* it runs, and does not answer */
-    wait.code = wait.code == EXIT_TRY_AGAIN ? EXIT_ERROR : wait.code;
+    if (wait.code == EXIT_TRY_AGAIN && wait.failure.status == FLY_OK) {
+        wait.code = EXIT_ERROR; /* it runs, and does not answer */
+    }
     command->timeout_given_ms = given_ms;
     return launch_wait_end(&wait, command);
 }
@@ -237,8 +238,10 @@ static int start(struct deploy_rollout *r, struct release *release, size_t missi
                 const Fly__V1__Vm *vm = one ? result->launched->vm : result->many->vms[k];
                 if (round == 0 && code == EXIT_DONE) {
                     code = wait_for_copy(r, vm);
-                } else if (round == 1 && code != EXIT_DONE) {
-                    (void)deploy_copies_end_one(r->command, vm->id);
+                } else if (round == 1 && code != EXIT_DONE &&
+                           deploy_copies_end_one(r->command, vm->id) != EXIT_DONE) {
+                    command_say(r->command,
+                                "the new copy %s may run: the next deploy puts that right", vm->id);
                 }
             }
         }
@@ -332,6 +335,7 @@ int deploy_rollout_run(struct deploy_rollout *r)
     if (alone && wanted > 1) {
         command_usage("%s has a volume, and so one copy: two cannot have one disk", r->input->name);
     }
+    r->command->session.patient = true; /* to give up now may leave copies of two releases */
     digest(r, text);
     struct release release =
         rollout_release(copies->copies, copies->count, text,

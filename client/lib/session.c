@@ -427,7 +427,7 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
 bool session_worth_again(const struct session *session, const struct failure *failure,
                          bool was_connected)
 {
-    if (session_stopped(session) || (!failure->connected && !was_connected)) {
+    if (session_stopped(session) || !(failure->connected || was_connected || session->patient)) {
         return false;
     }
     if (failure->reason != FLY__V1__REASON__REASON_NONE) {

@@ -47,7 +47,8 @@ struct session {
     struct fly_bytes metadata;    /* goes with every call: encoded entries, borrowed */
     struct session_limits limits; /* session_limit */
     char early[ADDRESS_URL_SIZE]; /* an edge that had just started when it was asked; or empty */
-    int stop_fd; /* while it is readable this session is as good as interrupted; -1: none */
+    bool patient; /* it is amid several calls: an edge that is gone may be restarting */
+    int stop_fd;  /* while it is readable this session is as good as interrupted; -1: none */
 };
 
 /* A refusal as a person and a program need it. */
@@ -86,7 +87,8 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
                              const ProtobufCMessage *request, int64_t timeout_ms,
                              struct rpc_reply *reply, struct failure *failure);
 /* The same for calls that may be made twice: breaks and passing refusals are tried again, with
- * pauses, until the time is over. Nothing listening at the first try ends at once. */
+ * pauses, until the time is over. Nothing listening at the first try ends at once, unless the
+ * session is `patient`. */
 enum fly_status session_call_again(struct session *session, const struct rpc_method *method,
                                    const ProtobufCMessage *request, int64_t timeout_ms,
                                    struct rpc_reply *reply, struct failure *failure);

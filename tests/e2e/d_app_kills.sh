@@ -53,4 +53,19 @@ for ((n = 1; n <= kills; n++)); do
     echo "$n: $call" >>"$tmp/killed"
 done
 echo "$new of $kills deploys went through"
+
+step "the node is away for a second while a deploy waits for its copies"
+echo 'web: sleep 3; exec python3 -m http.server $PORT' >"$tmp/app/Procfile"
+light flynode 0
+revive_node a launch_victim
+wait_for "$ready_s" "the node" node_answers a
+deploys slow
+four() { flyrpc ps app --json 2>/dev/null | jq -e 'length == 4' >/dev/null || ended; }
+wait_for 60 "the new copies" four
+sleep 0.5 # between two looks, most likely
+kill9_node a
+sleep 1
+launch_victim
+wait "$deploy" || fail "$(cat "$tmp/deploy")"
+wait_for 60 "the copies of one release" whole
 stop_node a
