@@ -265,7 +265,7 @@ static void turn(struct node *n)
                       F_STR("reason", "the log does not close: its disk owes an answer"));
         _exit(1); /* everything acknowledged is on the disk; nothing here can wait any longer */
     }
-    if (n->phase == CLOSING && !n->etcd_closing) {
+    if (n->phase == CLOSING) {
         const uint64_t left_ms = (uint64_t)(n->close_until_ms - now.boot_ms);
         FLY_CHECK(uv_timer_start(&n->timer, n->timer.timer_cb, left_ms, 0) == 0);
         let_go_of_logs(n);

@@ -7,7 +7,7 @@
 #include "node/council/seating_parts.h"
 #include "proto/base/log.h"
 
-enum { ASK_MS = 4000, LEAVE_ASK_MS = 700 };
+enum { ASK_MS = 4000, LEAVE_ASK_MS = 700, LEAVE_PAUSE_MS = 100 };
 
 static void begin(struct seating *s, enum seating_asks what, int64_t now_ms)
 {
@@ -19,7 +19,7 @@ static void begin(struct seating *s, enum seating_asks what, int64_t now_ms)
 static void done(struct seating *s, int64_t pause_ms)
 {
     s->asks = SEATING_IDLE;
-    s->next_ms = host_now().boot_ms + pause_ms;
+    s->next_ms = host_now().boot_ms + (s->leaves && pause_ms > 0 ? LEAVE_PAUSE_MS : pause_ms);
 }
 
 void ask_give_up(struct seating *s, int64_t now_ms)

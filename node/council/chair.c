@@ -198,6 +198,7 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
         s->leaves = true;
         s->leave_until_ms = now_ms + LEAVE_MS;
         s->listed_ms = INT64_MIN;
+        s->next_ms = now_ms;
     }
     if (now_ms >= s->leave_until_ms || seats_at(s->config.directory, 0) == NULL) {
         return false;
@@ -209,6 +210,9 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
     ask_give_up(s, now_ms);
     if (member_seat(s->member) == 0) {
         return false;
+    }
+    if (now_ms < s->next_ms) { /* etcd refuses for 5 s after a member has come back */
+        return true;
     }
     if (s->asks == SEATING_IDLE && s->listed_ms == INT64_MIN) {
         ask_list(s, now_ms);

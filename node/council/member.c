@@ -24,6 +24,7 @@
 enum {
     PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
     PAUSE_MAX_MS = 10000,
+    END_MS = 3000,   /* for it to end when it is told to */
     GOOD_MS = 30000, /* pauses begin anew */
     FILE_MAX = ROSTER_TEXT_SIZE + 128,
     LOG_MAX = 4 << 20,
@@ -106,6 +107,14 @@ static void finish(struct member *m)
     }
 }
 
+static void on_timer_closed(uv_handle_t *timer)
+{
+    struct member *m = timer->data;
+
+    m->open--;
+    finish(m);
+}
+
 /* --- the process --- */
 
 static void start(struct member *m);
@@ -115,14 +124,29 @@ static void on_again(uv_timer_t *timer)
     start(timer->data);
 }
 
+static void on_too_slow(uv_timer_t *timer)
+{
+    struct member *m = timer->data;
+
+    (void)uv_process_kill(&m->process, SIGKILL); /* its log is made for that */
+}
+
+/* An etcd that is starting may never come to its SIGTERM. */
+static void end(struct member *m)
+{
+    (void)uv_process_kill(&m->process, SIGTERM);
+    FLY_CHECK(uv_timer_start(&m->again, on_too_slow, END_MS, 0) == 0);
+}
+
 static void on_process_closed(uv_handle_t *process)
 {
     struct member *m = process->data;
 
     m->open--;
     m->runs = false;
+    (void)uv_timer_stop(&m->again);
     if (m->closing) {
-        finish(m);
+        uv_close((uv_handle_t *)&m->again, on_timer_closed);
         return;
     }
     const int64_t now_ms = (int64_t)uv_now(m->config.loop);
@@ -214,6 +238,7 @@ static void start(struct member *m)
     m->began_ms = (int64_t)uv_now(m->config.loop);
     m->process.data = m;
     m->runs = true;
+    (void)uv_timer_stop(&m->again); /* a new seat may come during a pause */
     m->open++;
     const int wrong = run(m, log);
     if (log >= 0) {
@@ -273,7 +298,7 @@ static void begin_anew(struct member *m)
     fly_log_info("member.seat", F_U64("seat", m->seat), F_STR("members", m->members));
     m->pause_ms = 0;
     if (m->runs) { /* what runs has another seat */
-        (void)uv_process_kill(&m->process, SIGTERM);
+        end(m);
     } else {
         start(m);
     }
@@ -394,22 +419,15 @@ static void on_doors_closed(void *user)
     finish(m);
 }
 
-static void on_timer_closed(uv_handle_t *timer)
-{
-    struct member *m = timer->data;
-
-    m->open--;
-    finish(m);
-}
-
 void member_close(struct member *m, void (*closed)(void *user), void *user)
 {
     m->closing = true;
     m->closed = closed;
     m->closed_user = user;
-    uv_close((uv_handle_t *)&m->again, on_timer_closed);
     doors_close(m->doors, on_doors_closed, m);
     if (m->runs) {
-        (void)uv_process_kill(&m->process, SIGTERM);
+        end(m);
+    } else {
+        uv_close((uv_handle_t *)&m->again, on_timer_closed);
     }
 }
