@@ -64,8 +64,9 @@ struct work_lack {
 /* How far the jobs were looked through for such data (front_work_sweep.c). */
 struct work_sweep {
     int64_t due_ms;
-    bool again;  /* soon: not all was told, or done */
-    uint32_t at; /* of work_slices */
+    bool again;       /* soon: not all was told, or done */
+    uint32_t serving; /* members, when it was last looked */
+    uint32_t at;      /* of work_slices */
     uint32_t slice;
     uint32_t slot;
     bool looked; /* at all jobs of the slice; `used` is what they have */

@@ -14,6 +14,7 @@
 enum {
     SWEEP_MS = 600000,
     AGAIN_MS = 10000,  /* when not all was told, or done */
+    CHANGED_MS = 1000, /* after a node has come or gone */
     SLOTS = 4096,      /* jobs looked at in one turn */
     PART_REFS = 20000, /* told in one message */
     TELL_MS = 30000,
@@ -251,11 +252,27 @@ static void next_slice(struct work_sweep *s)
     s->used_count = 0;
 }
 
+/* Who comes may have what was missing, or lack it; who goes takes copies along. */
+static void look_at_members(struct work_sweep *s, const struct directory *d, int64_t now_ms)
+{
+    uint32_t serving = 0;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        serving += directory_serves(&d->members[i]);
+    }
+    if (serving != s->serving) {
+        s->serving = serving;
+        s->again = true;
+        s->due_ms = s->due_ms < now_ms + CHANGED_MS ? s->due_ms : now_ms + CHANGED_MS;
+    }
+}
+
 void work_sweep_turn(struct front_work *w, struct owner_now now)
 {
     struct work_sweep *s = &w->sweep;
     uint32_t slices[WORK_SLICES_MAX];
 
+    look_at_members(s, w->front->config.directory, now.boot_ms);
     if (now.boot_ms < s->due_ms || !w->front->open || w->front->stopping || s->lack_count > 0) {
         return;
     }

@@ -55,9 +55,9 @@ for name in p1 p2; do
 done
 two_copies() { [ "$(find "$tmp"/p?/state/work -name "$sum" | wc -l)" -eq 2 ]; }
 rm -f "$tmp"/p1/state/work/*/"$sum"
-for k in 1 2; do
-    peer start_member "p$k" "$k"
-done
+peer start_member p1 1
+sleep 1 # where the queue is its own, it has asked for the copy in vain by now
+peer start_member p2 2
 wait_for 60 "two copies" two_copies
 
 step "a job of a queue whose node is away: try again, and nothing is lost"
