@@ -13,8 +13,7 @@
 struct past_copy {
     uint8_t *data; /* NULL: none */
     size_t size;
-    size_t
-        max; /* the memory serves the next copy too: fresh pages would stop the loop for longer */
+    size_t max; /* kept for the next copy: fresh pages would stop the loop for longer */
 };
 
 /* On the loop: costs a copy of the ring. */
