@@ -121,7 +121,7 @@ const struct gossip_member *front_owner_away(struct front *f, const struct rpc_c
         return NULL;
     }
     peer_token_hash(token, hash);
-    return router_present(f->config.router, &owner->credential.id, token, hash, host_now().boot_ms)
+    return links_present(f->config.links, &owner->credential.id, token, hash, host_now().boot_ms)
                ? owner
                : NULL;
 }

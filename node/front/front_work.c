@@ -53,8 +53,8 @@ static const struct gossip_member *leader_away(struct front_work *w, const struc
         return NULL;
     }
     peer_token_hash(token, hash);
-    return router_present(w->front->config.router, &owner->credential.id, token, hash,
-                          host_now().boot_ms)
+    return links_present(w->front->config.links, &owner->credential.id, token, hash,
+                         host_now().boot_ms)
                ? owner
                : NULL;
 }

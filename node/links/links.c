@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/slice.rpc.h"
 #include "node/folder/renewal.h"
 #include "node/links/link_hello.h"
 #include "proto/base/check.h"
@@ -37,8 +38,7 @@ struct link {
     int64_t until_ms;        /* wall: what was shown there is good for so long */
     int64_t retry_ms;        /* DOWN: not before */
     int64_t pause_ms;
-    uint32_t presented_next;
-    uint32_t presented_count;
+    uint64_t presented_count; /* on this connection; the last of them: */
     uint8_t presented[LINK_PRESENTED_MAX][TOKEN_HASH_SIZE];
 };
 
@@ -395,37 +395,37 @@ bool links_open(struct links *l, const struct node_id *id)
     return k != NULL && k->state == LINK_OPEN;
 }
 
-bool links_presented(struct links *l, const struct node_id *id,
-                     const uint8_t hash[static TOKEN_HASH_SIZE])
+/* One that was refused is not known there: all are shown again. */
+static void presented(void *user, uint64_t context, struct rpc_reply *reply)
 {
+    struct link *k = user;
+
+    (void)context;
+    if (reply->status != FLY_OK) {
+        k->presented_count = 0;
+    }
+    rpc_reply_fini(reply);
+}
+
+bool links_present(struct links *l, const struct node_id *id, const char *token,
+                   const uint8_t hash[static TOKEN_HASH_SIZE], int64_t now_ms)
+{
+    const struct rpc_call_options options = {.timeout_ms = 0}; /* calls behind it may wait long */
+    Fly__V1__PresentRequest q = FLY__V1__PRESENT_REQUEST__INIT;
     struct link *k = link_find(l, id);
 
-    if (k == NULL || k->state != LINK_OPEN) {
-        return false;
-    }
-    for (uint32_t i = 0; i < k->presented_count; i++) {
+    for (size_t i = 0; k != NULL && i < k->presented_count && i < LINK_PRESENTED_MAX; i++) {
         if (memcmp(k->presented[i], hash, TOKEN_HASH_SIZE) == 0) {
             return true;
         }
     }
-    uint32_t at = k->presented_count < LINK_PRESENTED_MAX
-                      ? k->presented_count++
-                      : k->presented_next++ % LINK_PRESENTED_MAX;
-    memcpy(k->presented[at], hash, TOKEN_HASH_SIZE);
-    return false;
-}
-
-void links_forget_presented(struct links *l, const struct node_id *id,
-                            const uint8_t hash[static TOKEN_HASH_SIZE])
-{
-    struct link *k = link_find(l, id);
-
-    for (uint32_t i = 0; k != NULL && i < k->presented_count; i++) {
-        if (memcmp(k->presented[i], hash, TOKEN_HASH_SIZE) == 0) {
-            memcpy(k->presented[i], k->presented[--k->presented_count], TOKEN_HASH_SIZE);
-            return;
-        }
+    q.token = (char *)token;
+    if (k == NULL || links_call(l, id, &rpc_slice_present, &q.base, &options, now_ms, presented, k,
+                                0) != FLY_OK) {
+        return false;
     }
+    memcpy(k->presented[k->presented_count++ % LINK_PRESENTED_MAX], hash, TOKEN_HASH_SIZE);
+    return true;
 }
 
 void links_close(struct links *l)

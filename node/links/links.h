@@ -22,7 +22,9 @@ struct link_mail;
 enum {
     LINKS_MAX = DIRECTORY_MEMBERS_MAX,
     LINK_CALLS_MAX = 16384,
-    LINK_PRESENTED_MAX = 256,
+    /* The other node keeps the 256 that were used last. Since the oldest of these was shown, fewer
+     * than that can have been used: so it has them all. */
+    LINK_PRESENTED_MAX = 128,
     LINK_STREAM_WINDOW = 262144, /* bytes that the other node may send ahead */
     LINK_PAUSE_MS = 50,          /* before a link that failed is tried again; doubles */
     LINK_PAUSE_MAX_MS = 500,
@@ -72,11 +74,10 @@ bool links_stream_open(struct links *l, const struct node_id *id, const struct r
                        const struct rpc_call_options *options, struct links_stream *s);
 /* One that is closed is fine. */
 void links_stream_close(struct links_stream *s);
-/* Whether the token was shown on the link as it stands now; marks it as shown. */
-bool links_presented(struct links *l, const struct node_id *id,
-                     const uint8_t hash[static TOKEN_HASH_SIZE]);
-void links_forget_presented(struct links *l, const struct node_id *id,
-                            const uint8_t hash[static TOKEN_HASH_SIZE]);
+/* Shows a user's token (peer_token_hash) to a node, unless it was on this connection; the calls
+ * behind it name its hash. False: not connected. */
+bool links_present(struct links *l, const struct node_id *id, const char *token,
+                   const uint8_t hash[static TOKEN_HASH_SIZE], int64_t now_ms);
 /* Letters MAIL_LINK and MAIL_REPLY of the mailbox. */
 void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now_ms);
 

@@ -142,9 +142,6 @@ static void refused(struct router *r, const struct flight *f, const struct rpc_r
 {
     Fly__V1__Reason reason = reason_of(reply);
 
-    if (reason == FLY__V1__REASON__REASON_TOKEN_UNKNOWN && f->has_token) {
-        links_forget_presented(r->config.links, &f->node, f->token_hash);
-    }
     if (final_refusal(reply, reason)) {
         const struct owner_answer answer = {.ticket = f->ticket,
                                             .kind = f->kind,
@@ -206,31 +203,6 @@ void router_members(struct router *r, struct owner_now now)
     }
 }
 
-static void present_done(void *user, uint64_t context, struct rpc_reply *reply)
-{
-    (void)user; /* a token that was not taken shows itself in the call behind it: TOKEN_UNKNOWN */
-    (void)context;
-    rpc_reply_fini(reply);
-}
-
-bool router_present(struct router *r, const struct node_id *node, const char *token,
-                    const uint8_t hash[static TOKEN_HASH_SIZE], int64_t now_ms)
-{
-    Fly__V1__PresentRequest q = FLY__V1__PRESENT_REQUEST__INIT;
-
-    if (links_presented(r->config.links, node, hash)) {
-        return true;
-    }
-    q.token = (char *)token;
-    const struct rpc_call_options options = {.timeout_ms = ROUTER_CALL_MS};
-    if (links_call(r->config.links, node, &rpc_slice_present, &q.base, &options, now_ms,
-                   present_done, r, 0) != FLY_OK) {
-        links_forget_presented(r->config.links, node, hash);
-        return false;
-    }
-    return true;
-}
-
 /* Whoever waits for the call may have no time left: then an owner must not begin it. What ends
  * something that was begun must get there all the same. */
 static struct rpc_call_options options_of(enum owner_call_kind kind, const struct rpc_call *parent)
@@ -287,7 +259,7 @@ static bool call_away(struct router *r, uint32_t to, const struct owner_call *ca
                          .has_token = token != NULL};
     if (token != NULL) {
         peer_token_hash(token, f->token_hash);
-        if (!router_present(r, &f->node, token, f->token_hash, now.boot_ms)) {
+        if (!links_present(r->config.links, &f->node, token, f->token_hash, now.boot_ms)) {
             return false;
         }
     }

@@ -59,10 +59,6 @@ void router_members(struct router *r, struct owner_now now);
  * goes on; its deadline bounds what begins something, but not what brings it to its end. */
 bool router_call(struct router *r, uint32_t to, const struct owner_call *call, const char *token,
                  const struct rpc_call *parent, struct owner_now now);
-/* Shows a user's token (peer_token_hash) to a node, unless it was; the calls behind it name its
- * hash. False: not connected. */
-bool router_present(struct router *r, const struct node_id *node, const char *token,
-                    const uint8_t hash[static TOKEN_HASH_SIZE], int64_t now_ms);
 /* What another node asks the owner here. It must be attached; `answer` will be called. */
 void router_call_here(struct router *r, uint32_t tag, const struct owner_call *call,
                       struct owner_now now);

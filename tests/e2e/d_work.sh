@@ -39,6 +39,26 @@ done
 expect_exit 0 flyrpc work list --status worked --json
 expect_json 'length == 9'
 
+step "a token that a peer is shown while it stands still is good there afterwards"
+use_edges run,read e2
+freeze p2
+run flyrpc work stats --timeout 3s &
+sleep 1.3
+thaw p2
+wait $!
+expect_exit 0 flyrpc work stats
+
+step "and so is one that waited while 255 others came, and an older one was used"
+older=$FLYRPC_TOKEN
+use_edges run,read e2
+waited=$FLYRPC_TOKEN
+expect_exit 0 flyrpc work stats
+FLYRPC_TOKEN=$older expect_exit 0 flyrpc work stats
+for ((i = 0; i < 255; i++)); do
+    FLYRPC_TOKEN=$(token_of p1 read) expect_exit 0 flyrpc work stats
+done
+FLYRPC_TOKEN=$waited expect_exit 0 flyrpc work stats
+
 step "data that is too large for the log lies at both peers, and comes back whole"
 head -c 700000 /dev/urandom >"$tmp/large"
 id=$(flyrpc work put q0 <"$tmp/large") || fail "it was not taken"
