@@ -470,7 +470,8 @@ static void begin_drain(struct node *n)
     atomic_store(&n->serving, false);
     node_builtin_shutdown(n);
     node_tell(n);
-    if (n->server != NULL) {
+    /* a member gives up its seat only while the others can reach it */
+    if (n->server != NULL && !seating_sits(n->seating)) {
         rpc_server_drain(n->server);
     }
     front_stop(n->front);

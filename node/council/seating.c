@@ -187,6 +187,11 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     }
 }
 
+bool seating_sits(const struct seating *s)
+{
+    return s != NULL && s->member != NULL && member_seat(s->member) != 0;
+}
+
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {

@@ -51,6 +51,8 @@ bool seating_call(struct seating *s, const struct directory *directory, uint32_t
                   struct rpc_call *call);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
+/* It has a member. NULL is fine. */
+bool seating_sits(const struct seating *s);
 /* The node stops: true until it can do so without harm to the others. NULL is fine. */
 bool seating_leaving(struct seating *s, int64_t now_ms);
 /* closed() follows from the loop. */

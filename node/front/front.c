@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/exec/exec.h"
@@ -263,7 +264,7 @@ bool front_admits(struct front *f, struct rpc_call *call, struct owner_now now)
     if (too_often(f, call, now)) {
         return false;
     }
-    if (f->stopping) {
+    if (f->stopping && rpc_call_method(call) != &rpc_council_carry) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
                     "the node is stopping");
         refusal_turn_away(call, &r);

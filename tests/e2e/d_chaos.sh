@@ -350,11 +350,6 @@ jq -s '[.[] | select(.type != "reset")] | group_by([.slice, .incarnation]) |
 watched=$(jq -s 'map(select(.type == "vm_started")) | length' "$tmp/watched")
 
 step "the auditor finds all that they were told in the logs, and nothing else"
-if [ -n "$own" ]; then # it reads folders; that peers take their logs home when they stop is d_replicas.sh's to show
-    settle local
-    at_home() { ! grep -qs "^etcd members" "$tmp"/[123]/state/slices/*/moved; }
-    wait_for 60 "their logs to be at home" at_home
-fi
 for node in "${edges[@]}" "${peers[@]}"; do
     node_stop "$node"
 done

@@ -75,6 +75,8 @@ serves() { launch --timeout 1s >"$out" 2>"$err" </dev/null; }
 step "two are switched off, one after the other: the last one goes on"
 stop_node p3
 wait_for "$ready_s" "a launch" serves
+# its member starts anew while it stops: the other one must reach it again
+pkill -KILL -P "${node_pid[p2]}" -x etcd || fail "p2 has no member"
 stop_node p2
 wait_for "$ready_s" "a launch" serves
 
