@@ -60,7 +60,7 @@ static const struct command_entry commands[] = {
     {"invite", command_invite, "Let a person in: one word to sign in with, once"},
     {"login", command_login, "Sign in with such a word"},
     {"context", command_context, "The clusters you signed in to: list, use, remove"},
-    {"token", command_token, "Access tokens: create, list, revoke, inspect"},
+    {"token", command_token, "Access tokens: create, narrow, list, revoke, inspect"},
     {"rpc", command_rpc, "Any method of any server: list, describe, call; metrics, health"},
     {"version", command_version, "Version of this program and of the edge"},
 };

@@ -7,7 +7,7 @@
 #include "client/lib/text.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/wire/token_claims.h"
+#include "proto/wire/token_chain.h"
 
 static int fail(struct command *command, const struct fly_error *error)
 {
@@ -20,13 +20,9 @@ static int fail(struct command *command, const struct fly_error *error)
 /* What a context's token says of itself; zero when it says nothing. */
 static struct token_claims claims_of(const struct settings *settings)
 {
-    static struct token token;
     struct token_claims claims = {.scopes = 0};
-    struct fly_error error;
 
-    if (token_peek(settings->token, strlen(settings->token), &token, &error) == FLY_OK) {
-        (void)token_claims_decode(token.payload, token.payload_size, &claims, &error);
-    }
+    (void)token_claims_peek(settings->token, &claims);
     return claims;
 }
 

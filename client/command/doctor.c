@@ -14,7 +14,7 @@
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/wire/token_claims.h"
+#include "proto/wire/token_chain.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500, DISK_PERCENT_MIN = 10, WORDS_SIZE = 512 };
 
@@ -260,13 +260,9 @@ static void look_at_disk(struct doctor *d)
 
 static void look_at_token(struct doctor *d, int64_t now_ms)
 {
-    static struct token token;
     struct token_claims claims;
-    struct fly_error error;
-    const char *text = d->command->settings.token;
 
-    if (token_peek(text, strlen(text), &token, &error) != FLY_OK ||
-        token_claims_decode(token.payload, token.payload_size, &claims, &error) != FLY_OK) {
+    if (!token_claims_peek(d->command->settings.token, &claims)) {
         return;
     }
     int64_t left_ms = claims.expires_ms > now_ms ? claims.expires_ms - now_ms : 0;

@@ -13,6 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/wire/token_chain.h"
 
 enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
 
@@ -59,14 +60,10 @@ static void take_invite(int key, const char *value, void *user)
 /* All that the caller's own token may, but admin. */
 static uint32_t own_scopes(const char *text)
 {
-    static struct token token;
-    struct token_claims claims;
-    struct fly_error error;
+    struct token_claims claims = {.scopes = TOKEN_SCOPE_ALL};
 
-    return token_peek(text, strlen(text), &token, &error) == FLY_OK &&
-                   token_claims_decode(token.payload, token.payload_size, &claims, &error) == FLY_OK
-               ? claims.scopes & ~(uint32_t)TOKEN_SCOPE_ADMIN
-               : TOKEN_SCOPE_ALL & ~(uint32_t)TOKEN_SCOPE_ADMIN;
+    (void)token_claims_peek(text, &claims);
+    return claims.scopes & ~(uint32_t)TOKEN_SCOPE_ADMIN;
 }
 
 static void put_invite(const struct command *command, const char *scope,

@@ -9,8 +9,9 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
+#include "proto/wire/token_chain.h"
 
-enum { KEY_STATE = 1, KEY_SCOPE, KEY_TTL, KEY_SUB };
+enum { KEY_STATE = 1, KEY_SCOPE, KEY_TTL, KEY_SUB, KEY_REGION };
 
 #define TTL_DEFAULT_MS (INT64_C(3600) * 1000)
 #define SUBJECT_DEFAULT "admin"
@@ -31,6 +32,7 @@ struct create_input {
     uint32_t scopes;
     int64_t ttl_ms;
     const char *subject;
+    char region[TOKEN_REGION_SIZE];
 };
 
 static bool read_scopes(const char *value, uint32_t *out)
@@ -79,6 +81,9 @@ static void take_create(int key, const char *value, void *user)
         if (!fly_duration_parse(value, &input->ttl_ms)) {
             command_usage("--ttl: '%.40s' is not a time such as 30m, 1h or 7d", value);
         }
+        break;
+    case KEY_REGION:
+        command_region(value, input->region, sizeof input->region);
         break;
     default:
         input->subject = value;
@@ -198,6 +203,68 @@ static int create(int argc, char **argv)
     return command_end(&command, code);
 }
 
+static const struct argp_option narrow_options[] = {
+    {"scope", KEY_SCOPE, "LIST", 0, "Only these of its scopes, with commas", 0},
+    {"region", KEY_REGION, "CODE", 0, "Launches and touches VMs only there", 0},
+    {"ttl", KEY_TTL, "TIME", 0, "How long it is valid at most, such as 30m, 1h, 7d (1h)", 0},
+    {0},
+};
+
+/* Whoever asks for more than the token has is told so, and does not get less. */
+static struct token_limits limits_for(const struct token_chain *own, const struct create_input *in)
+{
+    struct token_limits limits = {.scopes = in->scopes != 0 ? in->scopes : own->claims.scopes,
+                                  .expires_ms = fly_clock_wall_ms() + in->ttl_ms};
+    char lacks[TOKEN_SCOPES_TEXT_SIZE];
+
+    (void)fly_copy_string(limits.region, sizeof limits.region,
+                          in->region[0] != '\0' ? in->region : own->region);
+    token_scopes_format(limits.scopes & ~own->claims.scopes, ',', lacks);
+    if (lacks[0] != '\0') {
+        command_usage("--scope: the token lacks %s", lacks);
+    }
+    if (own->region[0] != '\0' && strcmp(own->region, limits.region) != 0) {
+        command_usage("--region: the token is for %s alone", own->region);
+    }
+    if (limits.region[0] != '\0' && (in->scopes & TOKEN_SCOPE_ADMIN) != 0) {
+        command_usage("the scope admin is about the whole cluster: leave it out, or --region");
+    }
+    return limits;
+}
+
+static int narrow(int argc, char **argv)
+{
+    struct create_input input = {.ttl_ms = TTL_DEFAULT_MS};
+    const struct command_spec spec = {
+        .name = "flyrpc token narrow",
+        .doc = "Prints a token that may less than yours, without asking any node.\v"
+               "Example: flyrpc token narrow --scope launch,read --region SIN --ttl 1h\n"
+               "Yours cannot be had from it. It ends when yours does, by time or by revocation.",
+        .options = narrow_options,
+        .take = take_create,
+        .user = &input,
+    };
+    static struct token_chain chain;
+    char text[TOKEN_TEXT_MAX + 1];
+    struct fly_error error = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    const char *own = command.settings.token;
+    if (own[0] == '\0') {
+        command_usage("nobody is signed in here: 'flyrpc login', or give --token");
+    }
+    if (token_chain_peek(own, strlen(own), &chain, &error) != FLY_OK) {
+        return command_end(&command, fail_with(&command, &error, EXIT_USAGE));
+    }
+    const struct token_limits limits = limits_for(&chain, &input);
+    if (token_chain_narrow(&chain, &limits, text, &error) != FLY_OK) {
+        return command_end(&command, fail_with(&command, &error, EXIT_USAGE));
+    }
+    put_created(&command, &chain.claims, text);
+    return command_end(&command, EXIT_DONE);
+}
+
 static void put_line(const char *key, const char *value)
 {
     char clean[1024];
@@ -233,8 +300,7 @@ static int inspect(int argc, char **argv)
         .words_max = 1,
         .local = true,
     };
-    static struct token token;
-    struct token_claims claims;
+    static struct token_chain chain;
     struct token_key_id kid = {.text = ""};
     char text[SETTINGS_TOKEN_SIZE];
     struct fly_error error = {0};
@@ -243,20 +309,26 @@ static int inspect(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     (void)fly_copy_string(text, sizeof text, command.words[0]);
     fly_bare_token(text);
-    if (token_peek(text, strlen(text), &token, &error) != FLY_OK ||
-        token_claims_decode(token.payload, token.payload_size, &claims, &error) != FLY_OK) {
+    if (token_chain_peek(text, strlen(text), &chain, &error) != FLY_OK) {
         return command_end(&command, fail_with(&command, &error, EXIT_USAGE));
     }
-    (void)token_footer_decode(token.footer, token.footer_size, &kid);
+    const struct token_claims claims = chain.claims;
+    (void)token_footer_decode(chain.links[0].footer, chain.links[0].footer_size, &kid);
     bool expired = claims.expires_ms <= fly_clock_wall_ms();
     if (command.json) {
         json_t *object = shape_claims(&claims);
         set(object, "expired", json_boolean(expired));
         set(object, "key_id", kid.text[0] != '\0' ? json_string(kid.text) : json_null());
+        set(object, "narrowed", json_boolean(chain.count > 1));
+        set(object, "region", chain.region[0] != '\0' ? json_string(chain.region) : json_null());
         set(object, "verified", json_false());
         command_put_json(object);
     } else {
         put_claims(&claims, kid.text, expired);
+        if (chain.count > 1) {
+            put_line("narrowed", "yes");
+            put_line("region", chain.region[0] != '\0' ? chain.region : "any");
+        }
         command_say(&command, "not verified");
     }
     return command_end(&command, EXIT_DONE);
@@ -266,6 +338,7 @@ int command_token(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
         {"create", create, "Make a token"},
+        {"narrow", narrow, "Pass on a part of yours, without any node"},
         {"list", token_list, "Tokens that were made, and those that were revoked"},
         {"revoke", token_revoke, "End a token, or all of a person"},
         {"inspect", inspect, "Show what a token says"},

@@ -8,17 +8,9 @@
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/wire/token_chain.h"
 
 enum { KEY_SUBJECT = 1, KEY_KEY, ID_MIN = 4 };
-
-static bool read_claims(const char *text, struct token_claims *out)
-{
-    static struct token token;
-    struct fly_error error;
-
-    return token_peek(text, strlen(text), &token, &error) == FLY_OK &&
-           token_claims_decode(token.payload, token.payload_size, out, &error) == FLY_OK;
-}
 
 int token_ask_edge(struct command *command, const char *subject, uint32_t scopes, int64_t ttl_ms,
                    char out[static TOKEN_TEXT_MAX + 1], struct token_claims *claims)
@@ -31,7 +23,7 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
     int code = EXIT_DONE;
 
     if (subject == NULL) {
-        if (!read_claims(command->settings.token, &own)) {
+        if (!token_claims_peek(command->settings.token, &own)) {
             command_usage("--sub is missing: nobody is signed in here");
         }
         subject = own.subject;
@@ -49,7 +41,7 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
         code = command_fail(command, &failure);
     } else if (!fly_copy_string(out, TOKEN_TEXT_MAX + 1,
                                 ((const Fly__V1__LoginReply *)reply.message)->token) ||
-               !read_claims(out, claims)) {
+               !token_claims_peek(out, claims)) {
         code = command_fail_text(command, "the edge answered with what is no token");
     }
     rpc_reply_fini(&reply);
@@ -195,7 +187,11 @@ static void take_word(const char *word, char id[static TOKEN_ID_SIZE])
 
     (void)fly_copy_string(text, sizeof text, word);
     fly_bare_token(text);
-    if (read_claims(text, &claims)) {
+    if (strchr(text, '~') != NULL && token_claims_peek(text, &claims)) {
+        command_usage("this token was narrowed from %s, and ends only together with that one: "
+                      "revoke it by that id",
+                      claims.id);
+    } else if (token_claims_peek(text, &claims)) {
         (void)fly_copy_string(id, TOKEN_ID_SIZE, claims.id);
     } else if (strlen(word) < ID_MIN || !fly_copy_string(id, TOKEN_ID_SIZE, word)) {
         command_usage("'%.80s' is no id of a token: 'flyrpc token list' shows them", word);

@@ -7,6 +7,7 @@
 #include "client/lib/running.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/wire/token.h"
+#include "proto/wire/token_chain.h"
 
 enum { PAGE_SIZE = 1000, RESTARTS_MAX = 3 /* without ever being well */ };
 
@@ -94,15 +95,10 @@ int deploy_each_vm(struct command *command, const char *prefix,
 /* What the token says of itself, which the edge will judge; all zero: nothing that can be read. */
 static struct token_claims read_token(const struct command *command)
 {
-    static struct token token;
-    const char *text = command->settings.token;
     struct token_claims claims = {.scopes = 0};
-    struct fly_error error;
 
-    return token_peek(text, strlen(text), &token, &error) == FLY_OK &&
-                   token_claims_decode(token.payload, token.payload_size, &claims, &error) == FLY_OK
-               ? claims
-               : (struct token_claims){.scopes = 0};
+    (void)token_claims_peek(command->settings.token, &claims);
+    return claims;
 }
 
 uint32_t deploy_scopes(const struct command *command)

@@ -9,7 +9,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/wire/token.h"
-#include "proto/wire/token_claims.h"
+#include "proto/wire/token_chain.h"
 
 void session_limit(struct session *session, int64_t time_ms, uint64_t bytes)
 {
@@ -71,14 +71,11 @@ void session_say_time_over(const struct session *session, struct failure *failur
 static bool doubts_time(const struct session *session, const struct failure *failure)
 {
     int64_t now_ms = fly_clock_wall_ms();
-    struct token token;
     struct token_claims claims;
 
     return (failure->reason == FLY__V1__REASON__REASON_TOKEN_EXPIRED ||
             failure->reason == FLY__V1__REASON__REASON_TOKEN_INVALID) &&
-           session->token != NULL &&
-           token_peek(session->token, strlen(session->token), &token, NULL) == FLY_OK &&
-           token_claims_decode(token.payload, token.payload_size, &claims, NULL) == FLY_OK &&
+           session->token != NULL && token_claims_peek(session->token, &claims) &&
            claims.not_before_ms <= now_ms && now_ms < claims.expires_ms;
 }
 

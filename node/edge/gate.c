@@ -227,19 +227,16 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
                                      const char *text, size_t size, const uint8_t *hash,
                                      struct gate_peer *out, struct gate_refusal *refusal)
 {
-    struct token token;
-    struct token_claims claims;
+    struct token_chain chain;
     struct fly_error error;
 
-    if (token_peek(text, size, &token, &error) != FLY_OK) {
+    if (token_chain_peek(text, size, &chain, &error) != FLY_OK) {
         return refuse_invalid(gate, error.text, refusal);
     }
-    const struct token_public_key *issuer = find_issuer(gate, &token);
+    const struct token_claims claims = chain.claims;
+    const struct token_public_key *issuer = find_issuer(gate, &chain.links[0]);
     if (issuer == NULL) {
         return refuse_invalid(gate, "token: its issuer's key is not one of this cluster", refusal);
-    }
-    if (token_claims_decode(token.payload, token.payload_size, &claims, &error) != FLY_OK) {
-        return refuse_invalid(gate, error.text, refusal);
     }
     if (claims.expires_ms - claims.issued_ms > GATE_LIFETIME_MAX_MS) {
         return refuse_invalid(gate, "token: lives longer than a year", refusal);
@@ -250,13 +247,15 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     if (status != FLY_OK) {
         return status;
     }
-    if (!take_check(gate, address, now_ms)) {
-        gate->stats.refused_rate++;
-        return refuse(refusal, FLY_RESOURCE_EXHAUSTED, GATE_RATE,
-                      "too many new tokens at once; try this one again");
+    for (size_t i = 0; i < chain.count; i++) {
+        if (!take_check(gate, address, now_ms)) {
+            gate->stats.refused_rate++;
+            return refuse(refusal, FLY_RESOURCE_EXHAUSTED, GATE_RATE,
+                          "too many new tokens at once; try this one again");
+        }
     }
     gate->stats.verified++;
-    if (!token_signed_by(&token, issuer, implicit_of(gate))) {
+    if (!token_chain_signed_by(&chain, issuer, implicit_of(gate))) {
         put_bad(gate, hash);
         return refuse_invalid(gate, "token: not signed by this issuer for this cluster", refusal);
     }
@@ -266,6 +265,8 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     out->issued_ms = claims.issued_ms;
     out->expires_ms = claims.expires_ms;
     out->issuer = (uint8_t)(issuer - gate->config.issuers);
+    out->narrowed = chain.count > 1;
+    memcpy(out->region, chain.region, sizeof out->region);
     put_good(gate, hash, valid_from_ms, out);
     return FLY_OK;
 }

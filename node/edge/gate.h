@@ -27,7 +27,7 @@
 #include "node/edge/token_book.h"
 #include "proto/base/status.h"
 #include "proto/wire/token.h"
-#include "proto/wire/token_claims.h"
+#include "proto/wire/token_chain.h"
 
 enum {
     GATE_ISSUERS_MAX = 4,
@@ -65,7 +65,9 @@ struct gate_peer {
     uint32_t scopes;        /* set of enum token_scope */
     int64_t issued_ms;
     int64_t expires_ms;
-    uint8_t issuer; /* which of the gate's keys signed it */
+    uint8_t issuer;                 /* which of the gate's keys signed it */
+    bool narrowed;                  /* by a holder: it makes no other tokens */
+    char region[TOKEN_REGION_SIZE]; /* its VMs are only there; "": anywhere */
 };
 
 struct gate_config {

@@ -307,7 +307,9 @@ static bool edge_call(struct front *f, struct rpc_call *call, struct owner_now n
     } else if (method == &rpc_edge_images || method == &rpc_edge_prune_images) {
         front_images(f, call);
     } else if (method == &rpc_edge_volumes || method == &rpc_edge_change_volume) {
-        front_volumes(f, call);
+        if (method == &rpc_edge_volumes || front_may_be_in(call, front_user(call), "")) {
+            front_volumes(f, call);
+        }
     } else if (method == &rpc_edge_releases || method == &rpc_edge_drop_releases) {
         front_releases(f, call, now);
     } else if (method == &rpc_edge_keep_release) {

@@ -72,6 +72,7 @@ static void note(struct launch_spec *spec, const char *word)
 bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,
                           struct launch_spec *spec)
 {
+    const struct gate_peer *user = front_user(call);
     char word[REGION_WORD_SIZE];
     uint32_t words = 0;
 
@@ -93,10 +94,16 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
             refuse(call, "`any` stands behind the regions that are named");
             return false;
         }
+        if (!front_may_be_in(call, user, region->code)) {
+            return false;
+        }
         add(spec, region->code);
         note(spec, region->code);
     }
-    if (spec->any) {
+    if (spec->any && user->region[0] != '\0') {
+        add(spec, user->region);
+        spec->any = false;
+    } else if (spec->any) {
         add_any(f, spec);
     }
     if (spec->region_count == 0) {

@@ -350,6 +350,8 @@ bool front_scope(struct front *f, struct rpc_call *call, const struct gate_peer 
                  uint32_t scope, struct owner_now now);
 /* What runs in a VM of `subject` is this user's business. False: refused here. */
 bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const char *subject);
+/* The user may have or touch a VM in that region; "": in all of them. False: refused here. */
+bool front_may_be_in(struct rpc_call *call, const struct gate_peer *user, const char *region);
 /* Whose things of that name a user means: others' only with the scope admin; "": everybody's. */
 char *front_whose(const struct gate_peer *user, const char *name, char *subject);
 /* The owner of a slice that another node asks for; NULL: refused here. */

@@ -135,10 +135,12 @@ static void query_finish(struct front *f, struct query *q, struct owner_now now)
         front_vm_fill_place(f, &message, &q->vms[0], &place);
         reply.vm = &message.pb;
         rpc_call_reply(q->call, &reply.base);
+    } else if (!front_may_be_in(q->call, front_user(q->call), q->vms[0].region) ||
+               (q->kind != QUERY_DESTROY &&
+                !front_may_run(q->call, front_user(q->call), q->vms[0].subject))) {
+        /* refused there */
     } else if (q->kind == QUERY_DESTROY) {
         front_destroy_begin(f, q->call, q->vms[0].id, now);
-    } else if (!front_may_run(q->call, front_user(q->call), q->vms[0].subject)) {
-        /* refused there */
     } else if (q->kind == QUERY_WANT) {
         front_want_begin(f, q->call, q->vms[0].id, now);
     } else if (q->kind == QUERY_KEEPER) {
@@ -419,7 +421,8 @@ void front_destroy_vm(struct front *f, struct rpc_call *call, struct owner_now n
     const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(call);
     uint64_t id = 0;
 
-    if (vmid_parse(q->vm, &id) && streams_find(f->config.streams, vmid_tag(id)) != NULL) {
+    if (front_user(call)->region[0] == '\0' && vmid_parse(q->vm, &id) &&
+        streams_find(f->config.streams, vmid_tag(id)) != NULL) {
         front_destroy_begin(f, call, id, now);
     } else {
         look_up(f, call, QUERY_DESTROY, q->vm, NULL, now);

@@ -41,6 +41,13 @@ static bool issues(const struct front *f, struct rpc_call *call)
 {
     struct refusal r;
 
+    if (front_user(call)->narrowed) {
+        refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                    "`flyrpc token narrow` passes on a part of it",
+                    "a token that was narrowed makes no others");
+        refusal_turn_away(call, &r);
+        return false;
+    }
     if (f->issues) {
         return true;
     }
@@ -280,17 +287,13 @@ static void renew(struct front *f, struct rpc_call *call, struct owner_now now)
 {
     const char *text = front_token(call);
     const int64_t wall_ms = front_wall_ms(f, now);
-    struct token token;
     struct token_claims claims;
-    struct fly_error error;
 
     if (!issues(f, call)) {
         return;
     }
     /* it was verified when it was shown */
-    if (text == NULL || token_peek(text, strlen(text), &token, &error) != FLY_OK ||
-        token_claims_decode(token.payload, token.payload_size, &claims, &error) != FLY_OK ||
-        claims.renew_s == 0) {
+    if (text == NULL || !token_claims_peek(text, &claims) || claims.renew_s == 0) {
         refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "this token is not one that can be renewed", NULL);
         return;

@@ -108,6 +108,10 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     if (user == NULL || (c->kind == OWNER_WANT && !vm_agrees(call, owner, user, c->vm))) {
         return false;
     }
+    if ((c->kind == OWNER_OPEN || c->kind == OWNER_HOLD) &&
+        !front_may_be_in(call, user, c->region)) {
+        return false;
+    }
     if (c->kind == OWNER_DESTROY && !undoes) { /* it may come without: the token tells */
         memcpy(c->subject, user->subject, sizeof c->subject);
     }

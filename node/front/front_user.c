@@ -33,6 +33,20 @@ bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const ch
     return false;
 }
 
+bool front_may_be_in(struct rpc_call *call, const struct gate_peer *user, const char *region)
+{
+    struct refusal r;
+
+    if (user->region[0] == '\0' || strcmp(user->region, region) == 0) {
+        return true;
+    }
+    refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false, NULL,
+                "this token is for region %s alone%s%s", user->region,
+                region[0] != '\0' ? ", not for " : "", region);
+    refusal_turn_away(call, &r);
+    return false;
+}
+
 char *front_whose(const struct gate_peer *user, const char *name, char *subject)
 {
     bool admin = (user->scopes & TOKEN_SCOPE_ADMIN) != 0;

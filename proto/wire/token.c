@@ -162,36 +162,56 @@ static size_t pae_encode(struct fly_bytes payload, struct fly_bytes footer,
     return w.size;
 }
 
+static size_t message_of(const struct token *token, struct fly_bytes implicit,
+                         uint8_t out[static PAE_MAX])
+{
+    FLY_CHECK(implicit.size <= TOKEN_IMPLICIT_MAX);
+    return pae_encode((struct fly_bytes){token->payload, token->payload_size},
+                      (struct fly_bytes){token->footer, token->footer_size}, implicit, out);
+}
+
+size_t token_encode(const struct token *token, char *out, size_t max)
+{
+    uint8_t body[TOKEN_PAYLOAD_MAX + SIGNATURE_SIZE];
+    const size_t body_size = token->payload_size + SIGNATURE_SIZE;
+    const size_t footer_size = token->footer_size > 0 ? 1 + base64_size(token->footer_size) : 0;
+
+    if (HEADER_SIZE + base64_size(body_size) + footer_size >= max) {
+        return 0;
+    }
+    memcpy(body, token->payload, token->payload_size);
+    memcpy(body + token->payload_size, token->signature, SIGNATURE_SIZE);
+    memcpy(out, header, HEADER_SIZE);
+    size_t size =
+        HEADER_SIZE + base64_encode(body, body_size, out + HEADER_SIZE, max - HEADER_SIZE);
+    if (footer_size > 0) {
+        out[size++] = '.';
+        size += base64_encode(token->footer, token->footer_size, out + size, max - size);
+    }
+    return size;
+}
+
 enum fly_status token_sign(const struct token_secret_key *key, struct fly_bytes payload,
                            struct fly_bytes footer, struct fly_bytes implicit,
                            char out[static TOKEN_TEXT_MAX + 1], struct fly_error *error)
 {
+    struct token token = {.payload_size = payload.size, .footer_size = footer.size};
+    struct fly_writer claims = fly_writer_over(token.payload, sizeof token.payload);
+    struct fly_writer foot = fly_writer_over(token.footer, sizeof token.footer);
     uint8_t message[PAE_MAX];
-    uint8_t body[TOKEN_PAYLOAD_MAX + SIGNATURE_SIZE];
 
-    if (payload.size > TOKEN_PAYLOAD_MAX || footer.size > TOKEN_FOOTER_MAX ||
-        implicit.size > TOKEN_IMPLICIT_MAX ||
-        HEADER_SIZE + base64_size(payload.size + SIGNATURE_SIZE) +
-                (footer.size > 0 ? 1 + base64_size(footer.size) : 0) >
-            TOKEN_TEXT_MAX) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "token: %zu bytes of claims and %zu of footer do not fit in %d",
-                             payload.size, footer.size, TOKEN_TEXT_MAX);
+    fly_put_bytes(&claims, payload.data, payload.size);
+    fly_put_bytes(&foot, footer.data, footer.size);
+    if (!claims.failed && !foot.failed && implicit.size <= TOKEN_IMPLICIT_MAX) {
+        (void)crypto_sign_detached(token.signature, NULL, message,
+                                   message_of(&token, implicit, message), key->bytes);
+        if (token_encode(&token, out, TOKEN_TEXT_MAX + 1) > 0) {
+            return FLY_OK;
+        }
     }
-    size_t message_size = pae_encode(payload, footer, implicit, message);
-    if (payload.size > 0) {
-        memcpy(body, payload.data, payload.size);
-    }
-    (void)crypto_sign_detached(body + payload.size, NULL, message, message_size, key->bytes);
-    memcpy(out, header, HEADER_SIZE);
-    size_t size = HEADER_SIZE;
-    size +=
-        base64_encode(body, payload.size + SIGNATURE_SIZE, out + size, TOKEN_TEXT_MAX + 1 - size);
-    if (footer.size > 0) {
-        out[size++] = '.';
-        (void)base64_encode(footer.data, footer.size, out + size, TOKEN_TEXT_MAX + 1 - size);
-    }
-    return FLY_OK;
+    return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                         "token: %zu bytes of claims and %zu of footer do not fit in %d",
+                         payload.size, footer.size, TOKEN_TEXT_MAX);
 }
 
 static enum fly_status malformed(struct fly_error *error, const char *what)
@@ -243,11 +263,8 @@ bool token_signed_by(const struct token *token, const struct token_public_key *k
                      struct fly_bytes implicit)
 {
     uint8_t message[PAE_MAX];
-    const struct fly_bytes payload = {token->payload, token->payload_size};
-    const struct fly_bytes footer = {token->footer, token->footer_size};
+    const size_t size = message_of(token, implicit, message);
 
-    FLY_CHECK(implicit.size <= TOKEN_IMPLICIT_MAX);
-    size_t size = pae_encode(payload, footer, implicit, message);
     return crypto_sign_verify_detached(token->signature, message, size, key->bytes) == 0;
 }
 
@@ -262,4 +279,57 @@ enum fly_status token_verify(const struct token_public_key *key, const char *tex
                                "token: not signed by this issuer for this cluster");
     }
     return status;
+}
+
+/* --- the key in a signature --- */
+
+/* SHA-512 of the three, as a scalar: the k of RFC 8032, 5.1.6. */
+static void hash_to_scalar(const uint8_t first[static 32], const uint8_t second[static 32],
+                           const struct token *token, struct fly_bytes implicit,
+                           uint8_t out[static 32])
+{
+    uint8_t all[64 + PAE_MAX];
+    uint8_t hash[crypto_hash_sha512_BYTES];
+
+    memcpy(all, first, 32);
+    memcpy(all + 32, second, 32);
+    (void)crypto_hash_sha512(hash, all, 64 + message_of(token, implicit, all + 64));
+    crypto_core_ed25519_scalar_reduce(out, hash);
+    sodium_memzero(all, 32);
+    sodium_memzero(hash, sizeof hash);
+}
+
+bool token_key_behind(const struct token *token, const struct token_public_key *key,
+                      struct fly_bytes implicit, struct token_public_key *out)
+{
+    uint8_t k[32];
+    uint8_t point[32];
+
+    hash_to_scalar(token->signature, key->bytes, token, implicit, k);
+    return crypto_core_ed25519_is_valid_point(token->signature) == 1 &&
+           crypto_scalarmult_ed25519_noclamp(point, k, key->bytes) == 0 &&
+           crypto_core_ed25519_add(out->bytes, token->signature, point) == 0;
+}
+
+bool token_sign_behind(struct token *before, struct token *next)
+{
+    static const uint8_t purpose[32] = "flylight-narrow-1";
+    const struct fly_bytes none = {.size = 0};
+    uint8_t *secret = before->signature + 32;
+    uint8_t key[32];
+    uint8_t r[32];
+    uint8_t k[32];
+
+    hash_to_scalar(secret, purpose, next, none, r);
+    const bool ok = crypto_scalarmult_ed25519_base_noclamp(key, secret) == 0 &&
+                    crypto_scalarmult_ed25519_base_noclamp(next->signature, r) == 0;
+    if (ok) {
+        hash_to_scalar(next->signature, key, next, none, k);
+        crypto_core_ed25519_scalar_mul(k, k, secret);
+        crypto_core_ed25519_scalar_add(next->signature + 32, r, k);
+    }
+    sodium_memzero(secret, 32);
+    sodium_memzero(r, sizeof r);
+    sodium_memzero(k, sizeof k);
+    return ok;
 }

@@ -80,6 +80,9 @@ enum fly_status token_sign(const struct token_secret_key *key, struct fly_bytes 
                            struct fly_bytes footer, struct fly_bytes implicit,
                            char out[static TOKEN_TEXT_MAX + 1], struct fly_error *error);
 
+/* The text of these parts, NUL-terminated; its size. 0: it does not fit into out[max]. */
+size_t token_encode(const struct token *token, char *out, size_t max);
+
 /* Takes a token apart WITHOUT verifying it: nothing in *out may be believed. For showing a token to
  * its holder, and for refusing before any signature is checked. INVALID_ARGUMENT leaves *out
  * undefined. About 2 µs. */
@@ -100,5 +103,15 @@ bool token_signed_by(const struct token *token, const struct token_public_key *k
  * implicit assertion; *out is wiped. */
 enum fly_status token_verify(const struct token_public_key *key, const char *text, size_t size,
                              struct fly_bytes implicit, struct token *out, struct fly_error *error);
+
+/* A signature is a point R and a number S, and S is the secret key of R + k·A, which anybody can
+ * work out of R, the token and its signer A. So a holder signs with S and keeps it (token_chain.h).
+ */
+
+/* Signs `next`, without implicit assertion, and wipes the S of `before`. False: that is no key. */
+bool token_sign_behind(struct token *before, struct token *next);
+/* The public key of the S that `key` gave this token, if it ever did. `out` may be `key`. */
+bool token_key_behind(const struct token *token, const struct token_public_key *key,
+                      struct fly_bytes implicit, struct token_public_key *out);
 
 #endif

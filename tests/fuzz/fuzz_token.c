@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/wire/cluster.h"
 #include "proto/wire/token.h"
-#include "proto/wire/token_claims.h"
+#include "proto/wire/token_chain.h"
 #include "proto/wire/token_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -44,6 +44,26 @@ static void try_token(const char *text, size_t size)
     token_secret_key_from_seed(seed, &secret);
     struct token_public_key key = token_public_key_of(&secret);
     FLY_CHECK(!token_signed_by(&token, &key, (struct fly_bytes){NULL, 0}));
+}
+
+/* Limits only take away. */
+static void try_chain(const char *text, size_t size)
+{
+    static const uint8_t seed[TOKEN_SEED_SIZE] = {42};
+    struct token_secret_key secret;
+    struct token_chain chain;
+    struct token_claims issued;
+
+    if (token_chain_peek(text, size, &chain, NULL) != FLY_OK) {
+        return;
+    }
+    const struct token *first = &chain.links[0];
+    FLY_CHECK(token_claims_decode(first->payload, first->payload_size, &issued, NULL) == FLY_OK);
+    FLY_CHECK((chain.claims.scopes & ~issued.scopes) == 0);
+    FLY_CHECK(chain.claims.expires_ms <= issued.expires_ms);
+    token_secret_key_from_seed(seed, &secret);
+    const struct token_public_key key = token_public_key_of(&secret);
+    FLY_CHECK(!token_chain_signed_by(&chain, &key, (struct fly_bytes){NULL, 0}));
 }
 
 static void same_member(const json_t *root, const char *key, const char *expected)
@@ -122,6 +142,7 @@ static void try_files(const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     try_token((const char *)data, size);
+    try_chain((const char *)data, size);
     try_claims(data, size);
     try_files(data, size);
     return 0;
