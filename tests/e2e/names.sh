@@ -69,7 +69,7 @@ comes_to() { answers "$1" 200 && [ "$(cat "$out")" = "$2" ]; }
 # Requests in two threads, a connection for each, until $tmp/enough is there; prints how many came back wrong,
 # and which VMs answered into $tmp/answered.
 load() {
-    rm -f "$tmp/enough"
+    rm -f "$tmp/enough" "$tmp/answered"
     python3 - "$at" "$tmp/enough" "$tmp/answered" >"$tmp/load" 2>&1 <<'PYTHON' &
 import http.client, os, sys, threading
 wrong, count, answered = [], [0], set()
@@ -87,6 +87,7 @@ def ask():
         except Exception as e:
             wrong.append(repr(e))
         count[0] += 1
+        open(sys.argv[3], "a").close()
 threads = [threading.Thread(target=ask) for _ in range(2)]
 [t.start() for t in threads]
 [t.join() for t in threads]
@@ -94,6 +95,7 @@ open(sys.argv[3], "w").write("\n".join(answered))
 print(len(wrong), "of", count[0], "failed", wrong[:3])
 PYTHON
     loader=$!
+    wait_for 60 "the first request" test -e "$tmp/answered"
 }
 none_failed() {
     touch "$tmp/enough"
