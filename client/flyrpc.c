@@ -17,6 +17,7 @@ const char *argp_program_version = "flyrpc " FLY_VERSION;
 
 static const struct command_entry commands[] = {
     {"regions", command_regions, "Regions with their machines and what is free"},
+    {"region", command_region_change, "Add a site of your own"},
     {"machines", command_machines, "Machines with what is free on each"},
     {"deploy", command_deploy, "A folder, git repository or image, as an app that runs"},
     {"apps", command_apps, "What was deployed: list it; destroy an app"},
@@ -61,6 +62,7 @@ static const struct command_entry commands[] = {
     {"login", command_login, "Sign in with such a word"},
     {"context", command_context, "The clusters you signed in to: list, use, remove"},
     {"token", command_token, "Access tokens: create, narrow, list, revoke, inspect"},
+    {"quota", command_quota, "What people may have: list, set, remove"},
     {"rpc", command_rpc, "Any method of any server: list, describe, call; metrics, health"},
     {"version", command_version, "Version of this program and of the edge"},
 };

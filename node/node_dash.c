@@ -31,6 +31,7 @@ struct node_dash {
     struct node *node;
     char url[CONFIG_ADDRESS_TEXT_SIZE + 16];
     int64_t hear_ms; /* next */
+    uint64_t regions_version;
     int64_t look_ms;
     int64_t wall_offset_ms; /* wall clock less boot clock, held still against jitter */
     char edges[EDGES_MAX * EDGE_SIZE];
@@ -93,8 +94,8 @@ static enum fly_status read_files(const struct node *n, struct files *out, struc
 
 static void put_regions(const struct node *n, struct dash *dash)
 {
-    for (size_t i = 0; i < n->inventory.region_count; i++) {
-        const struct inventory_region *from = &n->inventory.regions[i];
+    for (uint32_t i = 0; i < catalog_region_count(n->catalog); i++) {
+        const struct catalog_region *from = catalog_region_at(n->catalog, i);
         struct picture_region to = {.latitude = from->latitude,
                                     .longitude = from->longitude,
                                     .has_position = from->has_position};
@@ -484,6 +485,10 @@ void node_dash_turn(struct node *n, struct owner_now now)
         return;
     }
     d->look_ms = now.boot_ms + LOOK_MS;
+    if (d->regions_version != front_regions_version(n->front)) {
+        d->regions_version = front_regions_version(n->front);
+        put_regions(n, d->dash);
+    }
     set_hosts(n);
     if (n->run == NULL) {
         look_at_self(n, now);

@@ -184,6 +184,8 @@ int command_fail_vm(struct command *command, struct failure *failure, bool doubt
 typedef int command_main(int argc, char **argv);
 
 command_main command_regions;
+command_main command_region_change;
+command_main command_quota;
 command_main command_machines;
 command_main command_launch;
 command_main command_deploy;

@@ -111,6 +111,8 @@ struct launch_spec {
     uint32_t only; /* whose host has its volumes: home is asked about the key alone; 0: any */
     /* Who else has its name, so that `only` is LAUNCH_NOWHERE; "": nobody. */
     char name_of[FLY_SUBJECT_SIZE];
+    bool bounded;     /* by a quota, … */
+    uint32_t allowed; /* … to so many new VMs; with none `only` is LAUNCH_NOWHERE */
     uint32_t root_tag;
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */

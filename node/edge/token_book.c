@@ -8,14 +8,18 @@
 #include "proto/base/id.h"
 #include "proto/base/index.h"
 
+enum { NOTES_MAX = TOKEN_BOOK_MAX + TOKEN_BOOK_SETTINGS_MAX };
+
 struct token_book {
     uint8_t hash_key[16];
     uint64_t version;
+    uint64_t settings_version;
     uint64_t digest;
     uint32_t count;
     uint32_t made; /* notes of tokens that nobody revoked */
+    uint32_t settings;
     struct index by_value;
-    struct token_note notes[TOKEN_BOOK_MAX];
+    struct token_note notes[NOTES_MAX];
 };
 
 _Static_assert(crypto_shorthash_KEYBYTES == 16, "the key's size");
@@ -27,7 +31,7 @@ static size_t head_size(void)
 
 size_t token_book_size(void)
 {
-    return head_size() + index_size(TOKEN_BOOK_MAX);
+    return head_size() + index_size(NOTES_MAX);
 }
 
 struct token_book *token_book_init(void *memory, const uint8_t hash_key[static 16])
@@ -35,7 +39,7 @@ struct token_book *token_book_init(void *memory, const uint8_t hash_key[static 1
     struct token_book *book = memory;
 
     memcpy(book->hash_key, hash_key, sizeof book->hash_key);
-    index_init(&book->by_value, (uint8_t *)memory + head_size(), TOKEN_BOOK_MAX);
+    index_init(&book->by_value, (uint8_t *)memory + head_size(), NOTES_MAX);
     return book;
 }
 
@@ -54,8 +58,17 @@ static bool printable(const char *text)
 bool token_note_ok(const struct token_note *note)
 {
     bool value = note->value[0] != '\0' && printable(note->value);
+    const bool sets = note->kind == TOKEN_NOTE_QUOTA || note->kind == TOKEN_NOTE_REGION;
 
+    if (sets ? note->set_ms <= 0 || note->revoked_ms != 0 || note->setting_size > TOKEN_SETTING_MAX
+             : note->set_ms != 0 || note->setting_size != 0) {
+        return false;
+    }
     switch (note->kind) {
+    case TOKEN_NOTE_QUOTA:
+        return fly_name_ok(note->value);
+    case TOKEN_NOTE_REGION:
+        return value;
     case TOKEN_NOTE_ID:
         return value && (note->subject[0] == '\0' || fly_name_ok(note->subject));
     case TOKEN_NOTE_SUBJECT:
@@ -82,13 +95,16 @@ static uint32_t hash_of(const struct token_book *book, enum token_note_kind kind
 /* Nodes compare these: no key goes in, and none of what only some of them know. */
 static uint64_t digest_of(const struct token_note *note)
 {
-    uint8_t bytes[1 + TOKEN_ID_SIZE + 16] = {(uint8_t)note->kind};
+    enum { TIMES_END = 1 + TOKEN_ID_SIZE + 16 };
+    uint8_t bytes[TIMES_END + TOKEN_SETTING_MAX] = {(uint8_t)note->kind};
     uint8_t hash[crypto_generichash_BYTES];
 
     memcpy(bytes + 1, note->value, strlen(note->value));
     fly_store_u64(bytes + 1 + TOKEN_ID_SIZE, (uint64_t)note->expires_ms);
-    fly_store_u64(bytes + 9 + TOKEN_ID_SIZE, (uint64_t)note->revoked_ms);
-    (void)crypto_generichash(hash, sizeof hash, bytes, sizeof bytes, NULL, 0);
+    fly_store_u64(bytes + 9 + TOKEN_ID_SIZE, (uint64_t)(note->revoked_ms + note->set_ms));
+    memcpy(bytes + TIMES_END, note->setting, note->setting_size);
+    (void)crypto_generichash(hash, sizeof hash, bytes, TIMES_END + (size_t)note->setting_size, NULL,
+                             0);
     return fly_load_u64(hash);
 }
 
@@ -125,11 +141,25 @@ static void count_note(struct token_book *book, const struct token_note *note, b
 {
     book->digest ^= digest_of(note);
     book->made += is_made(note) ? (in ? 1 : UINT32_MAX) : 0;
+    book->settings += note->set_ms != 0 ? (in ? 1 : UINT32_MAX) : 0;
+    book->settings_version += note->set_ms != 0;
 }
 
 static int64_t later(int64_t a, int64_t b)
 {
     return a > b ? a : b;
+}
+
+/* Of two settings the later one, and of one moment always the same one. */
+static bool replaces(const struct token_note *note, const struct token_note *have)
+{
+    if (note->set_ms != have->set_ms) {
+        return note->set_ms > have->set_ms;
+    }
+    if (note->setting_size != have->setting_size) {
+        return note->setting_size > have->setting_size;
+    }
+    return memcmp(note->setting, have->setting, note->setting_size) > 0;
 }
 
 static bool merge_into(struct token_book *book, struct token_note *have,
@@ -143,8 +173,11 @@ static bool merge_into(struct token_book *book, struct token_note *have,
         memcpy(both.subject, note->subject, sizeof both.subject);
         both.scopes = note->scopes;
     }
-    if (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
-        both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0) {
+    if (replaces(note, have)) {
+        both = *note;
+    } else if (have->set_ms != 0 ||
+               (both.expires_ms == have->expires_ms && both.revoked_ms == have->revoked_ms &&
+                both.scopes == have->scopes && strcmp(both.subject, have->subject) == 0)) {
         return false;
     }
     count_note(book, have, false);
@@ -159,14 +192,20 @@ bool token_book_merge(struct token_book *book, const struct token_note *note, bo
     struct token_note clean = {.kind = note->kind,
                                .scopes = note->scopes,
                                .expires_ms = note->expires_ms,
-                               .revoked_ms = note->revoked_ms};
+                               .revoked_ms = note->revoked_ms,
+                               .set_ms = note->set_ms,
+                               .setting_size = note->setting_size};
 
     FLY_CHECK(token_note_ok(note));
+    memcpy(clean.setting, note->setting, note->setting_size);
     memcpy(clean.value, note->value, strlen(note->value));
     memcpy(clean.subject, note->subject, strlen(note->subject));
     uint32_t i = slot_of(book, note->kind, note->value);
-    bool none_left = i == UINT32_MAX && (book->count == TOKEN_BOOK_MAX ||
-                                         (is_made(note) && book->made >= TOKEN_BOOK_MADE_MAX));
+    const bool no_room = note->set_ms != 0
+                             ? book->settings == TOKEN_BOOK_SETTINGS_MAX
+                             : book->count - book->settings == TOKEN_BOOK_MAX ||
+                                   (is_made(note) && book->made >= TOKEN_BOOK_MADE_MAX);
+    const bool none_left = i == UINT32_MAX && no_room;
     if (full != NULL) {
         *full = none_left;
     }
@@ -235,6 +274,11 @@ uint64_t token_book_digest(const struct token_book *book)
 uint64_t token_book_version(const struct token_book *book)
 {
     return book->version;
+}
+
+uint64_t token_book_settings_version(const struct token_book *book)
+{
+    return book->settings_version;
 }
 
 /* Its own, or that of one from which it was made. */

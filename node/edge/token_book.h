@@ -2,6 +2,8 @@
  * token_book - what a cluster knows of its users' tokens: those that a node made, and what was
  * revoked: a token by its id, or all tokens that a subject has, or that a key signed, until then.
  *
+ * What admins set for all nodes travels with them: subjects' quotas, and regions.
+ *
  * Every node has a copy. Copies are put together in any order, any number of times, and become
  * equal: of a note the later times win (a join semilattice). A note is forgotten when no token that
  * it is about can be good any more, so the book is bounded by what lives. Pure.
@@ -18,7 +20,9 @@
 
 enum {
     TOKEN_BOOK_MAX = 8192,
-    TOKEN_BOOK_MADE_MAX = 6144, /* the rest is for what was revoked */
+    TOKEN_BOOK_MADE_MAX = 6144,    /* the rest is for what was revoked */
+    TOKEN_BOOK_SETTINGS_MAX = 512, /* beside all these */
+    TOKEN_SETTING_MAX = 208,
 };
 
 /* Values equal fly.v1.TokenNoteKind. */
@@ -26,6 +30,8 @@ enum token_note_kind {
     TOKEN_NOTE_ID = 1,      /* a jti */
     TOKEN_NOTE_SUBJECT = 2, /* all of a subject */
     TOKEN_NOTE_KEY = 3,     /* all that an issuer's key signed: k4.pid.… */
+    TOKEN_NOTE_QUOTA = 4,   /* a setting for a subject */
+    TOKEN_NOTE_REGION = 5,  /* one about a region */
 };
 
 struct token_note {
@@ -35,6 +41,9 @@ struct token_note {
     uint32_t scopes;                  /* ID: likewise */
     int64_t expires_ms;               /* the note means nothing afterwards */
     int64_t revoked_ms;               /* what was issued until then is void; 0: nothing is */
+    int64_t set_ms;                   /* of a setting; 0: it is about tokens */
+    uint8_t setting_size;             /* 0: it was taken back */
+    uint8_t setting[TOKEN_SETTING_MAX];
 };
 
 struct token_book;
@@ -61,6 +70,9 @@ const struct token_note *token_book_find(const struct token_book *book, enum tok
 uint64_t token_book_digest(const struct token_book *book);
 /* Another number after each change. */
 uint64_t token_book_version(const struct token_book *book);
+
+/* Likewise, of the settings alone. */
+uint64_t token_book_settings_version(const struct token_book *book);
 
 /* When a token was revoked; 0: it was not. `kid`: of the key that signed it. An id with points in
  * it is of a token that was made from another one, whose id stands before the last point: it ends

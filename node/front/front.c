@@ -8,6 +8,9 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/exec/exec.h"
+#include "node/front/front_quota.h"
+#include "node/front/front_settings.h"
+#include "node/front/front_uses.h"
 #include "node/front/front_watch_parts.h"
 #include "node/front/front_work.h"
 #include "node/front/steps.h"
@@ -94,6 +97,7 @@ struct front *front_create(const struct front_config *config)
     FLY_CHECK(f->launches != NULL);
     fly_list_init(&f->running);
     fly_list_init(&f->free_launches);
+    fly_list_init(&f->quotas);
     fly_list_init(&f->watchers);
     fly_list_init(&f->queries);
     fly_list_init(&f->readers);
@@ -102,6 +106,7 @@ struct front *front_create(const struct front_config *config)
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
     f->work = front_work_create(f);
     front_issuer_load(f);
+    front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
     f->execs_due_ms = INT64_MAX;
@@ -119,6 +124,7 @@ void front_destroy(struct front *f)
     FLY_CHECK(front_idle(f));
     watch_batches_destroy(f->batches);
     front_work_destroy(f->work);
+    front_quota_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
     front_cordons_destroy(f);
@@ -137,9 +143,10 @@ void front_attach(struct front *f, struct host *host)
 
 bool front_idle(const struct front *f)
 {
-    return f->running_count == 0 && f->directs.count == 0 && f->served.count == 0 &&
-           f->watcher_count == 0 && f->query_count == 0 && f->reader_count == 0 &&
-           front_work_idle(f->work) && front_tokens_idle(f) && front_cordons_idle(f);
+    return f->running_count == 0 && f->quota_waiting == 0 && f->directs.count == 0 &&
+           f->served.count == 0 && f->watcher_count == 0 && f->query_count == 0 &&
+           f->reader_count == 0 && front_work_idle(f->work) && front_tokens_idle(f) &&
+           front_cordons_idle(f);
 }
 
 int64_t front_deadline(const struct front *f)
@@ -171,6 +178,7 @@ void front_turn(struct front *f, struct owner_now now)
         fetch_tick(f->config.fetch, now.boot_ms);
     }
     front_tokens_turn(f, now);
+    front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);
     front_launch_turn(f, now);
@@ -333,6 +341,10 @@ static bool edge_call(struct front *f, struct rpc_call *call, struct owner_now n
         front_status(f, call, now);
     } else if (method == &rpc_edge_watch) {
         front_watch(f, call, now);
+    } else if (method == &rpc_edge_quotas) {
+        front_quotas(f, call);
+    } else if (method == &rpc_edge_set) {
+        front_set(f, call, now);
     } else if (method == &rpc_edge_history) {
         front_history(f, call);
     } else {
@@ -373,6 +385,8 @@ static bool slice_call(struct front *f, struct rpc_call *call, struct owner_now 
         front_machines(f, call);
     } else if (method == &rpc_slice_host) {
         front_slice_host(f, call);
+    } else if (method == &rpc_slice_uses) {
+        front_slice_uses(f, call);
     } else if (method == &rpc_slice_list) {
         front_slice_list(f, call);
     } else {

@@ -100,6 +100,8 @@ void front_ended(struct front *f, const struct rpc_call *call, enum fly_status s
 /* Whether a person cordoned this machine of the slice here: then it is not uncordoned because the
  * inventory has it open. */
 bool front_cordoned(const struct front *f, const char *machine);
+/* Another number whenever admins may have changed what the catalog says of regions. */
+uint64_t front_regions_version(const struct front *f);
 /* Refuses new calls and ends the watchers; launches under way may go on. */
 void front_stop(struct front *f);
 /* Answers everything that is left: launches UNKNOWN or NOT_DONE as they stand. */

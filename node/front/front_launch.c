@@ -8,6 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/edge/together.h"
 #include "node/front/front_parts.h"
+#include "node/front/front_quota.h"
 #include "node/host/failpoint.h"
 #include "node/slice/limits.h"
 #include "proto/base/check.h"
@@ -45,6 +46,8 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
             refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
                         "launch it with another --name", "the name %s belongs to %s", l->spec.name,
                         l->spec.name_of);
+        } else if (l->spec.bounded && l->spec.allowed == 0) {
+            front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
         } else {
             front_no_room_say(f, l, r);
         }
@@ -154,6 +157,7 @@ void front_launch_over(struct front *f, struct launch_slot *slot)
     fly_list_drop(&slot->link);
     fly_list_prepend(&f->free_launches, &slot->link); /* its memory is warm */
     f->running_count--;
+    front_quota_over(slot->quota);
 }
 
 /* Makes the calls that the machine wants, and ends it when it has ended. */
@@ -206,18 +210,20 @@ static struct launch_slot *launch_slot_take(struct front *f)
     return f->fresh_launch < FRONT_LAUNCHES_MAX ? &f->launches[f->fresh_launch++] : NULL;
 }
 
-void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
-                        struct owner_now now)
+static void begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                  struct front_quota *quota, struct owner_now now)
 {
     struct launch_slot *slot = launch_slot_take(f);
 
     if (slot == NULL) {
         front_refuse_overloaded(call, "launches");
+        front_quota_over(quota);
         return;
     }
     fly_list_append(&f->running, &slot->link);
     f->running_count++;
     slot->call = call;
+    slot->quota = quota;
     (void)fly_copy_string(spec->subject, sizeof spec->subject, front_user(call)->subject);
     spec->root_tag = f->config.root_tag;
     spec->deadline_ms = launch_deadline_of(call, now);
@@ -228,9 +234,25 @@ void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_sp
     front_launch_again(f, slot, spec, now);
 }
 
-void front_launch_again(struct front *f, struct launch_slot *slot, const struct launch_spec *spec,
+void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                         struct owner_now now)
 {
+    if (!front_quota_holds(f, call, spec)) {
+        begin(f, call, spec, NULL, now);
+    }
+}
+
+void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
+                        struct owner_now now)
+{
+    if (spec->bounded && spec->count > spec->allowed) {
+        spec->count = spec->allowed;
+    }
+    if (spec->bounded && spec->allowed == 0) { /* home alone knows whether this key has a VM */
+        spec->only = LAUNCH_NOWHERE;
+        spec->region_count = 1;
+        spec->regions[0].candidate_count = 0;
+    }
     slot->generation++;
     const struct ticket first = {.kind = TICKET_LAUNCH,
                                  .generation = slot->generation,
@@ -443,10 +465,17 @@ void front_launch_turn(struct front *f, struct owner_now now)
         launch_tick(&slot->launch, now.boot_ms);
         launch_run(f, slot, now);
     }
+    struct front_quota *quota = NULL;
+    struct rpc_call *call = NULL;
+    struct launch_spec spec;
+    while ((quota = front_quota_next(f, &call, &spec)) != NULL) {
+        begin(f, call, &spec, quota, now);
+    }
 }
 
 void front_launch_abandon(struct front *f, struct owner_now now)
 {
+    front_quota_abandon(f);
     while (!fly_list_empty(&f->running)) {
         struct launch_slot *slot = FLY_CONTAINER(f->running.next, struct launch_slot, link);
         if (slot->together != NULL) {

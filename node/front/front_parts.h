@@ -38,6 +38,7 @@ struct launch_slot {
     struct rpc_call *call; /* NULL: free */
     struct launch launch;
     struct together_run *together; /* NULL: it is the launch of one VM */
+    struct front_quota *quota;     /* that let it through; NULL: its user has none */
     uint32_t generation;
     struct fly_list link; /* in front.running or front.free_launches; never used: in none */
 };
@@ -120,6 +121,9 @@ struct front {
     uint64_t refusals_unlogged;
     struct front_tokens *tokens;
     struct front_cordons *cordons;
+    struct fly_list quotas; /* of those who launch now */
+    uint32_t quota_waiting;
+    uint64_t settings_taken; /* version of the book's settings that the catalog has */
     struct steps *steps;
     struct rates reads; /* of people, by peer_tenant */
     struct rates changes;
@@ -201,7 +205,7 @@ void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_sp
 /* The slices to try for an allocation, in each of its regions. */
 void front_launch_choose(struct front *f, struct launch_spec *spec);
 /* Goes on with another part of it. */
-void front_launch_again(struct front *f, struct launch_slot *slot, const struct launch_spec *spec,
+void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
                         struct owner_now now);
 /* Why it got no VM: into `r`, but for the tags. */
 void front_launch_say(struct front *f, const struct launch *l, struct refusal *r);
@@ -479,6 +483,9 @@ bool front_token_made(struct front *f, const struct token_claims *claims);
 bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms);
 /* Since another node told what was revoked; 0: there is none. */
 int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
+/* Puts it into the book, and answers the call when the disk has it. False: refused here. */
+bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
+                       struct owner_now now);
 /* Tokens, RevokeToken and TokenNotes. False: the method is another one. */
 bool front_tokens_call(struct front *f, struct rpc_call *call, struct owner_now now);
 

@@ -217,6 +217,9 @@ static void ended(struct front *f, struct launch_slot *slot)
         FLY_CHECK(run->t.made + 1 + result->more <= run->t.wanted);
         keep_vms(run, result);
         run->replayed = run->replayed && result->replayed;
+        if (run->spec.allowed > 0 && !result->replayed) {
+            run->spec.allowed -= 1 + result->more;
+        }
         run->choose = !runs && !run->t.cancel && run->spec.packing != PACKING_SPREAD;
     } else if ((launching || run->t.made == 0) && result->end == LAUNCH_NOT_DONE) {
         front_launch_say(f, &slot->launch, &run->why);

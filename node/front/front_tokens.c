@@ -95,7 +95,8 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
 static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
 {
     struct front_tokens *t = f->tokens;
-    Fly__V1__RevokeTokenReply reply = FLY__V1__REVOKE_TOKEN_REPLY__INIT;
+    const Fly__V1__RevokeTokenReply revoked = FLY__V1__REVOKE_TOKEN_REPLY__INIT;
+    const Fly__V1__SetReply set = FLY__V1__SET_REPLY__INIT;
     uint64_t durable = t->file != NULL ? late_file_durable(t->file) : UINT64_MAX;
 
     for (uint32_t i = 0; i < TOKEN_WAITING_MAX && t->waiting_count > 0; i++) {
@@ -104,12 +105,12 @@ static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
             continue;
         }
         if (durable >= w->version) {
-            rpc_call_reply(w->call, &reply.base);
+            rpc_call_reply(w->call,
+                           rpc_call_method(w->call) == &rpc_edge_set ? &set.base : &revoked.base);
         } else {
-            rpc_call_fail(
-                w->call, FLY_UNAVAILABLE,
-                "the token is void, but this edge's disk did not take that yet: try again",
-                (struct fly_bytes){.size = 0});
+            rpc_call_fail(w->call, FLY_UNAVAILABLE,
+                          "it counts, but this edge's disk did not take that yet: try again",
+                          (struct fly_bytes){.size = 0});
         }
         w->call = NULL;
         t->waiting_count--;
@@ -149,6 +150,37 @@ void front_tokens_abandon(struct front *f, struct owner_now now)
     answer_waiting(f, now.boot_ms, true);
 }
 
+bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
+                       struct owner_now now)
+{
+    struct front_tokens *t = f->tokens;
+    const bool sets = note->set_ms != 0;
+    struct refusal r;
+    uint32_t i = 0;
+
+    if (t->waiting_count == TOKEN_WAITING_MAX) {
+        front_refuse_overloaded(call, sets ? "settings" : "revocations");
+        return false;
+    }
+    if (!token_note_down(t, note)) {
+        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
+                    sets ? "a quota that is removed makes room after a month"
+                         : "revoke all tokens of a subject with one entry: --subject",
+                    "the list of %s is full", sets ? "quotas and regions" : "revoked tokens");
+        refusal_turn_away(call, &r);
+        return false;
+    }
+    while (t->waiting[i].call != NULL) {
+        i++;
+    }
+    t->waiting[i] = (struct token_waiting){
+        .call = call, .version = token_book_version(t->book), .until_ms = now.boot_ms + SAVE_MS};
+    t->waiting_count++;
+    t->due_ms = 0;
+    front_tokens_turn(f, now);
+    return true;
+}
+
 /* --- Tokens and RevokeToken --- */
 
 static void list(const struct front *f, struct rpc_call *call, struct owner_now now)
@@ -158,7 +190,10 @@ static void list(const struct front *f, struct rpc_call *call, struct owner_now 
     int64_t ms = token_unheard_ms(f, now.boot_ms);
 
     reply.tokens = token_notes_all(f->tokens->book, &messages);
-    reply.n_tokens = token_book_count(f->tokens->book);
+    for (size_t i = 0; i < token_book_count(f->tokens->book); i++) {
+        reply.tokens[reply.n_tokens] = reply.tokens[i];
+        reply.n_tokens += reply.tokens[i]->set_at_ms == 0;
+    }
     reply.unheard_ms = ms >= TOKEN_UNHEARD_MS ? (uint64_t)ms : 0;
     rpc_call_reply(call, &reply.base);
     free(reply.tokens);
@@ -170,7 +205,7 @@ static void void_tokens(struct front *f, struct rpc_call *call, struct owner_now
     const Fly__V1__RevokeTokenRequest *q =
         (const Fly__V1__RevokeTokenRequest *)rpc_call_request(call);
     const int64_t wall_ms = front_wall_ms(f, now);
-    struct front_tokens *t = f->tokens;
+    const struct gate_peer by = *front_user(call);
     struct token_note note = {.kind = (enum token_note_kind)q->kind,
                               .expires_ms = wall_ms + GATE_LIFETIME_MAX_MS,
                               .revoked_ms = wall_ms};
@@ -182,28 +217,9 @@ static void void_tokens(struct front *f, struct rpc_call *call, struct owner_now
         refusal_turn_away(call, &r);
         return;
     }
-    if (t->waiting_count == TOKEN_WAITING_MAX) {
-        front_refuse_overloaded(call, "revocations");
-        return;
+    if (front_tokens_note(f, call, &note, now)) {
+        fly_log_info("token.revoked", F_STR("what", note.value), F_STR("by", by.subject));
     }
-    if (!token_note_down(t, &note)) {
-        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
-                    "revoke all tokens of a subject with one entry: --subject",
-                    "the list of revoked tokens is full");
-        refusal_turn_away(call, &r);
-        return;
-    }
-    fly_log_info("token.revoked", F_STR("what", note.value),
-                 F_STR("by", front_user(call)->subject));
-    uint32_t i = 0;
-    while (t->waiting[i].call != NULL) {
-        i++;
-    }
-    t->waiting[i] = (struct token_waiting){
-        .call = call, .version = token_book_version(t->book), .until_ms = now.boot_ms + SAVE_MS};
-    t->waiting_count++;
-    t->due_ms = 0;
-    front_tokens_turn(f, now);
 }
 
 bool front_tokens_call(struct front *f, struct rpc_call *call, struct owner_now now)

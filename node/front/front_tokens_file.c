@@ -23,20 +23,32 @@ void token_note_fill(struct note_message *m, const struct token_note *note)
     m->pb.scope = m->scope;
     m->pb.expires_at_ms = note->expires_ms;
     m->pb.revoked_at_ms = note->revoked_ms;
+    m->pb.set_at_ms = note->set_ms;
+    m->pb.setting = (ProtobufCBinaryData){note->setting_size, (uint8_t *)note->setting};
 }
 
 bool token_note_read(const Fly__V1__TokenNote *pb, int64_t wall_ms, struct token_note *out)
 {
     *out = (struct token_note){.kind = (enum token_note_kind)pb->kind,
                                .expires_ms = pb->expires_at_ms,
-                               .revoked_ms = pb->revoked_at_ms};
+                               .revoked_ms = pb->revoked_at_ms,
+                               .set_ms = pb->set_at_ms};
+    if (pb->setting.len > TOKEN_SETTING_MAX) {
+        return false;
+    }
+    if (pb->setting.len > 0) {
+        out->setting_size = (uint8_t)pb->setting.len;
+        memcpy(out->setting, pb->setting.data, pb->setting.len);
+    }
     if (!token_scopes_parse(pb->scope, ' ', &out->scopes)) {
         out->scopes = 0;
     }
     return fly_copy_string(out->value, sizeof out->value, pb->value) &&
            fly_copy_string(out->subject, sizeof out->subject, pb->subject) && token_note_ok(out) &&
-           out->expires_ms > wall_ms && out->expires_ms <= wall_ms + LIFE_MAX_MS &&
-           out->revoked_ms >= 0 && out->revoked_ms <= wall_ms + GATE_LEEWAY_MS;
+           out->expires_ms > wall_ms &&
+           (out->setting_size > 0 || out->expires_ms <= wall_ms + LIFE_MAX_MS) &&
+           out->set_ms < INT64_MAX / 2 && out->revoked_ms >= 0 &&
+           out->revoked_ms <= wall_ms + GATE_LEEWAY_MS;
 }
 
 Fly__V1__TokenNote **token_notes_all(const struct token_book *book, struct note_message **out)

@@ -280,8 +280,10 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
                              "host needs --region: the region that this machine is in");
     }
     if (inventory_find_region(out, run->region) == NULL) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host: region %s is not in the regions file", run->region);
+        inventory_warn(out,
+                       "region %s is not in the regions file: taken as a site of your own (`flyrpc "
+                       "region add`)",
+                       run->region);
     }
     enum fly_status status = bring_measure("/proc", "/sys/fs/cgroup", &host, error);
     if (status == FLY_OK) {

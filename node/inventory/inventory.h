@@ -95,7 +95,7 @@ enum fly_status inventory_parse_regions(struct inventory *inventory, const char 
 enum fly_status inventory_parse_machines(struct inventory *inventory, const char *name,
                                          struct fly_bytes text, struct fly_error *error);
 
-/* Adds one machine, of a region that is there. ALREADY_EXISTS: its name is taken.
+/* Adds one machine. ALREADY_EXISTS: its name is taken.
  * RESOURCE_EXHAUSTED: INVENTORY_MACHINES_MAX, or memory. O(machines). */
 enum fly_status inventory_add_machine(struct inventory *inventory,
                                       const struct inventory_machine *machine,

@@ -145,6 +145,24 @@ void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static
     }
 }
 
+/* --- what its user has in all --- */
+
+/* `by`: 1, or UINT64_MAX for one less. */
+static void count_use(struct slice_state *s, const struct packed_record *p, uint64_t by)
+{
+    if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
+        struct slice_use *use = &s->uses[p->subject];
+        use->vms += by;
+        use->cores += by * p->cores;
+        use->memory_bytes += by * p->memory_bytes;
+    }
+}
+
+struct slice_use slice_use_of(const struct slice_state *s, const char *subject)
+{
+    return s->uses[shared_find(&s->strings, subject, strlen(subject))];
+}
+
 /* --- all of it --- */
 
 static void open_vm(const struct slice_state *s, uint32_t slot, const struct packed_record *p,
@@ -239,6 +257,7 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     if (s->core.totals.labelled > 0) {
         count_labels(s, p, UINT32_MAX);
     }
+    count_use(s, p, UINT64_MAX);
     p->digest = r->digest;
     p->vm = r->vm;
     p->hold_counter = r->hold.counter;
@@ -257,6 +276,7 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
         count_labels(s, p, 1);
     }
     p->machine = vm && r->state == VM_DESTROYED ? take_place(s, r) : r->machine;
+    count_use(s, p, 1);
     give_back(s, &before); /* after the new ones were taken: most are the same */
     if (vm) {
         pack_run(s, slot, r);
@@ -269,6 +289,7 @@ void record_release(struct slice_state *s, uint32_t slot)
     const struct held_strings held = held_by(p);
 
     count_labels(s, p, UINT32_MAX);
+    count_use(s, p, UINT64_MAX);
     give_back(s, &held);
     shared_give_back(&s->strings, p->subject);
 }

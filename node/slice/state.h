@@ -163,6 +163,16 @@ struct slice_totals {
     uint32_t purged_mint_s; /* minted keys up to here were forgotten, or too old when cancelled */
 };
 
+/* VMs that are not destroyed, and what they hold. */
+struct slice_use {
+    uint64_t vms;
+    uint64_t cores;
+    uint64_t memory_bytes;
+};
+
+/* Those of one subject. O(1). */
+struct slice_use slice_use_of(const struct slice_state *s, const char *subject);
+
 /* Of a VM; "": none, and of what is no VM. Cheaper than the record. */
 void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static FLY_LABELS_SIZE]);
 

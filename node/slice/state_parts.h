@@ -54,6 +54,7 @@ struct slice_state {
     struct chunks runs;            /* packed_run of the same slots */
     struct finished_ring finished; /* its slots are behind those of the records */
     struct shared strings;
+    struct slice_use *uses; /* by the string of their subject */
     struct index machine_by_name;
     struct key_hash key_hash;
     struct buckets record_by_key;

@@ -64,13 +64,15 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/RevokeJoinToken]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
-    [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read)
+    [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
+    [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer
     [Slice/Present]=edge [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
-    [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge)
+    [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
+    [Slice/Uses]=edge)
 
 step "a cluster, and another"
 cluster_init p1 --region SIN --roles-for-join peer,edge,dash,admit

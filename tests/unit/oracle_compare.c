@@ -140,12 +140,33 @@ static const char *compare_machine(const struct slice_machine *a, const struct s
     return NULL;
 }
 
+/* Of one subject, which is another with each event: all of them would take too long. */
+static bool same_use(const struct oracle *o, const struct slice_state *s)
+{
+    const char *subject = o->count > 0 ? o->records[o->totals.seq % o->count].r.subject : "nobody";
+    const struct slice_use real = slice_use_of(s, subject);
+    struct slice_use use = {.vms = 0};
+
+    for (uint32_t i = 0; i < o->count; i++) {
+        const struct slice_record *r = &o->records[i].r;
+        if (r->kind == RECORD_VM && r->state != VM_DESTROYED && strcmp(r->subject, subject) == 0) {
+            use.vms++;
+            use.cores += r->cores;
+            use.memory_bytes += r->memory_bytes;
+        }
+    }
+    return use.vms == real.vms && use.cores == real.cores && use.memory_bytes == real.memory_bytes;
+}
+
 const char *oracle_compare(const struct oracle *o, const struct slice_state *s)
 {
     const char *what = compare_totals(&o->totals, slice_totals(s));
     uint32_t records = 0;
     uint32_t labelled = 0;
 
+    if (!same_use(o, s)) {
+        return "what a subject has";
+    }
     for (uint32_t i = 0; what == NULL && i < o->config.machines_max; i++) {
         what = compare_machine(&o->machines[i], slice_machine_at(s, i));
         if (what == NULL && o->machines[i].name[0] != '\0' &&

@@ -264,7 +264,9 @@ static void test_who_brings(void **state)
     assert_non_null(strstr(error.text, "--region"));
     inventory_fini(&i);
     (void)snprintf(r.region, sizeof r.region, "XYZ");
-    assert_int_equal(bring_load(&i, &c, &r, &error), FLY_INVALID_ARGUMENT);
+    load(&i, &c, &r);
+    assert_string_equal(i.machines[0].region, "XYZ");
+    assert_non_null(strstr(i.warnings[0], "XYZ is not in the regions file"));
     inventory_fini(&i);
     (void)snprintf(r.region, sizeof r.region, "SIN");
     load(&i, &c, &r);

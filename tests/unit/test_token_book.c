@@ -147,6 +147,43 @@ static void test_copies_become_equal(void **state)
     free(books[1]);
 }
 
+/* In whatever order they come, the last word counts; and they take no room from revocations. */
+static void test_settings(void **state)
+{
+    static const struct {
+        int64_t set_ms;
+        uint8_t size;
+        uint8_t byte;
+    } words[] = {{1, 2, 9}, {2, 0, 0}, {3, 1, 1}, {3, 1, 2}};
+    struct token_book *books[2] = {make(1), make(2)};
+    struct token_note note = {.kind = TOKEN_NOTE_QUOTA, .value = "ada", .expires_ms = 1000};
+    bool full = false;
+
+    (void)state;
+    for (size_t i = 0; i < 2 * FLY_ARRAY_COUNT(words); i++) {
+        const size_t at = i % 2 == 0 ? i / 2 : FLY_ARRAY_COUNT(words) - 1 - i / 2;
+        note.set_ms = words[at].set_ms;
+        note.setting_size = words[at].size;
+        note.setting[0] = words[at].byte;
+        assert_int_equal(token_book_merge(books[i % 2], &note, NULL), i % 2 == 0 || i == 1);
+    }
+    assert_int_equal(token_book_digest(books[0]), token_book_digest(books[1]));
+    assert_int_equal(token_book_find(books[0], TOKEN_NOTE_QUOTA, "ada")->setting[0], 2);
+    for (unsigned i = 1; i <= TOKEN_BOOK_SETTINGS_MAX; i++) {
+        assert_false(full);
+        (void)snprintf(note.value, sizeof note.value, "v%u", i);
+        (void)token_book_merge(books[0], &note, &full);
+    }
+    assert_true(full);
+    note = (struct token_note){.kind = TOKEN_NOTE_ID, .expires_ms = 1000, .revoked_ms = 1};
+    for (unsigned i = 0; i < TOKEN_BOOK_MAX; i++) {
+        (void)snprintf(note.value, sizeof note.value, "v%u", i);
+        assert_true(token_book_merge(books[0], &note, NULL));
+    }
+    free(books[0]);
+    free(books[1]);
+}
+
 /* Tokens that are made never take the room of those that are revoked. */
 static void test_full(void **state)
 {
@@ -202,9 +239,8 @@ static void test_parts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_against_list),
-        cmocka_unit_test(test_copies_become_equal),
-        cmocka_unit_test(test_full),
+        cmocka_unit_test(test_against_list), cmocka_unit_test(test_copies_become_equal),
+        cmocka_unit_test(test_settings),     cmocka_unit_test(test_full),
         cmocka_unit_test(test_parts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
