@@ -46,7 +46,7 @@ static const struct command_entry commands[] = {
     {"cancel", command_cancel, "Settle a launch whose outcome is not known"},
     {"work", command_work, "Queues of jobs: put them, be a worker, see what came of them"},
     {"history", command_history, "What happened, and who asked for it"},
-    {"trace", command_trace, "What a request led to at each node, with its times"},
+    {"trace", command_trace, "What a request, or those of a VM, led to at each node"},
     {"watch", command_watch, "Every change, as it happens, once"},
     {"top", command_top, "The cluster on the terminal, live: regions, machines, members"},
     {"cordon", command_cordon, "Give no new VM to a node or a machine"},

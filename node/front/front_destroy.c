@@ -5,6 +5,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/front_parts.h"
+#include "node/front/steps.h"
 #include "proto/base/bytes.h"
 #include "proto/wire/vmid.h"
 
@@ -28,6 +29,7 @@ static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
         front_refuse_overloaded(call, "calls");
         return;
     }
+    steps_put_vm(f->steps, rpc_call_trace(call), c->vm);
     (void)fly_copy_string(c->subject, sizeof c->subject, front_user(call)->subject);
     if (!router_call(f->config.router, vmid_tag(c->vm), c, front_token(call), call, now)) {
         refuse_unreached(front_slot_give(&f->directs, c->ticket));

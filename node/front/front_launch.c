@@ -9,6 +9,7 @@
 #include "node/edge/together.h"
 #include "node/front/front_parts.h"
 #include "node/front/front_quota.h"
+#include "node/front/steps.h"
 #include "node/host/failpoint.h"
 #include "node/slice/limits.h"
 #include "proto/base/check.h"
@@ -110,6 +111,7 @@ static void reply_vm(const struct front *f, struct launch_slot *slot)
 
     front_vm_fill_place(f, &vm, result->has_vm ? &result->vm : &elsewhere, &place);
     Fly__V1__LaunchReply reply = FLY__V1__LAUNCH_REPLY__INIT;
+    steps_put_vm(f->steps, rpc_call_trace(slot->call), result->vm_id);
     reply.vm = &vm.pb;
     reply.replayed = result->replayed;
     reply.tries = result->tries;

@@ -9,6 +9,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/edge/together.h"
 #include "node/front/front_parts.h"
+#include "node/front/steps.h"
 #include "proto/base/check.h"
 
 struct together_run {
@@ -128,6 +129,7 @@ static void reply(const struct front *f, struct launch_slot *slot)
     for (uint32_t i = 0; i < run->t.made; i++) {
         front_vm_fill_place(f, &vms[i], &run->vms[i], &places[i]);
         pointers[i] = &vms[i].pb;
+        steps_put_vm(f->steps, rpc_call_trace(slot->call), run->vms[i].id);
     }
     launched.vms = pointers;
     launched.n_vms = run->t.made;

@@ -32,6 +32,8 @@ struct gathering {
     struct found_step steps[ALL_MAX];
     size_t silent_count;
     char silent[SILENT_MAX][NODE_NAME_SIZE];
+    size_t trace_count;
+    uint8_t traces[STEPS_TRACES_MAX][16];
 };
 
 void front_ended(struct front *f, const struct rpc_call *call, enum fly_status status,
@@ -58,8 +60,17 @@ void front_ended(struct front *f, const struct rpc_call *call, enum fly_status s
 
 /* --- one node --- */
 
-static void here(struct front *f, struct rpc_call *call, ProtobufCBinaryData trace)
+static void point_at(uint8_t (*ids)[16], size_t count, ProtobufCBinaryData *out)
 {
+    for (size_t i = 0; i < count; i++) {
+        out[i] = (ProtobufCBinaryData){sizeof ids[i], ids[i]};
+    }
+}
+
+static void here(struct front *f, struct rpc_call *call, ProtobufCBinaryData trace, uint64_t vm)
+{
+    uint8_t ids[STEPS_TRACES_MAX][16];
+    ProtobufCBinaryData traces[STEPS_TRACES_MAX];
     static struct step_taken taken[STEPS_FOUND_MAX]; /* the loop's thread only */
     static Fly__V1__TraceStep steps[STEPS_FOUND_MAX];
     Fly__V1__TraceStep *pointers[STEPS_FOUND_MAX];
@@ -76,6 +87,9 @@ static void here(struct front *f, struct rpc_call *call, ProtobufCBinaryData tra
         pointers[i] = &steps[i];
     }
     reply.steps = pointers;
+    reply.n_traces = steps_find_vm(f->steps, vm, ids);
+    reply.traces = traces;
+    point_at(ids, reply.n_traces, traces);
     rpc_call_reply(call, &reply.base);
 }
 
@@ -109,6 +123,7 @@ static void release(struct gathering *g)
     Fly__V1__TraceReply reply = FLY__V1__TRACE_REPLY__INIT;
     Fly__V1__TraceStep *steps[ALL_MAX];
     char *silent[SILENT_MAX];
+    ProtobufCBinaryData traces[STEPS_TRACES_MAX];
 
     if (--g->left > 0) {
         return;
@@ -127,6 +142,9 @@ static void release(struct gathering *g)
     reply.n_steps = g->count;
     reply.silent = silent;
     reply.n_silent = g->silent_count;
+    reply.traces = traces;
+    reply.n_traces = g->trace_count;
+    point_at(g->traces, g->trace_count, traces);
     if (call != NULL) {
         rpc_call_reply(call, &reply.base);
     }
@@ -151,6 +169,11 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
             const Fly__V1__TraceStep *s = r->steps[i];
             add(g, s->node, s->method, s->status, s->begun_at_us, s->taken_us);
         }
+        for (size_t i = 0; i < r->n_traces && g->trace_count < STEPS_TRACES_MAX; i++) {
+            if (r->traces[i].len == sizeof g->traces[0]) {
+                memcpy(g->traces[g->trace_count++], r->traces[i].data, sizeof g->traces[0]);
+            }
+        }
     } else {
         add_silent(g, context < d->member_count ? d->members[context].credential.name : "a node");
     }
@@ -158,13 +181,12 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
     release(g);
 }
 
-static void everywhere(struct front *f, struct rpc_call *call, ProtobufCBinaryData trace,
-                       struct owner_now now)
+static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__TraceRequest *q,
+                       uint64_t vm, struct owner_now now)
 {
     static struct step_taken taken[STEPS_FOUND_MAX]; /* the loop's thread only */
     const struct rpc_call_options options = {.timeout_ms = NODE_MS};
     const struct directory *d = f->config.directory;
-    Fly__V1__TraceRequest request = FLY__V1__TRACE_REQUEST__INIT;
     uint64_t ticket = front_slot_take(&f->served, call);
     struct gathering *g = ticket != 0 ? calloc(1, sizeof *g) : NULL;
 
@@ -176,19 +198,19 @@ static void everywhere(struct front *f, struct rpc_call *call, ProtobufCBinaryDa
     g->front = f;
     g->ticket = ticket;
     g->left = 1;
-    size_t own = steps_find(f->steps, trace.data, taken);
+    g->trace_count = steps_find_vm(f->steps, vm, g->traces);
+    size_t own = vm == 0 ? steps_find(f->steps, q->trace.data, taken) : 0;
     for (size_t i = 0; i < own; i++) {
         add(g, f->config.node_name, taken[i].method, (uint32_t)taken[i].status, taken[i].begun_us,
             taken[i].taken_us);
     }
-    request.trace = trace;
     for (uint32_t i = 0; f->config.links != NULL && i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (m->self || m->state != GOSSIP_ALIVE || m->meta.software < SOFTWARE_TRACE) {
             continue;
         }
-        if (links_call(f->config.links, &m->credential.id, &rpc_slice_trace, &request.base,
-                       &options, now.boot_ms, on_reply, g, i) == FLY_OK) {
+        if (links_call(f->config.links, &m->credential.id, &rpc_slice_trace, &q->base, &options,
+                       now.boot_ms, on_reply, g, i) == FLY_OK) {
             g->left++;
         } else {
             add_silent(g, m->credential.name);
@@ -207,14 +229,16 @@ bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now n
         return false;
     }
     const Fly__V1__TraceRequest *q = (const Fly__V1__TraceRequest *)rpc_call_request(call);
+    uint64_t vm = 0;
+    (void)vmid_parse(q->vm, &vm);
     if (!edge) {
-        here(f, call, q->trace);
-    } else if (q->trace.len != 16) {
+        here(f, call, q->trace, vm);
+    } else if (q->trace.len != (vm == 0 ? 16 : 0)) {
         refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "a trace has 16 bytes");
+                    "give a trace of 16 bytes, or the id of a VM");
         refusal_turn_away(call, &r);
     } else {
-        everywhere(f, call, q->trace, now);
+        everywhere(f, call, q, vm, now);
     }
     return true;
 }

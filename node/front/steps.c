@@ -10,6 +10,11 @@ struct steps {
     pthread_mutex_t lock;
     uint64_t count; /* in all */
     struct step_taken taken[STEPS_MAX];
+    uint64_t about_count;
+    struct about {
+        uint64_t vm;
+        uint8_t trace_id[16];
+    } about[STEPS_MAX];
 };
 
 struct steps *steps_create(void)
@@ -51,5 +56,28 @@ size_t steps_find(struct steps *s, const uint8_t trace_id[static 16], struct ste
         }
     }
     FLY_CHECK(pthread_mutex_unlock(&s->lock) == 0);
+    return found;
+}
+
+void steps_put_vm(struct steps *s, const struct frame_trace *trace, uint64_t vm)
+{
+    if (frame_trace_present(trace)) {
+        struct about *about = &s->about[s->about_count++ % STEPS_MAX];
+        about->vm = vm;
+        memcpy(about->trace_id, trace->trace_id, sizeof about->trace_id);
+    }
+}
+
+size_t steps_find_vm(const struct steps *s, uint64_t vm, uint8_t (*out)[16])
+{
+    const uint64_t from = s->about_count > STEPS_MAX ? s->about_count - STEPS_MAX : 0;
+    size_t found = 0;
+
+    for (uint64_t i = s->about_count; i > from && found < STEPS_TRACES_MAX; i--) {
+        const struct about *about = &s->about[(i - 1) % STEPS_MAX];
+        if (about->vm == vm) {
+            memcpy(out[found++], about->trace_id, sizeof about->trace_id);
+        }
+    }
     return found;
 }

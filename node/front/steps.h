@@ -12,7 +12,7 @@
 #include "proto/base/status.h"
 #include "proto/wire/frame.h"
 
-enum { STEPS_MAX = 8192, STEPS_FOUND_MAX = 128 };
+enum { STEPS_MAX = 8192, STEPS_FOUND_MAX = 128, STEPS_TRACES_MAX = 16 };
 
 struct step_taken {
     struct frame_trace trace;
@@ -29,5 +29,10 @@ void steps_destroy(struct steps *s);
 void steps_put(struct steps *s, const struct step_taken *step);
 /* Those of a trace, in the order in which they ended, into out[STEPS_FOUND_MAX]; how many. */
 size_t steps_find(struct steps *s, const uint8_t trace_id[static 16], struct step_taken *out);
+
+/* These two on one thread only. A request of this trace launched the VM, or changed it. */
+void steps_put_vm(struct steps *s, const struct frame_trace *trace, uint64_t vm);
+/* Their ids, the latest first, into out[STEPS_TRACES_MAX]; how many. */
+size_t steps_find_vm(const struct steps *s, uint64_t vm, uint8_t (*out)[16]);
 
 #endif
