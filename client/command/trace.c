@@ -51,6 +51,9 @@ static size_t find_requests(struct command *command, struct request *out, int *c
     size_t count = 0;
 
     q.vm = (char *)(uintptr_t)command_vm_word(command, 0, vm);
+    if (strlen(q.vm) != VMID_DIGITS) {
+        command_usage("'%.80s' is neither a trace nor a VM's name or whole id", command->words[0]);
+    }
     if (command_need(command, RELEASE_VMS, code) &&
         command_call(command, &rpc_edge_trace, &q.base, false, &found.reply, code) == FLY_OK) {
         for (size_t i = 0; i < told(&found)->n_traces && count < TRACES_MAX; i++) {

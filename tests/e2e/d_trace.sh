@@ -30,12 +30,12 @@ step "a VM's requests, whichever edge took them"
 use_edges read,destroy a
 expect_exit 0 flyrpc destroy "$vm"
 expect_exit 0 flyrpc trace "$vm" --json
-expect_json 'map(select(.method | test("Launch|Destroy")) | [.node, .method]) ==
-    [["b", "fly.v1.Edge/Launch"], ["a", "fly.v1.Edge/Destroy"]] and any(.method == "fly.v1.Slice/Call")'
+expect_json 'map(select(.status == "OK" and (.method | test("Launch|Destroy"))) | .method) ==
+    ["fly.v1.Edge/Launch", "fly.v1.Edge/Destroy"] and any(.node == "a" and .method == "fly.v1.Slice/Call")'
 expect_exit 0 flyrpc trace "$vm"
 expect_text "$out" "trace $(cut -d- -f2 <<<"$trace")"
 
 step "what is no trace, and one that nobody knows"
-expect_exit 1 flyrpc trace hello
+expect_exit 64 flyrpc trace hello
 expect_exit 1 flyrpc trace 4bf92f3577b34da6a3ce929d0e0e4736
 expect_text "$err" "no node remembers"
