@@ -236,6 +236,7 @@ void node_make_front(struct node *n)
                                        .user = n};
     struct front_config config = {.identity = &n->identity,
                                   .node_name = n->name,
+                                  .state = n->config->state,
                                   .roles = n->roles,
                                   .tag = n->tag,
                                   .root_tag = n->identity.record.root_tag,

@@ -111,10 +111,9 @@ int command_history(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc history",
         .args_doc = "[VM]",
-        .doc =
-            "What happened to VMs and machines, and who asked for it, the newest first.\v"
-            "It outlives restarts, and goes back as far as owners keep it: 65,536 changes of each "
-            "slice. Needs a token with scope watch.",
+        .doc = "What happened to VMs and machines, and who asked for it, the newest first.\v"
+               "It outlives restarts, and goes back 90 days, or ten million changes of each "
+               "slice. Needs a token with scope watch.",
         .words_max = 1,
         .options = options,
         .take = take,
@@ -127,6 +126,7 @@ int command_history(int argc, char **argv)
     char vm[VMID_TEXT_SIZE] = "";
     struct command command;
     bool more = true;
+    bool whole = true;
     int code = EXIT_DONE;
 
     FLY_CHECK(table != NULL && array != NULL);
@@ -147,6 +147,12 @@ int command_history(int argc, char **argv)
             int64_t from_ms = input.since_ms != 0
                                   ? session_wall_ms(&command.session) - input.since_ms
                                   : INT64_MIN;
+            for (size_t i = 0; i < page->n_unreachable; i++) {
+                command_say(&command,
+                            "the node of slice %s does not answer: older changes there are missing",
+                            page->unreachable[i]);
+                whole = false;
+            }
             more = take_page(&input, page, from_ms, table, array) &&
                    fly_copy_string(next, sizeof next, page->next);
         }
@@ -159,5 +165,5 @@ int command_history(int argc, char **argv)
     }
     table_destroy(table);
     json_decref(array);
-    return command_end(&command, code);
+    return command_end(&command, code == EXIT_DONE && !whole ? EXIT_TRY_AGAIN : code);
 }

@@ -14,6 +14,7 @@
 #include "node/front/front_watch_parts.h"
 #include "node/front/front_work.h"
 #include "node/front/steps.h"
+#include "node/host/history_store.h"
 #include "node/images/fetch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -88,6 +89,9 @@ struct front *front_create(const struct front_config *config)
     f->config.gate.book = front_tokens_create(f);
     front_cordons_create(f);
     f->steps = steps_create();
+    if (config->state != NULL && config->tag != 0) {
+        f->history = history_store_create(config->state);
+    }
     gate_init(&f->gate, &f->config.gate);
     randombytes_buf(&seed, sizeof seed);
     fly_rng_seed(&f->rng, seed);
@@ -122,6 +126,7 @@ void front_destroy(struct front *f)
         return;
     }
     FLY_CHECK(front_idle(f));
+    history_store_destroy(f->history);
     watch_batches_destroy(f->batches);
     front_work_destroy(f->work);
     front_quota_destroy(f);
@@ -160,6 +165,10 @@ int64_t front_deadline(const struct front *f)
         int64_t fetch_ms = fetch_deadline(f->config.fetch);
         due_ms = fetch_ms < due_ms ? fetch_ms : due_ms;
     }
+    if (f->history != NULL) {
+        int64_t history_ms = history_store_deadline(f->history, fly_clock_boot_ms());
+        due_ms = history_ms < due_ms ? history_ms : due_ms;
+    }
     int64_t work_ms = front_work_deadline(f->work);
     due_ms = work_ms < due_ms ? work_ms : due_ms;
     int64_t hosts_ms = hosts_deadline(f->config.hosts);
@@ -185,6 +194,9 @@ void front_turn(struct front *f, struct owner_now now)
     front_watch_turn(f, now);
     front_work_turn(f->work, now);
     front_sweep_turn(f, now);
+    if (f->history != NULL) {
+        history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
+    }
     int64_t left_ms = execs_expire(f->config.execs, front_wall_ms(f, now));
     f->execs_due_ms = left_ms != INT64_MAX ? now.boot_ms + left_ms : INT64_MAX;
 }
@@ -385,6 +397,8 @@ static bool slice_call(struct front *f, struct rpc_call *call, struct owner_now 
         front_machines(f, call);
     } else if (method == &rpc_slice_host) {
         front_slice_host(f, call);
+    } else if (method == &rpc_slice_past) {
+        front_slice_past(f, call);
     } else if (method == &rpc_slice_uses) {
         front_slice_uses(f, call);
     } else if (method == &rpc_slice_list) {

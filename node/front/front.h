@@ -34,8 +34,9 @@ struct streams;
 struct front_config {
     const struct identity *identity; /* proves this node to others */
     const char *node_name;
-    uint32_t roles; /* of enum node_role */
-    uint32_t tag;   /* the slice hosted here; 0: none */
+    const char *state; /* its folder; NULL: no history is stored */
+    uint32_t roles;    /* of enum node_role */
+    uint32_t tag;      /* the slice hosted here; 0: none */
     uint32_t root_tag;
     struct catalog *catalog;
     struct directory *directory;

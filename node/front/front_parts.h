@@ -125,7 +125,8 @@ struct front {
     uint32_t quota_waiting;
     uint64_t settings_taken; /* version of the book's settings that the catalog has */
     struct steps *steps;
-    struct rates reads; /* of people, by peer_tenant */
+    struct history_store *history; /* of the slice here; NULL: there is none */
+    struct rates reads;            /* of people, by peer_tenant */
     struct rates changes;
     struct status_page *page; /* NULL: nobody watches this node */
     int64_t figures_ms;
@@ -450,6 +451,7 @@ void front_slice_list(struct front *f, struct rpc_call *call);
 
 /* front_history.c: a page of what happened. */
 void front_history(struct front *f, struct rpc_call *call);
+void front_slice_past(struct front *f, struct rpc_call *call);
 
 /* front_trace.c: Trace of either service. False: the method is another one. */
 bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now now);

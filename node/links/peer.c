@@ -183,6 +183,7 @@ static const struct access table[] = {
     {.method = &rpc_slice_host, .roles = NODE_ROLE_EDGE | NODE_ROLE_DASH},
     {.method = &rpc_slice_list, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {.method = &rpc_slice_seen, .roles = NODE_ROLE_PEER},
+    {.method = &rpc_slice_past, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_uses, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_trace, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_cordon, .roles = NODE_ROLE_EDGE},

@@ -72,7 +72,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
-    [Slice/Uses]=edge)
+    [Slice/Uses]=edge [Slice/Past]=edge)
 
 step "a cluster, and another"
 cluster_init p1 --region SIN --roles-for-join peer,edge,dash,admit

@@ -33,7 +33,9 @@ static uint32_t read_page(const struct retain *rings, struct cursors *place, boo
 
     history_begin(&h);
     for (uint32_t i = 0; i < SLICES; i++) {
-        assert_true(history_add(&h, i + 1, i + 1, &rings[i], first ? NULL : place));
+        assert_true(history_add(&h, i + 1, i + 1, &rings[i],
+                                history_first(i + 1, i + 1, rings[i].last, first ? NULL : place),
+                                false));
     }
     for (; count < limit && history_next(&h, &e); count++) {
         assert_int_equal(e.seq, told[e.slice - 1] - 1);
@@ -97,18 +99,18 @@ static void test_gone(void **state)
     add(&ring, 1, 5);
     (void)cursors_put(&place, (struct cursor){.slice = 1, .incarnation = 1, .seq = 1});
     history_begin(&h);
-    assert_true(history_add(&h, 1, 2, &ring, &place));
+    assert_true(history_add(&h, 1, 2, &ring, history_first(1, 2, ring.last, &place), false));
     assert_false(history_next(&h, &e));
     for (int i = 0; i < RING; i++) {
         add(&ring, 1, 6);
     }
-    assert_true(history_add(&h, 1, 1, &ring, &place));
+    assert_true(history_add(&h, 1, 1, &ring, history_first(1, 1, ring.last, &place), false));
     assert_false(history_next(&h, &e));
     history_begin(&h);
     for (uint32_t i = 0; i < CURSORS_MAX; i++) {
-        assert_true(history_add(&h, i + 1, 1, &ring, NULL));
+        assert_true(history_add(&h, i + 1, 1, &ring, 1, false));
     }
-    assert_false(history_add(&h, CURSORS_MAX + 1, 1, &ring, NULL));
+    assert_false(history_add(&h, CURSORS_MAX + 1, 1, &ring, 1, false));
     free(ring.entries);
 }
 
