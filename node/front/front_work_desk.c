@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "node/front/front_work_parts.h"
-#include "node/slice/cron.h"
 #include "proto/base/check.h"
+#include "proto/wire/cron.h"
 
 #define TIME_MAX_MS (UINT64_C(1000) * 366 * 24 * 3600)
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "node/slice/cron.h"
 #include "proto/base/check.h"
+#include "proto/wire/cron.h"
 
 enum { MAGIC = 0xf2, VERSION = 1, COMMAND_HEAD_SIZE = 3, AWAY = 1, TIME_MAX_S = 2000000000 };
 

@@ -3,9 +3,9 @@
  */
 #include <string.h>
 
-#include "node/slice/cron.h"
 #include "node/slice/work_parts.h"
 #include "proto/base/check.h"
+#include "proto/wire/cron.h"
 #include "proto/wire/vmid.h"
 
 enum { LOOK_MS = 60000 }; /* the wall clock may have been set meanwhile */

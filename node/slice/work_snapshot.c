@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "node/slice/cron.h"
 #include "node/slice/work_parts.h"
+#include "proto/wire/cron.h"
 
 enum { HEAD_BYTES = 32, QUEUE_BYTES = 192, JOB_BYTES = 80, AWAY_DATA = 1, AWAY_RESULT = 2 };
 

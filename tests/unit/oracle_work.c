@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/slice/cron.h"
 #include "proto/base/check.h"
+#include "proto/wire/cron.h"
 
 enum { BLOCK = 60 };
 

@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "node/slice/cron.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
+#include "proto/wire/cron.h"
 
 enum { MINUTE_S = 60, DAY_S = 86400 };
 

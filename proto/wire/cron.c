@@ -1,4 +1,4 @@
-#include "node/slice/cron.h"
+#include "proto/wire/cron.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -3,8 +3,8 @@
  * the month, month, day of the week; or @hourly, @daily, @weekly, @monthly. All times are UTC, so
  * that no day has an hour twice, or not at all. Pure.
  */
-#ifndef FLY_SLICE_CRON_H
-#define FLY_SLICE_CRON_H
+#ifndef FLY_WIRE_CRON_H
+#define FLY_WIRE_CRON_H
 
 #include <stdbool.h>
 #include <stdint.h>
