@@ -239,7 +239,9 @@ static void ring_execs(void *user)
 
 static void take_opened(struct node *n, struct opened *opened)
 {
-    if ((opened->ticket & TUNNEL_TICKET) != 0) {
+    if ((opened->ticket & CRON_TICKET) != 0) {
+        cron_runs_opened(&n->cron_runs, opened->ticket, opened->fd, &opened->error);
+    } else if ((opened->ticket & TUNNEL_TICKET) != 0) {
         tunnels_opened(n->tunnels, opened->ticket & ~TICKET_EXEC, opened->fd, &opened->error);
     } else if ((opened->ticket & TICKET_EXEC) != 0) {
         execs_opened(n->execs, opened->ticket & ~TICKET_EXEC, opened->fd, &opened->error);
@@ -315,6 +317,8 @@ void node_agent_open(struct node *n)
                                            .user = n};
 
     n->execs = execs_create(&execs);
+    n->cron_runs = (struct cron_runs){.loop = &n->loop, .open = open_log, .user = n};
+    fly_list_init(&n->cron_runs.live);
     n->tunnels = tunnels_create(&tunnels);
     fly_list_init(&a->runs);
     a->none = n->inventory.host == 0;

@@ -248,6 +248,8 @@ void node_make_front(struct node *n)
                                   .seen = n->seen,
                                   .logs = n->agent.logs,
                                   .execs = n->execs,
+                                  .cron_runs = &n->cron_runs,
+                                  .names = registry_names(n->registry),
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
                                   .agent_user = n,

@@ -20,6 +20,7 @@
 #include "node/council/seating.h"
 #include "node/edge/sweep.h"
 #include "node/etcd/etcd.h"
+#include "node/exec/cron_runs.h"
 #include "node/exec/exec.h"
 #include "node/folder/identity.h"
 #include "node/folder/peers_file.h"
@@ -155,6 +156,7 @@ struct node {
     struct fetch *fetch; /* NULL: nothing runs here */
     struct facts facts;  /* of the machine, if the node brings it */
     struct hosts *hosts; /* and of others */
+    struct cron_runs cron_runs;
     struct execs *execs;
     struct tunnels *tunnels;
     atomic_bool execs_rung; /* a letter for both is on its way */

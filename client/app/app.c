@@ -14,13 +14,15 @@
 
 void app_init(struct app *app)
 {
-    *app = (struct app){.env = json_object(), .mounts = json_array(), .notes = json_array()};
-    FLY_CHECK(app->env != NULL && app->mounts != NULL && app->notes != NULL);
+    *app = (struct app){
+        .env = json_object(), .cron = json_object(), .mounts = json_array(), .notes = json_array()};
+    FLY_CHECK(app->env != NULL && app->cron != NULL && app->mounts != NULL && app->notes != NULL);
 }
 
 void app_fini(struct app *app)
 {
     json_decref(app->env);
+    json_decref(app->cron);
     json_decref(app->mounts);
     json_decref(app->notes);
 }

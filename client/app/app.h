@@ -45,6 +45,7 @@ struct app {
     uint32_t count;
     bool worker;    /* it answers no requests */
     json_t *env;    /* texts by name */
+    json_t *cron;   /* by name: "TIMES\nCOMMAND" */
     json_t *mounts; /* of volumes: "NAME:/PATH:SIZE" */
     json_t *notes;  /* "fly.toml:12: …": what is not as the files want it */
 };
@@ -62,6 +63,8 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
  * they are in it, and becomes the program, or another one that is told behind the script. */
 enum { APP_SCRIPT_SIZE = 4 * APP_TEXT_SIZE };
 void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE]);
+/* What stands before a command that runs beside the program, in a VM where that does. */
+void app_script_beside(char out[static APP_SCRIPT_SIZE]);
 /* The middle of it: " && npm ci …". Without `packages` only what is made of them. */
 void app_script_install(const struct app *app, bool packages, char out[static APP_SCRIPT_SIZE]);
 

@@ -14,6 +14,8 @@
 #include "client/lib/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/wire/app_cron.h"
+#include "proto/wire/cron.h"
 
 enum { PORT_MAX = 65535, CORES_MAX = 1024, COUNT_MAX = 1000 };
 
@@ -63,8 +65,8 @@ static const struct {
     {"args", "a build gets no arguments"},
     {"builder", "there are no buildpacks: write a Procfile or a Dockerfile"},
     {"buildpacks", "there are no buildpacks: write a Procfile or a Dockerfile"},
-    {"schedule", "nothing starts it by the clock"},
-    {"cron", "nothing starts it by the clock"},
+    {"schedule", "[cron] runs commands by the clock"},
+    {"cron", "it is a table: [cron], and below it clean = \"0 3 * * * node clean.js\""},
 };
 
 static bool is_needless(const char *key, const json_t *value)
@@ -301,6 +303,55 @@ static void take_name(const struct app_file *file)
     }
 }
 
+/* "0 3 * * * node clean.js", or "@daily node clean.js". */
+static enum fly_status take_entry(const struct app_file *file, unsigned line, const char *name,
+                                  const char *text)
+{
+    char times[APP_QUEUE_SIZE];
+    const char *command = text + strspn(text, " \t");
+    struct cron cron;
+
+    text = command;
+    for (int words = *text == '@' ? 1 : 5; words > 0; words--) {
+        command += strspn(command, " \t");
+        command += strcspn(command, " \t\n");
+    }
+    const int size = snprintf(times, sizeof times, "%.*s", (int)(command - text), text);
+    command += strspn(command, " \t\n");
+    if (!app_cron_name_ok(name)) {
+        return app_refuse(file, line, "an entry's name has up to 32 letters, digits and _");
+    }
+    if (size >= APP_QUEUE_SIZE || !cron_parse(times, &cron) || *command == '\0' ||
+        strlen(command) >= APP_TEXT_SIZE) {
+        return app_refuse(file, line,
+                          "%s is not times and a command, such as \"0 3 * * * node clean.js\" or "
+                          "\"@daily node clean.js\"",
+                          name);
+    }
+    FLY_CHECK(json_object_set_new(file->app->cron, name, json_sprintf("%s\n%s", times, command)) ==
+              0);
+    return FLY_OK;
+}
+
+static enum fly_status take_cron(const struct app_file *file)
+{
+    const bool there = json_is_object(json_object_get(file->toml.root, "cron"));
+    json_t *table = there ? app_take(file->toml.root, "cron") : NULL;
+    enum fly_status status = FLY_OK;
+    const char *name = NULL;
+    json_t *entry = NULL;
+
+    json_object_foreach(table, name, entry)
+    {
+        if (status == FLY_OK) {
+            status = take_entry(file, toml_line(&file->toml, table, name), name,
+                                json_is_string(entry) ? json_string_value(entry) : "");
+        }
+    }
+    json_decref(table);
+    return status;
+}
+
 enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
@@ -327,6 +378,7 @@ enum fly_status fly_toml_read(struct app_file *file)
         }
         json_decref(table);
     }
+    const enum fly_status status = take_cron(file);
     note_rest(file, root);
-    return FLY_OK;
+    return status;
 }

@@ -48,3 +48,8 @@ void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT
     (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s", around,
                    one ? "exec env " : "", app->start);
 }
+
+void app_script_beside(char out[static APP_SCRIPT_SIZE])
+{
+    (void)snprintf(out, APP_SCRIPT_SIZE, "d=/data/flylight; cd $d/app || exit; %s", around);
+}

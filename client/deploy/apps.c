@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/deploy/deploy_copies.h"
+#include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"
 #include "client/lib/running.h"
 #include "client/lib/shape.h"
@@ -156,6 +157,7 @@ static int destroy(int argc, char **argv)
     code = code == EXIT_DONE ? deploy_copies_end(&copies, &command) : code;
     if (code == EXIT_DONE) {
         deploy_releases_drop(&command, copies.app, 0, 0);
+        (void)deploy_cron_plan(&command, copies.app, NULL);
     }
     if (code == EXIT_DONE && command.json) {
         command_put_json(

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/deploy/deploy_cron.h"
 #include "client/lib/scratch.h"
 #include "client/lib/text.h"
 #include "proto/base/check.h"
@@ -139,6 +140,8 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     const struct app *app = &plan->app;
     char text[COMMAND_SIZE_TEXT + 64];
     char size[COMMAND_SIZE_TEXT];
+    const char *name = NULL;
+    json_t *entry = NULL;
 
     if (command->json) {
         put_plan_json(plan);
@@ -168,6 +171,12 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     }
     if (app->release[0] != '\0') {
         command_put_line("before", app->release);
+    }
+    json_object_foreach(app->cron, name, entry)
+    {
+        const char *times = json_string_value(entry);
+        (void)snprintf(text, sizeof text, "%s, at %.*s", name, (int)strcspn(times, "\n"), times);
+        command_put_line("cron", text);
     }
     if (count_volumes(plan) > 0) {
         command_put_line("volumes", "the old copy ends before the new one starts");
@@ -265,6 +274,7 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
             command_say(command, "left out: %s", error.text);
         }
     }
+    deploy_cron_take(command, plan->input.name, app, &program->variables);
     if (app->kind == APP_BUILD) {
         program->image_from = deploy_source_build(plan->source.path, app->build, plan->input.name);
     } else if (app->kind == APP_IMAGE) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/command/launch_wait.h"
+#include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -355,6 +356,12 @@ int deploy_rollout_run(struct deploy_rollout *r)
     }
     const size_t ends = rollout_end(copies->copies, copies->count, &release, wanted);
     code = code == EXIT_DONE ? deploy_copies_end(copies, r->command) : code;
+    if (code == EXIT_DONE && release_compare(&copies->latest, &release) <= 0) { /* else another's */
+        code = deploy_cron_plan(r->command, r->input->name, &r->input->program.variables);
+        if (code != EXIT_DONE) {
+            command_say(r->command, "it runs, but its [cron] is not as it says: deploy it again");
+        }
+    }
     if (code == EXIT_DONE) {
         drop_old(r, &release);
         put_done(r, &release, missing, ends);

@@ -1,7 +1,27 @@
 /* flyrpc run - one more program with the files, packages and variables of an app. */
+#include <stdio.h>
+
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
+#include "client/deploy/run_job.h"
 #include "proto/base/clock.h"
+
+static int run_as_job(struct command *command, const struct launch_input *input)
+{
+    static struct run_job job;
+    char machine[FLY_NAME_SIZE];
+    char words[2 * FLY_NAME_SIZE] = "its copy did not start";
+    int ended = 0;
+
+    run_job_begin(&job, command, input->name, command->program[0]);
+    const int code =
+        deploy_side_app(command, input, command->program, command->program_count, &ended, machine);
+    if (code == EXIT_DONE) {
+        (void)snprintf(words, sizeof words, "exit code %d, on %s", ended, machine);
+    }
+    run_job_end(&job, code == EXIT_DONE && ended == 0, words);
+    return code == EXIT_DONE ? ended : code;
+}
 
 int command_run(int argc, char **argv)
 {
@@ -18,8 +38,6 @@ int command_run(int argc, char **argv)
         .program = true,
     };
     struct command command;
-    char machine[FLY_NAME_SIZE];
-    int ended = 0;
 
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
@@ -30,9 +48,6 @@ int command_run(int argc, char **argv)
     r = (struct deploy_rollout){
         .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
     input.name = command_plain(command.words[0]);
-    int code = deploy_rollout_latest(&r);
-    code = code == EXIT_DONE ? deploy_side_app(&command, &input, command.program,
-                                               command.program_count, &ended, machine)
-                             : code;
-    return command_end(&command, code == EXIT_DONE ? ended : code);
+    const int code = deploy_rollout_latest(&r);
+    return command_end(&command, code == EXIT_DONE ? run_as_job(&command, &input) : code);
 }

@@ -3,7 +3,7 @@
 
 #include "client/lib/shape.h"
 #include "client/lib/text.h"
-#include "client/work/work.h"
+#include "client/work/work_plans.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -93,7 +93,13 @@ int work_cron(int argc, char **argv)
             put_plans(&command, (const Fly__V1__WorkReply *)reply.message);
             code = work_say_missing(&command, (const Fly__V1__WorkReply *)reply.message);
         } else if (plan != NULL) {
+            json_t *kept = json_pack("{ss}", q.plan, plan->id);
             put_plan(&command, plan);
+            if (!work_plans_end(&command, q.queue, q.plan, kept)) {
+                command_say(&command, "a slice did not answer, and may still have an earlier plan "
+                                      "of this name: `flyrpc work cron` shows it");
+            }
+            json_decref(kept);
         } else {
             code = command_fail_text(&command, "the edge told of no plan");
         }

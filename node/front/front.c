@@ -7,6 +7,7 @@
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/exec/cron_runs.h"
 #include "node/exec/exec.h"
 #include "node/front/front_quota.h"
 #include "node/front/front_settings.h"
@@ -212,6 +213,7 @@ void front_stop(struct front *f)
     front_watch_stop(f, FLY_UNAVAILABLE, "the node is stopping");
     front_logs_stop(f);
     execs_stop(f->config.execs);
+    cron_runs_stop(f->config.cron_runs);
 }
 
 void front_abandon(struct front *f, struct owner_now now)

@@ -22,6 +22,7 @@
 #include "node/names/ingress.h"
 #include "proto/rpc/server.h"
 
+struct cron_runs;
 struct execs;
 struct fetch;
 struct front;
@@ -48,6 +49,8 @@ struct front_config {
     const struct seen *seen;       /* which slices were declared lost */
     struct log_pages *logs;        /* of what runs here; NULL: nothing does */
     struct execs *execs;
+    struct cron_runs *cron_runs;
+    const struct names *names; /* of all VMs in which something runs */
     /* Takes a part of a folder for this machine, to be told to front_uploaded. False: not now.
      * NULL: nothing runs here. */
     bool (*upload)(void *user, const struct agent_upload *part, uint64_t ticket);

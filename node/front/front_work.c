@@ -376,6 +376,10 @@ bool front_work_call(struct front_work *w, struct rpc_call *call, struct owner_n
         serve_node(w, call, now);
         return true;
     }
+    if (method == &rpc_work_cron) {
+        work_cron_serve(w, call);
+        return true;
+    }
     if (method == &rpc_work_keep) {
         work_keep(w, call, now);
         return true;

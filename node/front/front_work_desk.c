@@ -18,7 +18,8 @@ enum {
     BACKOFF_FIRST_MS = 5000,
     BACKOFF_MAX_MS = 3600 * 1000,
     ERROR_MAX = 1024,
-    MARGIN_MS = 500, /* before its deadline a call that waits is answered */
+    CRON_LOOK_MS = 900, /* the loop turns each second */
+    MARGIN_MS = 500,    /* before its deadline a call that waits is answered */
 };
 
 /* --- what a request asks for --- */
@@ -417,6 +418,12 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
     const struct work *work = slice_work(owner_state(owner));
     struct work_slot was;
 
+    if (a->ticket == WORK_CRON_TICKET) {
+        if (a->lease != 0 && still_so(work, a)) {
+            work_cron_leased(w, d->slice, owner, a);
+        }
+        return;
+    }
     if (goes_on(w, a)) {
         return;
     }
@@ -450,11 +457,27 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
     answer_job(w, call, owner, a, &was, now);
 }
 
+static void look_for_crons(struct front_work *w, struct owner_now now)
+{
+    uint32_t slices[WORK_SLICES_MAX];
+
+    w->cron_ms = now.boot_ms + CRON_LOOK_MS;
+    for (uint32_t i = work_slices(w, slices); i-- > 0;) {
+        struct owner *owner = router_owner(w->front->config.router, slices[i]);
+        if (owner != NULL && work_cron_look(w, slices[i], owner, now)) {
+            (void)desk_of(w, slices[i], owner);
+        }
+    }
+}
+
 void front_work_turn(struct front_work *w, struct owner_now now)
 {
     work_store_turn(w);
     work_copies_turn(w, now);
     work_sweep_turn(w, now);
+    if (now.boot_ms >= w->cron_ms && !w->front->stopping) {
+        look_for_crons(w, now);
+    }
     for (size_t i = 0; i < WORK_DESKS_MAX; i++) {
         struct work_desk *d = &w->desks[i];
         struct desk_answer a;

@@ -2,7 +2,8 @@
  * front_work_parts - the insides of the service Work: front_work.c (whose queue it is, and the way
  * there), front_work_slots.c (calls that wait), front_work_desk.c (calls at the owner here),
  * front_work_reply.c (jobs and queues as messages), front_work_workers.c (who asked for work), and
- * for data that is too large for the log front_work_big.c, _copies.c and _sweep.c.
+ * front_work_cron.c (jobs of apps' [cron], which nodes do themselves), and for data that is too
+ * large for the log front_work_big.c, _copies.c and _sweep.c.
  */
 #ifndef FLY_NODE_FRONT_WORK_PARTS_H
 #define FLY_NODE_FRONT_WORK_PARTS_H
@@ -96,6 +97,9 @@ struct front_work {
     struct fly_list copies;   /* that wait for a link to open */
     int64_t copies_ms;        /* when they try again */
     struct work_sweep sweep;
+    struct fly_list crons; /* jobs of apps that run now */
+    uint32_t cron_count;
+    int64_t cron_ms;               /* when their queues are looked at again */
     int64_t looked_ms[WORK_LOOKS]; /* by queue: when other slices were asked for jobs of it */
 };
 
@@ -190,6 +194,16 @@ void work_keep(struct front_work *w, struct rpc_call *call, struct owner_now now
 
 /* front_work_sweep.c. Files that no job has any more go, and lost copies are made again. */
 void work_sweep_turn(struct front_work *w, struct owner_now now);
+
+/* front_work_cron.c. Its leases have this ticket, which is no slot's. */
+#define WORK_CRON_TICKET UINT64_MAX
+/* Extends leases, and asks for more: whether it did. Once a second. */
+bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner,
+                    struct owner_now now);
+void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
+                      const struct desk_answer *a);
+/* Another node asks. */
+void work_cron_serve(struct front_work *w, struct rpc_call *call);
 
 /* What is asked for, by a user or through another node. */
 const Fly__V1__WorkRequest *work_request_of(const struct rpc_call *call);

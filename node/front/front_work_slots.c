@@ -17,6 +17,7 @@ struct front_work *front_work_create(struct front *f)
     FLY_CHECK(w != NULL);
     w->front = f;
     fly_list_init(&w->copies);
+    fly_list_init(&w->crons);
     w->slots = calloc(WORK_CALLS_MAX, sizeof *w->slots);
     w->workers = calloc(WORK_WORKERS_MAX, sizeof *w->workers);
     FLY_CHECK(w->slots != NULL && w->workers != NULL);

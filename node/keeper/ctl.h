@@ -15,6 +15,8 @@
  *   {"do":"exec","command":[…],"terminal":"xterm"}   with one terminal, and its TERM; or without,
  *                                                    and with descriptors 0, 1 and 2. When the
  *                                                    program has ended, {"exit_code":N} follows
+ *   {"do":"exec","command":[…],"log":"it begins"}    the same without descriptors: the log gets
+ *                                                    these words, and what the program prints
  *   {"do":"size","rows":24,"columns":80}             of that terminal, from now on
  *   {"do":"signal","signal":2}                       for that program and its group
  *   {"do":"stats"}                                   what the VM takes, and took lately (stats.h)
@@ -34,6 +36,7 @@
 #include "node/keeper/child.h"
 #include "node/keeper/inside.h"
 #include "node/keeper/loop.h"
+#include "node/keeper/output.h"
 #include "node/keeper/ring.h"
 #include "node/keeper/stats.h"
 #include "node/keeper/vm.h"
@@ -46,6 +49,7 @@ struct ctl {
     struct loop *loop;
     struct fly_list *children;
     struct ring *ring;
+    struct output *output;
     const struct inside *inside;
     const struct vm *vm;
     const char *root; /* of the runtime */

@@ -1,3 +1,4 @@
+#include <fcntl.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -179,14 +180,30 @@ static bool run(struct ctl_client *client, bool terminal, int process, int sessi
     return child_start(ctl->children, &client->program, &way);
 }
 
+static void join_log(struct ctl_client *client, const char *words)
+{
+    ctl_close_fds(client);
+    output_say(client->ctl->output, words);
+    for (int i = 0; i < CTL_FDS; i++) {
+        int fd = i > 0 ? output_join(client->ctl->output, i - 1) : -1;
+        fd = fd >= 0 ? fd : open("/dev/null", O_RDWR | O_CLOEXEC);
+        client->fds[i] = fd >= 0 ? fd : 0;
+    }
+}
+
 void ctl_exec(struct ctl_client *client, const json_t *request)
 {
     const json_t *command = json_object_get(request, "command");
     const char *terminal = json_string_value(json_object_get(request, "terminal"));
-    const char *fault = find_fault(client, command, terminal != NULL);
+    const char *log = json_string_value(json_object_get(request, "log"));
     int ends[2] = {-1, -1};
 
+    if (log != NULL) {
+        join_log(client, log);
+    }
+    const char *fault = find_fault(client, command, terminal != NULL);
     if (fault != NULL) {
+        ctl_close_fds(client);
         ctl_refuse(client, "%s", fault);
         return;
     }

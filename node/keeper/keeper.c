@@ -378,6 +378,7 @@ static bool open_parts(struct keeper *k)
     k->ctl = (struct ctl){.loop = &k->loop,
                           .children = &k->children,
                           .ring = &k->ring,
+                          .output = &k->output,
                           .inside = &k->run.inside,
                           .vm = vm,
                           .root = k->run.root,

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -130,4 +131,12 @@ void output_close(struct output *output)
         }
         loop_close(output->loop, &s->watch);
     }
+}
+
+int output_join(const struct output *output, int which)
+{
+    char path[32];
+
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", output->streams[which].watch.fd);
+    return open(path, O_WRONLY | O_CLOEXEC);
 }

@@ -38,6 +38,8 @@ void output_say(struct output *output, const char *text);
 /* New pipes; the ends to write to are the caller's, who closes them when a process has them. False:
  * errno. */
 bool output_open(struct output *output, int ends[static 2]);
+/* One more end to write to of the first or second pipe, the caller's; -1: it is closed. */
+int output_join(const struct output *output, int which);
 /* Takes what is there still, and closes them. */
 void output_close(struct output *output);
 

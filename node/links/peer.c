@@ -163,6 +163,7 @@ static const struct access table[] = {
     {.method = &rpc_work_change, .scope = TOKEN_SCOPE_RUN},
     {.method = &rpc_work_read, .scope = TOKEN_SCOPE_READ},
     {.method = &rpc_work_at, .roles = NODE_ROLE_EDGE},
+    {.method = &rpc_work_cron, .roles = NODE_ROLE_PEER},
     {.method = &rpc_work_keep, .roles = NODE_ROLE_PEER},
     /* edges launch; peers settle what edges left behind */
     {.method = &rpc_slice_present, .roles = NODE_ROLE_EDGE},

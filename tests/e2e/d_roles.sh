@@ -66,7 +66,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/Quotas]=read [Edge/Set]=admin)
-declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer
+declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Slice/Present]=edge [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"

@@ -96,6 +96,9 @@ step "a slice comes: queues move there, and jobs of before are still done"
 for i in 0 1 2 3 4 5 6 7 8 9; do
     expect_exit 0 flyrpc work put "q$i" --data before
 done
+for i in 0 1 2 3 4 5 6 7 8 9; do
+    expect_exit 0 flyrpc work cron "q$i" rarely '0 3 1 1 *'
+done
 cluster_join p3
 peer start_member p3 3
 three_have() {
@@ -111,3 +114,10 @@ all_done() {
         >/dev/null
 }
 wait_for 60 "all jobs of before to be done" all_done
+
+step "and a plan is replaced wherever it was"
+for i in 0 1 2 3 4 5 6 7 8 9; do
+    expect_exit 0 flyrpc work cron "q$i" rarely '0 4 1 1 *'
+done
+expect_exit 0 flyrpc work cron --json
+expect_json 'length == 10 and all(.times == "0 4 1 1 *")'

@@ -1,0 +1,22 @@
+/*
+ * deploy_cron - the [cron] of an app as variables of its release, and as plans of its queue
+ * (proto/wire/app_cron.h).
+ */
+#ifndef FLY_CLIENT_DEPLOY_CRON_H
+#define FLY_CLIENT_DEPLOY_CRON_H
+
+#include "client/app/app.h"
+#include "client/command/command.h"
+#include "client/command/variables.h"
+#include "proto/wire/app_cron.h"
+
+/* The user's queue for this app, behind `prefix`. False: their names are too long for one. */
+bool deploy_queue(const struct command *command, const char *prefix, const char *app,
+                  char out[static APP_QUEUE_SIZE]);
+/* Its entries become variables. May call command_usage. */
+void deploy_cron_take(const struct command *command, const char *name, const struct app *app,
+                      struct variables *v);
+/* The app's plans become those of the release with these variables; NULL: none. The exit code. */
+int deploy_cron_plan(struct command *command, const char *app, const struct variables *v);
+
+#endif
