@@ -92,21 +92,6 @@ static enum fly_status read_files(const struct node *n, struct files *out, struc
     return status;
 }
 
-static void put_regions(const struct node *n, struct dash *dash)
-{
-    for (uint32_t i = 0; i < catalog_region_count(n->catalog); i++) {
-        const struct catalog_region *from = catalog_region_at(n->catalog, i);
-        struct picture_region to = {.latitude = from->latitude,
-                                    .longitude = from->longitude,
-                                    .has_position = from->has_position};
-        (void)fly_copy_string(to.code, sizeof to.code, from->code);
-        (void)fly_copy_string(to.city, sizeof to.city, from->city);
-        (void)fly_copy_string(to.country, sizeof to.country, from->country);
-        (void)fly_copy_string(to.status, sizeof to.status, from->status);
-        dash_put_region(dash, &to);
-    }
-}
-
 static const char *text_or(const char *text, const char *other)
 {
     return text[0] != '\0' ? text : other;
@@ -196,7 +181,7 @@ enum fly_status node_dash_open(struct node *n, struct fly_error *error)
     free(files);
     if (status == FLY_OK) {
         tell_url(n, d);
-        put_regions(n, d->dash);
+        node_put_regions(n, d->dash);
         n->dash = d;
         return FLY_OK;
     }
@@ -487,7 +472,7 @@ void node_dash_turn(struct node *n, struct owner_now now)
     d->look_ms = now.boot_ms + LOOK_MS;
     if (d->regions_version != front_regions_version(n->front)) {
         d->regions_version = front_regions_version(n->front);
-        put_regions(n, d->dash);
+        node_put_regions(n, d->dash);
     }
     set_hosts(n);
     if (n->run == NULL) {

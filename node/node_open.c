@@ -131,6 +131,21 @@ void node_make_catalog(struct node *n)
     }
 }
 
+void node_put_regions(const struct node *n, struct dash *dash)
+{
+    for (uint32_t i = 0; i < catalog_region_count(n->catalog); i++) {
+        const struct catalog_region *from = catalog_region_at(n->catalog, i);
+        struct picture_region to = {.latitude = from->latitude,
+                                    .longitude = from->longitude,
+                                    .has_position = from->has_position};
+        (void)fly_copy_string(to.code, sizeof to.code, from->code);
+        (void)fly_copy_string(to.city, sizeof to.city, from->city);
+        (void)fly_copy_string(to.country, sizeof to.country, from->country);
+        (void)fly_copy_string(to.status, sizeof to.status, from->status);
+        dash_put_region(dash, &to);
+    }
+}
+
 enum fly_status node_make_slice_dir(struct node *n, struct fly_error *error)
 {
     char parent[JOURNAL_DIR_MAX];

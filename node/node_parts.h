@@ -230,6 +230,9 @@ void node_share_descriptors(struct node *n);
 enum fly_status node_load_inventory(struct node *n, struct fly_error *error);
 enum fly_status node_make_slice_dir(struct node *n, struct fly_error *error);
 void node_make_catalog(struct node *n);
+struct dash;
+/* The catalog's regions, into the dashboard's picture. */
+void node_put_regions(const struct node *n, struct dash *dash);
 /* The machines of the slice here, as a snapshot tells them, into the catalog. */
 void node_put_machines(struct node *n, const struct slice_state *s);
 /* Of the cluster's tokens. */

@@ -7,6 +7,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/front_parts.h"
+#include "node/front/front_round.h"
 
 static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
                                             const void *what)

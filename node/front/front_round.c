@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/front_parts.h"
+#include "node/front/front_round.h"
 #include "proto/base/check.h"
 #include "proto/wire/validate.h"
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/front/front_parts.h"
+#include "node/front/front_round.h"
 #include "node/volumes/place.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"

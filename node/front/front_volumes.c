@@ -5,6 +5,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/front_parts.h"
+#include "node/front/front_round.h"
 
 enum { QUESTION_MAX = 512 };
 

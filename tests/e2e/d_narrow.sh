@@ -37,6 +37,6 @@ step "it is narrowed again, and ends with the token that it came from"
 FLYRPC_TOKEN=$(flyrpc token narrow --scope read) || fail "it was not narrowed"
 expect_exit 0 flyrpc list
 expect_exit 77 launch --region SIN
-FLYRPC_TOKEN=$whole expect_exit 64 flyrpc token revoke "$FLYRPC_TOKEN"
+expect_exit 64 flyrpc token revoke "$FLYRPC_TOKEN" --token "$whole"
 FLYRPC_TOKEN=$whole expect_exit 0 flyrpc token revoke "$whole"
 expect_exit 77 flyrpc list

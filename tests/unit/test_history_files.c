@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -73,13 +74,18 @@ static int begin(void **state)
     return mkdtemp(dir) == NULL;
 }
 
+static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+    (void)st;
+    (void)kind;
+    (void)at;
+    return remove(path);
+}
+
 static int end(void **state)
 {
-    char command[sizeof dir + 16];
-
     free(*state);
-    (void)snprintf(command, sizeof command, "rm -r %s", dir);
-    return system(command);
+    return nftw(dir, remove_one, 4, FTW_DEPTH | FTW_PHYS);
 }
 
 static void over_files_and_gaps(void **state)
