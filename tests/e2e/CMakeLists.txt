@@ -47,7 +47,8 @@ if(TARGET flynode AND TARGET flyrpc)
             ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin")
     endforeach()
     # the longest first: they would be waited for at the end
-    foreach(name d_members d_watch d_garbage d_forget)
+    foreach(name d_members d_watch d_garbage d_forget d_replicas d_chaos_members d_rescue d_alerts d_limits
+            c_halfclosed)
         set_tests_properties(e2e.${name} PROPERTIES COST 100)
     endforeach()
     set_tests_properties(e2e.e_web e2e.e_web_live e2e.e_web_run PROPERTIES DEPENDS lint.dist_rebuild) # makes build/web

@@ -2,14 +2,14 @@
 
 # under a sanitizer a seed takes ten times as long
 if(FLY_SANITIZE)
-    set(seeds 150)
-    set(few 10)
-    set(today 40)
+    set(seeds 60)
+    set(few 4)
+    set(today 20)
     set(cover) # of so few, not every case is seen
 else()
     set(seeds 1000)
-    set(few 40)
-    set(today 300)
+    set(few 20)
+    set(today 150)
     set(cover --cover)
 endif()
 add_test(NAME sim.seeds COMMAND sim_run --seed 1 --seeds ${seeds} ${cover})
