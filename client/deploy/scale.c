@@ -28,6 +28,7 @@ int command_scale(int argc, char **argv)
     };
     struct command command;
     unsigned long count = 0;
+    bool worker = false;
 
     launch_options_take(taken, FLY_ARRAY_COUNT(taken), options);
     program_init(&input.program);
@@ -35,7 +36,8 @@ int command_scale(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     if (command.word_count > 1) {
         const char *word = command.words[1];
-        word += strncmp(word, "web=", 4) == 0 ? 4 : 0;
+        worker = strncmp(word, "worker=", 7) == 0;
+        word += worker ? 7 : strncmp(word, "web=", 4) == 0 ? 4 : 0;
         count = strspn(word, "0123456789") == strlen(word) ? strtoul(word, NULL, 10) : 0;
         if (count == 0 || count > DEPLOY_COPIES_MAX / 4) {
             command_usage("'%.40s' is no number of copies, 1 to %d; `flyrpc apps destroy` ends all",
@@ -46,6 +48,11 @@ int command_scale(int argc, char **argv)
         .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
     input.name = command_plain(command.words[0]);
     int code = deploy_rollout_latest(&r);
+    if (code == EXIT_DONE && worker && input.program.workload.port != 0) {
+        command_usage("%s answers requests, and an app has one process: deploy its worker with "
+                      "--name %s-worker, and scale that",
+                      input.name, input.name);
+    }
     input.count = count != 0 ? (uint32_t)count : input.count;
     input.cores = wanted.cores != 0 ? wanted.cores : input.cores;
     input.memory_bytes = wanted.memory != NULL ? wanted.memory_bytes : input.memory_bytes;

@@ -96,7 +96,9 @@ changes deploy "$app" "${changes_env[@]}"
 expect_json '.started == 0 and .ended == 0'
 
 step "more copies, larger ones; each is heard"
-changes scale shop 3
+expect_exit 64 flyrpc scale shop worker=3
+expect_text "$err" "--name shop-worker"
+changes scale shop web=3
 expect_json '.started == 2 and .ended == 0'
 changes scale shop 2 --memory 200MB
 expect_json '.started == 2 and .ended == 3'

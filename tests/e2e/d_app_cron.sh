@@ -67,6 +67,10 @@ expect_exit 5 flyrpc run "$app" -- sh -c 'exit 5'
 expect_exit 0 flyrpc work list "flylight.run.admin.$app" --json
 expect_json 'map([.worker, .status]) | sort == [["cat", "worked"], ["sh", "failed"]]'
 
+step "an app that answers no requests is scaled as a worker"
+expect_exit 0 flyrpc scale "$app" worker=3 --json
+expect_json '.started == 1 and .ended == 0'
+
 expect_exit 0 flyrpc apps destroy "$app"
 plans_are '[]'
 stop_node two
