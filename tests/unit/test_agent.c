@@ -28,6 +28,7 @@
 #include "proto/wire/env.h"
 #include "proto/wire/vmid.h"
 #include "proto/wire/workload.h"
+#include "tests/unit/fork_quietly.h"
 
 enum { TICKET = 42, PORT_MIN = 21000, PORT_MAX = 21099 };
 
@@ -291,7 +292,7 @@ static void start_in_another_process(struct log *log, char **command, size_t cou
     int ready[2];
 
     assert_int_equal(pipe(ready), 0);
-    pid_t pid = fork();
+    pid_t pid = fork_quietly();
     if (pid == 0) {
         begin_agent(log);
         agent_settled(log->agent);

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/fork_quietly.h"
 #include "tests/unit/journal_fault.h"
 #include "tests/unit/journal_room.h"
 
@@ -172,7 +173,7 @@ static int life_with_fault(enum fault fault, int error, unsigned at, unsigned le
     plan->length = length;
     plan->slow_ms = fault == FAULT_DESCRIPTORS ? SLOW_MS : 0;
     fflush(NULL);
-    pid_t child = fork();
+    pid_t child = fork_quietly();
     assert_true(child >= 0);
     if (child == 0) {
         const struct sigaction plain = {.sa_handler = SIG_DFL}; /* cmocka's would go on in here */

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/fork_quietly.h"
 #include "tests/unit/journal_folder.h"
 #include "tests/unit/journal_room.h"
 
@@ -85,7 +86,7 @@ static void build(struct folder *folder, const char *name, unsigned snapshot_byt
     char dir[300];
     int status = 0;
     fflush(NULL);
-    pid_t child = fork();
+    pid_t child = fork_quietly();
     assert_true(child >= 0);
     if (child == 0) {
         const struct sigaction plain = {.sa_handler = SIG_DFL}; /* cmocka's would go on in here */
