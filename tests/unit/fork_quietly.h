@@ -1,7 +1,7 @@
 /* fork for a child that goes on without exec. A thread that runs may hold a lock of ASan's
  * allocator, which nobody would give back in the child; so this waits until all others sleep. */
-#ifndef TESTS_UNIT_FORK_QUIETLY_H
-#define TESTS_UNIT_FORK_QUIETLY_H
+#ifndef FLY_TESTS_FORK_QUIETLY_H
+#define FLY_TESTS_FORK_QUIETLY_H
 
 #include <glob.h>
 #include <poll.h>
