@@ -66,9 +66,13 @@ step "a node that was away learns that it was removed"
 as_admin quota remove ada
 as_admin token list --json
 expect_json 'length == 0'
+cp "$tmp/p2/state/tokens" "$tmp/before"
 peer start_member 2
-none() { [ "$(flyrpc quota --json 2>/dev/null </dev/null | jq length)" = 0 ]; }
-wait_for 30 "the quota to be gone" none
+# An answer does not show it: while p2 starts, a client may be answered by p1.
+learned() { ! cmp -s "$tmp/p2/state/tokens" "$tmp/before"; }
+wait_for 30 "p2 to write it down" learned
+expect_exit 0 flyrpc quota --json
+expect_json 'length == 0'
 expect_exit 0 launch --count 3
 stop_node p2
 stop_node p1
