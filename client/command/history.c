@@ -112,8 +112,8 @@ int command_history(int argc, char **argv)
         .name = "flyrpc history",
         .args_doc = "[VM]",
         .doc = "What happened to VMs and machines, and who asked for it, the newest first.\v"
-               "It outlives restarts, and goes back 90 days, or ten million changes of each "
-               "slice. Needs a token with scope watch.",
+               "It outlives restarts, and goes back 90 days, or as far as 1 GB of each "
+               "slice does. Needs a token with scope watch.",
         .words_max = 1,
         .options = options,
         .take = take,
