@@ -68,7 +68,7 @@ elif sys.argv[3] == "hold":
         try:
             c.sendall(b"e")
             lines = c.makefile()
-            print("connected to", lines.readline(), end="", flush=True)
+            os.write(1, f"connected to {lines.readline()}".encode())  # at once: two of these share a log
             while True:
                 c.sendall(b"more\n")
                 if lines.readline() != "more\n":
