@@ -42,6 +42,7 @@ struct history_store {
     struct history_writer writer; /* of the first task's thread */
     uint64_t incarnation;         /* of which `stored` is known; 0: none */
     uint64_t stored;
+    uint8_t *room; /* for what is written; kept while events go on, for new pages are slow */
     int64_t pause_until_ms;
     bool waits; /* there are events that are not stored */
     bool failed;
@@ -85,7 +86,6 @@ static bool start(struct task *t)
     const bool started = pthread_create(&t->thread, NULL, run, t) == 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!started) {
-        free(t->blocks);
         t->store = NULL;
     }
     return started;
@@ -113,17 +113,23 @@ static void finish(struct history_store *h, struct task *t, int64_t now_ms)
     } else {
         written(h, t, now_ms);
     }
-    free(t->blocks);
+    if (!t->writes) {
+        free(t->blocks);
+    }
     t->store = NULL;
 }
 
 void history_store_destroy(struct history_store *h)
 {
-    for (size_t i = 0; h != NULL && i < TASKS_MAX; i++) {
+    if (h == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < TASKS_MAX; i++) {
         if (h->tasks[i].store != NULL) {
             finish(h, &h->tasks[i], 0);
         }
     }
+    free(h->room);
     free(h);
 }
 
@@ -158,7 +164,7 @@ static void write_next(struct history_store *h, struct owner *owner)
     t->writes = h->incarnation == sum->incarnation; /* else: where do the files end? */
     if (t->writes) {
         t->seq = next;
-        t->blocks = malloc(HISTORY_FILE_BYTES);
+        t->blocks = h->room = h->room != NULL ? h->room : malloc(HISTORY_FILE_BYTES);
         FLY_CHECK(t->blocks != NULL);
         while (next <= ring->last && t->size + HISTORY_BLOCK_MAX <= HISTORY_FILE_BYTES) {
             t->size +=
@@ -184,6 +190,10 @@ void history_store_turn(struct history_store *h, struct owner *owner, int64_t no
         (now_ms >= h->pause_until_ms || (!h->failed && ring->last >= h->stored + HURRY_EVENTS))) {
         h->pause_until_ms = now_ms + PAUSE_MS;
         write_next(h, owner);
+    }
+    if (h->tasks[0].store == NULL && (!h->waits || h->failed)) {
+        free(h->room);
+        h->room = NULL;
     }
 }
 
