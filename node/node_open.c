@@ -261,6 +261,7 @@ void node_make_front(struct node *n)
                                   .router = router_create(&router),
                                   .links = n->links,
                                   .seen = n->seen,
+                                  .peers = n->peers,
                                   .logs = n->agent.logs,
                                   .execs = n->execs,
                                   .cron_runs = &n->cron_runs,

@@ -14,6 +14,7 @@
 
 #include "node/agent/agent.h"
 #include "node/catalog/catalog.h"
+#include "node/catalog/peers.h"
 #include "node/edge/gate.h"
 #include "node/folder/identity.h"
 #include "node/host/host.h"
@@ -47,6 +48,7 @@ struct front_config {
     const struct ingress *ingress; /* NULL: VMs are not reached by name here */
     struct links *links;           /* NULL: no other nodes (dev) */
     const struct seen *seen;       /* which slices were declared lost */
+    const struct peers *peers;     /* the other nodes that were ever met; needed with `strict` */
     struct log_pages *logs;        /* of what runs here; NULL: nothing does */
     struct execs *execs;
     struct cron_runs *cron_runs;

@@ -3,6 +3,7 @@
  * admins ask of it.
  */
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,16 +77,24 @@ int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms)
 
 bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms)
 {
-    const int64_t ms = f->config.strict ? token_unheard_ms(f, now_ms) : 0;
+    if (!f->config.strict) {
+        return false;
+    }
+    const int64_t ms = token_unheard_ms(f, now_ms);
+    const bool returning = !f->tokens->compared && peers_count(f->config.peers) > 0 &&
+                           (ms > 0 || f->config.directory->member_count <= 1);
+    char since[32] = "since it started";
     struct refusal r;
 
-    if (ms < TOKEN_UNHEARD_MS) {
+    if (!returning && ms < TOKEN_UNHEARD_MS) {
         return false;
+    }
+    if (!returning) {
+        (void)snprintf(since, sizeof since, "for %lld s", (long long)(ms / 1000));
     }
     refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                 "ask another edge; this one refuses by --revocation strict",
-                "this edge was not told for %lld s which tokens were revoked",
-                (long long)(ms / 1000));
+                "this edge was not told %s which tokens were revoked", since);
     refusal_turn_away(call, &r);
     return true;
 }
@@ -121,7 +130,7 @@ void front_tokens_turn(struct front *f, struct owner_now now)
 {
     struct front_tokens *t = f->tokens;
 
-    if (now.boot_ms < t->due_ms) {
+    if (now.boot_ms < t->due_ms && !token_notes_company(f)) {
         return;
     }
     t->due_ms = now.boot_ms + TOKEN_ASK_MS;

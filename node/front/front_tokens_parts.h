@@ -45,7 +45,9 @@ struct front_tokens {
     int64_t heard_ms; /* boot */
     int64_t expire_ms;
     int64_t due_ms;
-    bool unheard; /* and that was said */
+    bool unheard;  /* and that was said */
+    bool alone;    /* when it was time to ask, there was nobody */
+    bool compared; /* with another node's book, since the start */
 };
 
 struct note_message {
@@ -68,6 +70,8 @@ void token_notes_save(struct front_tokens *t);
 bool token_note_down(struct front_tokens *t, const struct token_note *note);
 /* What others lack, and the next one's book. */
 void token_notes_turn(struct front *f, int64_t now_ms);
+/* Somebody has come while this node was alone: then the turn does not wait for its time. */
+bool token_notes_company(const struct front *f);
 /* Another node's TokenNotes. */
 void token_notes_take(struct front *f, struct rpc_call *call);
 /* Since when no other node was heard; 0: there is none. */

@@ -149,12 +149,16 @@ static void on_asked(void *user, uint64_t context, struct rpc_reply *reply)
     if (reply->status == FLY_OK) {
         const Fly__V1__TokenNotesReply *m = (const Fly__V1__TokenNotesReply *)reply->message;
         f->tokens->heard_ms = host_now().boot_ms;
+        f->tokens->compared = true;
         learn(f, m->notes, m->n_notes, true);
         if (token_book_digest(f->tokens->book) != m->digest) { /* it lacks some of ours */
             for (size_t i = 0; i < token_book_count(f->tokens->book) && i < TOKEN_PUSHES_MAX; i++) {
                 push(f->tokens, token_book_at(f->tokens->book, i));
             }
         }
+    } else if (!f->tokens->compared) {
+        f->tokens->ask_ms = host_now().boot_ms + PUSH_AGAIN_MS;
+        due_at(f->tokens, f->tokens->ask_ms);
     }
     rpc_reply_fini(reply);
 }
@@ -195,6 +199,12 @@ static void ask_next(struct front *f, int64_t now_ms)
         next != NULL && links_call(f->config.links, &next->credential.id, &rpc_slice_token_notes,
                                    &request.base, &options, now_ms, on_asked, f, 0) == FLY_OK;
     f->tokens->ask_ms = now_ms + (left || next == NULL ? TOKEN_ASK_MS : PUSH_AGAIN_MS);
+    f->tokens->alone = next == NULL;
+}
+
+bool token_notes_company(const struct front *f)
+{
+    return f->tokens->alone && next_member(f) != NULL;
 }
 
 void token_notes_take(struct front *f, struct rpc_call *call)
@@ -260,7 +270,7 @@ void token_notes_turn(struct front *f, int64_t now_ms)
             push_to(f, &d->members[i].credential.id, now_ms);
         }
     }
-    if (now_ms >= t->ask_ms) {
+    if (now_ms >= t->ask_ms || token_notes_company(f)) {
         ask_next(f, now_ms);
     }
     t->due_ms = t->ask_ms < t->due_ms ? t->ask_ms : t->due_ms;
