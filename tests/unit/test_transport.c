@@ -438,15 +438,13 @@ static void test_last_descriptors(void **state)
     (void)state;
     house_open(&house, LOOPBACK, &config);
     int first = house_visit(&house, 0, &side);
-    int next = dup(first);
     struct sockaddr_in in;
     socklen_t size = sizeof in;
     assert_int_equal(getpeername(first, (struct sockaddr *)&in, &size), 0);
-    (void)close(next);
 
-    descriptors_keep((uint32_t)next + 1 + KEPT, KEPT); /* the caller's own is the last to be had */
+    /* Which number is next cannot be known: an accept holds one even while it finds nobody. */
+    descriptors_keep((uint32_t)first + 1 + KEPT, KEPT);
     int second = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_int_equal(second, next);
     assert_int_equal(connect(second, (struct sockaddr *)&in, size), 0);
     AWAIT(atomic_load(&house.turned_away) == 1);
     assert_true(recv(second, &byte, 1, 0) <= 0);
