@@ -35,12 +35,12 @@ enum {
 
 /* A Launch or Cancel under way. */
 struct launch_slot {
-    struct rpc_call *call; /* NULL: free */
-    struct launch launch;
+    struct rpc_call *call;         /* NULL: free */
     struct together_run *together; /* NULL: it is the launch of one VM */
     struct front_quota *quota;     /* that let it through; NULL: its user has none */
     uint32_t generation;
     struct fly_list link; /* in front.running or front.free_launches; never used: in none */
+    struct launch launch;
 };
 
 /* A Destroy under way, or a call of another node. */

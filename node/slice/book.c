@@ -120,7 +120,7 @@ void book_drop(struct book *b, struct flight *f)
     fly_list_drop(&f->link);
     f->state = FLIGHT_FREE;
     f->id = (struct hold_id){.slice = 0};
-    fly_list_prepend(&b->lists[FLIGHT_FREE], &f->link);
+    fly_list_append(&b->lists[FLIGHT_FREE], &f->link);
     b->flight_count--;
 }
 

@@ -418,9 +418,9 @@ uint32_t state_record_add(struct slice_state *s, const char *subject, const stru
     uint32_t slot = 0;
 
     state_settle(s);
-    if (s->free_record != 0) {
-        slot = s->free_record - 1;
-        s->free_record = packed_at(s, slot)->next;
+    if (s->free_first != 0) {
+        slot = s->free_first - 1;
+        s->free_first = packed_at(s, slot)->next;
     } else {
         slot = s->core.records_used++;
     }
@@ -447,9 +447,13 @@ void state_record_drop(struct slice_state *s, uint32_t slot)
         buckets_drop(&s->record_by_number, slot);
     }
     record_release(s, slot);
-    *(struct packed_record *)chunks_write(&s->records, slot) =
-        (struct packed_record){.next = s->free_record};
-    s->free_record = slot + 1;
+    *(struct packed_record *)chunks_write(&s->records, slot) = (struct packed_record){.next = 0};
+    if (s->free_first == 0) {
+        s->free_first = slot + 1;
+    } else {
+        ((struct packed_record *)chunks_write(&s->records, s->free_last - 1))->next = slot + 1;
+    }
+    s->free_last = slot + 1;
     s->core.totals.records--;
 }
 

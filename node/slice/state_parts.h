@@ -48,7 +48,10 @@ struct slice_view {
 struct slice_state {
     struct slice_config config;
     struct slice_core core;
-    uint32_t free_record; /* head of the free list through `next`, slot + 1; 0: none */
+    /* Free slots through `next`, + 1; 0: none. They are used again in the order in which they were
+     * freed: so records that come and go together stay neighbours, however long that goes on. */
+    uint32_t free_first;
+    uint32_t free_last;
     struct chunks machines;
     struct chunks records;         /* packed_record */
     struct chunks runs;            /* packed_run of the same slots */
