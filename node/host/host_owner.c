@@ -215,9 +215,17 @@ static void on_restored(void *user)
     picture_past(&h->picture, h->owner);
 }
 
+static uint64_t on_settled(void *user)
+{
+    const struct host *h = user;
+
+    return snapshot_size_settled(slice_totals(owner_state(h->owner)));
+}
+
 const struct journal_hooks host_owner_hooks = {.apply = on_apply,
                                                .view = on_view,
                                                .encode = on_encode,
                                                .release = on_release,
                                                .restore = on_restore,
-                                               .restored = on_restored};
+                                               .restored = on_restored,
+                                               .settled = on_settled};

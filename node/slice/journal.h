@@ -54,6 +54,9 @@ struct journal_hooks {
                                struct fly_error *error);
     /* It is there, and no apply() was called yet. May be NULL. */
     void (*restored)(void *user);
+    /* About how many bytes of a snapshot would be the same as in the last one. The log grows by as
+     * many more before one is due, so that they are not written over and over. May be NULL. */
+    uint64_t (*settled)(void *user);
 };
 
 /* Zero means the default in brackets. */

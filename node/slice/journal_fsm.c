@@ -21,7 +21,9 @@ enum { ENTRY_OVERHEAD = 64 };
 
 static bool snapshot_due(const struct journal *j)
 {
-    uint64_t grown = j->stats.snapshot_bytes * j->config.snapshot_growth / 100;
+    uint64_t settled =
+        j->config.hooks.settled != NULL ? j->config.hooks.settled(j->config.user) : 0;
+    uint64_t grown = j->stats.snapshot_bytes * j->config.snapshot_growth / 100 + settled;
     uint64_t bytes = j->config.snapshot_bytes > grown ? j->config.snapshot_bytes : grown;
     uint64_t entries = grown / ENTRY_OVERHEAD > j->config.snapshot_entries
                            ? grown / ENTRY_OVERHEAD

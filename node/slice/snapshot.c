@@ -19,6 +19,7 @@ enum {
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128,
     RECORD_BYTES_MAX = 512,
+    FINISHED_BYTES_MIN = 1 + FLY_KEY_RANDOM_SIZE,
     FINISHED_BYTES_MAX = 32 + FLY_SUBJECT_SIZE,
 };
 
@@ -33,6 +34,11 @@ size_t snapshot_size_max(const struct slice_view *view)
            (size_t)view->core.totals.records * RECORD_BYTES_MAX +
            (size_t)view->core.totals.finished * FINISHED_BYTES_MAX +
            work_snapshot_size_max(&view->state->work);
+}
+
+uint64_t snapshot_size_settled(const struct slice_totals *sum)
+{
+    return (uint64_t)sum->finished * FINISHED_BYTES_MIN;
 }
 
 static unsigned version_of(const struct slice_view *view)

@@ -14,6 +14,8 @@
 
 /* An upper bound of the encoded size of this view, in bytes. O(1). */
 size_t snapshot_size_max(const struct slice_view *view);
+/* About how many of those bytes stay as they are for minutes: those of finished keys. */
+uint64_t snapshot_size_settled(const struct slice_totals *sum);
 /* Writes into out[max]; returns the size. max ≥ snapshot_size_max(view) is FLY_CHECKed. */
 size_t snapshot_encode(const struct slice_view *view, uint8_t *out, size_t max);
 /* Fills a fresh state. DATA_LOSS, UNIMPLEMENTED, RESOURCE_EXHAUSTED (config is smaller than the

@@ -150,6 +150,11 @@ static void test_close_in_flight(void **state)
     room_fini(&room);
 }
 
+static uint64_t all_settled(void *user)
+{
+    return 10 * ((const struct room *)user)->ballast;
+}
+
 static void test_snapshots(void **state)
 {
     (void)state;
@@ -194,8 +199,17 @@ static void test_snapshots(void **state)
     snapshots_wait(2);
     before = room.toy;
     room_close(&room);
+    room.config.snapshot_growth = 1;
+    room.config.hooks.settled = all_settled;
     open_ok();
     assert_memory_equal(&room.toy, &before, sizeof before);
+
+    /* and so does one of which most stays as it is */
+    append_until(4000);
+    stats_read(&stats);
+    assert_true(stats.log_bytes > room.config.snapshot_bytes);
+    assert_int_equal(room.views, room.releases);
+    assert_int_equal(stats.snapshots, 0);
     room_fini(&room);
 }
 
