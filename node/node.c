@@ -104,6 +104,9 @@ static bool take_mail(struct node *n, struct owner_now now)
         do {
             count = mailbox_take(&n->mailbox, (enum mail_lane)lane, letters, TAKE_MAX);
             for (uint32_t i = 0; i < count; i++) {
+                if (i + 1 < count && letters[i + 1].kind == MAIL_CALL) {
+                    rpc_call_prefetch(letters[i + 1].what);
+                }
                 deliver(n, &letters[i], now);
             }
         } while (lane == MAIL_CONTROL && count == TAKE_MAX);

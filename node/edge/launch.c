@@ -383,21 +383,38 @@ void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms)
     again_or_next(l, now_ms);
 }
 
+enum { WHERE_SIZE = REGION_LIST_SIZE + FLY_ARCH_SIZE + FLY_LABELS_SIZE + 32 };
+
+/* Nothing of an empty text. Without printf, which would take as long as the digest. */
+static void where_add(char where[static WHERE_SIZE], const char *mark, const char *text)
+{
+    if (text[0] != '\0') {
+        (void)fly_append_string(where, WHERE_SIZE, mark);
+        (void)fly_append_string(where, WHERE_SIZE, text);
+    }
+}
+
+/* Nothing of a zero. */
+static void where_add_number(char where[static WHERE_SIZE], const char *mark, uint32_t number)
+{
+    char digits[11] = "";
+    char *first = digits + sizeof digits - 1;
+
+    for (; number > 0; number /= 10) {
+        *--first = (char)('0' + number % 10);
+    }
+    where_add(where, mark, first);
+}
+
 void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
 {
-    char where[REGION_LIST_SIZE + FLY_ARCH_SIZE + FLY_LABELS_SIZE + 32];
-    int size = snprintf(where, sizeof where, "%s%s%s", spec->asked,
-                        spec->arch[0] != '\0' ? "/" : "", spec->arch);
+    char where[WHERE_SIZE];
 
-    if (spec->ttl_s != 0) {
-        size += snprintf(where + size, sizeof where - (size_t)size, "+%u", spec->ttl_s);
-    }
-    if (spec->together != 0) {
-        size += snprintf(where + size, sizeof where - (size_t)size, "*%u", spec->together);
-    }
-    if (spec->labels[0] != '\0') {
-        (void)snprintf(where + size, sizeof where - (size_t)size, "#%s", spec->labels);
-    }
+    (void)fly_copy_string(where, sizeof where, spec->asked);
+    where_add(where, "/", spec->arch);
+    where_add_number(where, "+", spec->ttl_s);
+    where_add_number(where, "*", spec->together);
+    where_add(where, "#", spec->labels);
     spec_digest(where, spec->cores, spec->memory_bytes, spec->name, &spec->workload, out);
 }
 

@@ -300,9 +300,11 @@ static int64_t id_revoked(const struct token_book *book, const char *id)
 int64_t token_book_revoked(const struct token_book *book, const char *id, const char *subject,
                            const char *kid, int64_t issued_ms)
 {
+    if (book->count == book->made + book->settings) {
+        return 0;
+    }
     const struct token_note *by_subject = token_book_find(book, TOKEN_NOTE_SUBJECT, subject);
     const struct token_note *by_key = token_book_find(book, TOKEN_NOTE_KEY, kid);
-
     const int64_t itself_ms = id_revoked(book, id);
 
     if (itself_ms != 0) {

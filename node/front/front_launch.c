@@ -157,7 +157,7 @@ void front_launch_over(struct front *f, struct launch_slot *slot)
 {
     slot->call = NULL;
     fly_list_drop(&slot->link);
-    fly_list_prepend(&f->free_launches, &slot->link); /* its memory is warm */
+    fly_list_append(&f->free_launches, &slot->link); /* neighbours in time stay so in memory */
     f->running_count--;
     front_quota_over(slot->quota);
 }
@@ -425,6 +425,7 @@ void front_launch_answer(struct front *f, const struct owner_answer *answer, str
     struct launch_slot *slot = front_launch_of(f, answer->ticket);
 
     if (slot != NULL) {
+        rpc_call_prefetch(slot->call);
         pass_failpoint(&slot->launch, answer);
         launch_receive(&slot->launch, answer, now.boot_ms);
         launch_run(f, slot, now);

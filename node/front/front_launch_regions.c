@@ -63,10 +63,8 @@ static void refuse(struct rpc_call *call, const char *what)
 /* Behind what was asked so far; the digest of the key is over it. */
 static void note(struct launch_spec *spec, const char *word)
 {
-    size_t size = strlen(spec->asked);
-
-    (void)snprintf(spec->asked + size, sizeof spec->asked - size, "%s%s", size > 0 ? "," : "",
-                   word);
+    (void)fly_append_string(spec->asked, sizeof spec->asked, spec->asked[0] != '\0' ? "," : "");
+    (void)fly_append_string(spec->asked, sizeof spec->asked, word);
 }
 
 bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,

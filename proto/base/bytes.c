@@ -68,6 +68,13 @@ bool fly_copy_string(char *out, size_t max, const char *text)
     return fits;
 }
 
+bool fly_append_string(char *out, size_t max, const char *text)
+{
+    const size_t size = strlen(out);
+
+    return fly_copy_string(out + size, max - size, text);
+}
+
 /* A token is ASCII, in which U+2010 to U+2013 are hyphens and U+2014 is two. */
 static size_t put_hyphens(const char *from, char *to)
 {

@@ -190,6 +190,8 @@ bool fly_reader_done(const struct fly_reader *r);
 /* Copies a C string into out[max], cut to fit between two characters of UTF-8, always terminated.
  * Returns false when it was cut. */
 bool fly_copy_string(char *out, size_t max, const char *text);
+/* The same behind the string that is in out[max]. */
+bool fly_append_string(char *out, size_t max, const char *text);
 /* Takes out of a token what none holds, and what mails, terminals and editors put there: white
  * space, quotes, a byte-order mark, and the "FLYRPC_TOKEN=" of an assignment. */
 void fly_bare_token(char *text);

@@ -202,6 +202,8 @@ void *rpc_call_user(const struct rpc_call *call);
 void rpc_call_set_user(struct rpc_call *call, void *user);
 /* The caller gave up or is gone: what is sent now reaches nobody. Any thread. */
 bool rpc_call_cancelled(const struct rpc_call *call);
+/* A hint: this thread will soon read the call, which another one has written. */
+void rpc_call_prefetch(const struct rpc_call *call);
 /* Already finished: only a holder can see this. Any thread. */
 bool rpc_call_finished(const struct rpc_call *call);
 

@@ -109,6 +109,15 @@ bool rpc_call_cancelled(const struct rpc_call *call)
     return atomic_load_explicit(&call->cancelled, memory_order_relaxed);
 }
 
+void rpc_call_prefetch(const struct rpc_call *call)
+{
+    enum { LINE_BYTES = 64 };
+
+    for (size_t at = 0; at < offsetof(struct rpc_call, arena) + CALL_ARENA / 2; at += LINE_BYTES) {
+        __builtin_prefetch((const uint8_t *)call + at);
+    }
+}
+
 bool rpc_call_finished(const struct rpc_call *call)
 {
     return atomic_load_explicit(&call->finished, memory_order_acquire);
