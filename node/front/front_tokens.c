@@ -82,7 +82,7 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
     }
     const int64_t ms = token_unheard_ms(f, now_ms);
     const bool returning = !f->tokens->compared && peers_count(f->config.peers) > 0 &&
-                           (ms > 0 || f->config.directory->member_count <= 1);
+                           (token_notes_others(f) || f->config.directory->member_count <= 1);
     char since[32] = "since it started";
     struct refusal r;
 

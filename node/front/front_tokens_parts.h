@@ -74,6 +74,8 @@ void token_notes_turn(struct front *f, int64_t now_ms);
 bool token_notes_company(const struct front *f);
 /* Another node's TokenNotes. */
 void token_notes_take(struct front *f, struct rpc_call *call);
+/* There is another node that could tell what was revoked. */
+bool token_notes_others(const struct front *f);
 /* Since when no other node was heard; 0: there is none. */
 int64_t token_unheard_ms(const struct front *f, int64_t now_ms);
 

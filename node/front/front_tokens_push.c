@@ -229,17 +229,22 @@ void token_notes_take(struct front *f, struct rpc_call *call)
 
 /* --- how long nobody was heard --- */
 
-int64_t token_unheard_ms(const struct front *f, int64_t now_ms)
+bool token_notes_others(const struct front *f)
 {
     const struct directory *d = f->config.directory;
 
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (!m->self && m->state != GOSSIP_LEFT && m->meta.software >= SOFTWARE_NOTES) {
-            return now_ms - f->tokens->heard_ms;
+            return true;
         }
     }
-    return 0;
+    return false;
+}
+
+int64_t token_unheard_ms(const struct front *f, int64_t now_ms)
+{
+    return token_notes_others(f) ? now_ms - f->tokens->heard_ms : 0;
 }
 
 static void look_unheard(struct front *f, int64_t now_ms)
