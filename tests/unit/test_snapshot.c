@@ -307,6 +307,31 @@ static void test_workloads_are_forgotten(void **unused)
     free(s);
 }
 
+/* Else the records of a batch lie ever further apart, and a node that ran for long is slower. */
+static void test_slots_come_again_in_their_order(void **unused)
+{
+    struct slice_state *s = new_state(&roomy);
+    struct command cancel = {.type = COMMAND_CANCEL, .subject = "alice"};
+    struct fly_writer w;
+
+    (void)unused;
+    begin(&w, 1000);
+    add(&w,
+        &(struct command){.type = COMMAND_FOUND, .tag = TAG, .machines_max = 1, .records_max = 16});
+    add(&w, &(struct command){.type = COMMAND_LEAD, .term = 1});
+    apply(s, &w);
+    for (int64_t round = 1; round <= 2; round++) {
+        for (unsigned i = 0; i < 8; i++) {
+            begin(&w, 2 * round * SLICE_HASHED_KEY_LIFE_MS);
+            cancel.key = key_of(3 * i);
+            add(&w, &cancel);
+            apply(s, &w);
+            assert_int_equal(slice_record_find(s, "alice", &cancel.key), i);
+        }
+    }
+    free(s);
+}
+
 static void truncate_everywhere(bool workloads)
 {
     struct slice_state *s = some_state(workloads);
@@ -503,6 +528,7 @@ int main(void)
         cmocka_unit_test(test_version_1),
         cmocka_unit_test(test_version_2),
         cmocka_unit_test(test_workloads_are_forgotten),
+        cmocka_unit_test(test_slots_come_again_in_their_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
