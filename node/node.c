@@ -172,6 +172,7 @@ static void step_phase(struct node *n, struct owner_now now)
         step_inventory(n, now);
     }
     node_agent_turn(n, may_speak);
+    node_programs_turn(n, now);
     if (n->phase == STARTING && (n->tag != 0 ? n->inventory_applied : atomic_load(&n->settled))) {
         begin_serving(n);
     }
@@ -205,6 +206,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
 
     due_ms = earlier(due_ms, node_standing_deadline(n));
     due_ms = earlier(due_ms, node_standby_deadline(n));
+    due_ms = earlier(due_ms, node_programs_deadline(n));
     due_ms = earlier(due_ms, node_dash_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
     due_ms = earlier(due_ms, ingress_deadline(n->ingress));
@@ -321,6 +323,8 @@ static void host_answer(void *user, const struct owner_answer *answer)
         reconcile_answer(&n->reconcile, answer);
     } else if (kind == TICKET_LOSS) {
         node_standing_loss(n, answer, host_now());
+    } else if (kind == TICKET_LEASE) {
+        node_programs_proved(n, answer, host_now());
     } else {
         router_answer(n->router, answer, host_now());
     }
@@ -340,7 +344,7 @@ static void host_event(void *user, const struct event *event, struct fly_bytes b
     struct node *n = user;
 
     streams_host_event(n->streams, event, body);
-    node_agent_event(n, event);
+    node_programs_event(n, event);
 }
 
 static void host_ready(void *user)

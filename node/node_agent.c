@@ -1,6 +1,6 @@
 /*
- * node_agent - the node's loop and the agent of its machine (node/agent): what the slice's log says
- * of VMs with a workload goes there, and what the agent saw comes back as calls to the owner.
+ * node_agent - the node's loop and the agent of its machine (node/agent): it is made, asked for
+ * things, and what it saw comes back as calls to the owner. node_programs.c tells it of the log.
  *
  * There is an agent when the node brings the machine that it runs on, and programs can run there.
  */
@@ -101,44 +101,6 @@ static void on_changed(void *user)
 }
 
 /* --- what the log says --- */
-
-static void tell(struct node *n, const struct slice_record *r)
-{
-    struct node_agent *a = &n->agent;
-    struct agent_vm vm = {.id = r->vm,
-                          .workload = r->workload,
-                          .cores = r->cores,
-                          .memory_bytes = r->memory_bytes,
-                          .want = r->want,
-                          .turn = r->turn,
-                          .seq = r->seq,
-                          .state = r->state,
-                          .seen = r->seen};
-    int64_t age_ms = host_now().wall_ms - r->created_ms;
-
-    if (r->kind != RECORD_VM || !workload_given(&r->workload)) {
-        return;
-    }
-    if (r->state == VM_DESTROYED) {
-        agent_gone(a->agent, r->vm);
-        return;
-    }
-    (void)fly_copy_string(vm.name, sizeof vm.name, r->name);
-    vm.age_ms = age_ms > 0 ? age_ms : 0;
-    if (!agent_want(a->agent, &vm) && agent_phase(a->agent) == AGENT_READY) {
-        fly_log_warn("agent.full", F_STR("vm", r->name));
-    }
-}
-
-void node_agent_event(struct node *n, const struct event *event)
-{
-    struct owner *owner = n->agent.told && event->vm != 0 ? host_owner(n->host) : NULL;
-
-    if (owner != NULL) {
-        const struct slice_state *s = owner_state(owner);
-        tell(n, slice_record_at(s, slice_vm_find(s, event->vm)));
-    }
-}
 
 void node_agent_again(struct node *n)
 {
@@ -366,7 +328,6 @@ static void begin(struct node *n)
     } else if (agent_create(&n->agent.agent, &agent, &hooks, &error) != FLY_OK) {
         tell_none(n, error.text);
     }
-    n->agent.fresh = true;
 }
 
 /* Whether there is one that listens. Without it, no program comes to this machine. */
@@ -395,19 +356,7 @@ void node_agent_turn(struct node *n, bool may_speak)
         return;
     }
     owner_set_host(owner, n->reconcile.host_name);
-    const struct slice_state *s = owner_state(owner);
-    for (uint32_t slot = 0; slot < slice_record_slots(s); slot++) {
-        if (!slice_vm_runs(s, slot)) {
-            continue;
-        }
-        const struct slice_record *r = slice_record_at(s, slot);
-        /* a fresh agent needs no word of them, and there may be more than it can take */
-        if (r->state != VM_DESTROYED || !n->agent.fresh) {
-            tell(n, r);
-        }
-    }
-    agent_settled(n->agent.agent); /* and what was destroyed before can go */
-    n->agent.fresh = false;
+    node_programs_tell(n, owner_state(owner));
     n->agent.told = true;
 }
 

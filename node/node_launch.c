@@ -5,9 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/slice.pb-c.h"
+#include "node/images/fetch.h"
 #include "node/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/wire/failover.h"
+#include "proto/wire/workload.h"
 
 /* A call that waits for its workload to be on the disk. */
 struct run {
@@ -25,9 +29,8 @@ void node_launch_stored(void *user, uint64_t ticket, const struct fly_error *err
     (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_AGENT_STORED, run);
 }
 
-void node_launch(void *user, const struct owner_call *call, struct owner_now now)
+static void store(struct node *n, const struct owner_call *call, struct owner_now now)
 {
-    struct node *n = user;
     struct node_agent *a = &n->agent;
 
     if (a->agent == NULL || agent_phase(a->agent) == AGENT_COMES) {
@@ -51,6 +54,89 @@ void node_launch(void *user, const struct owner_call *call, struct owner_now now
     a->jobs++;
     fly_list_append(&a->runs, &run->link);
 }
+
+/* --- a successor: its description is one that the agent keeps --- */
+
+static void pass_on(struct node *n, struct owner_call *call)
+{
+    call->lack = (struct host_lack){.kind = HOST_LACKS_PROGRAM, .what = "its release"};
+    if (n->host != NULL) {
+        host_call(n->host, call, host_now());
+    }
+}
+
+/* False: it is not here. */
+static bool take_release(const Fly__V1__ReleasesReply *reply, struct owner_call *call)
+{
+    static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    const Fly__V1__HostRelease *kept =
+        reply != NULL && reply->n_releases > 0 ? reply->releases[0] : NULL;
+    const Fly__V1__Workload *w = NULL;
+    struct fly_error error;
+
+    if (kept == NULL ||
+        workload_check((struct fly_bytes){kept->workload.data, kept->workload.len}, &arena, &w,
+                       &call->workload, &error) != FLY_OK ||
+        w->release == NULL || w->n_volumes > 0 ||
+        !failover_release_is(call->labels, w->release->digest)) {
+        return false;
+    }
+    call->description = (struct fly_bytes){kept->workload.data, kept->workload.len};
+    call->env = (struct fly_bytes){kept->env.data, kept->env.len};
+    return true;
+}
+
+static void on_release(void *user, uint64_t ticket, const struct agent_told *told)
+{
+    struct node *n = user;
+    struct owner_call *call = (struct owner_call *)(uintptr_t)ticket;
+    Fly__V1__ReleasesReply *reply =
+        fly__v1__releases_reply__unpack(NULL, told->bytes.size, told->bytes.data);
+
+    if (n->host != NULL && n->agent.told && take_release(reply, call)) {
+        (void)fly_copy_string(call->region, sizeof call->region, n->agent.region);
+        store(n, call, host_now());
+    } else {
+        pass_on(n, call);
+    }
+    fly__v1__releases_reply__free_unpacked(reply, NULL);
+    free(call);
+}
+
+static void ask_release(struct node *n, const struct owner_call *given)
+{
+    Fly__V1__SliceReleasesRequest q = FLY__V1__SLICE_RELEASES_REQUEST__INIT;
+    Fly__V1__ReleasesRequest ask = FLY__V1__RELEASES_REQUEST__INIT;
+    struct owner_call *call = malloc(sizeof *call);
+    uint8_t packed[sizeof call->name + sizeof call->subject + 2 * ENV_KEY_SIZE];
+
+    FLY_CHECK(call != NULL);
+    *call = *given;
+    ask.app = call->name;
+    ask.subject = call->subject;
+    ask.number = failover_release(call->labels);
+    ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, (uint8_t *)(uintptr_t)node_agent_env_key(n)};
+    q.ask = &ask;
+    const struct agent_upload about = {
+        .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};
+    if (!n->agent.told || call->name[0] == '\0' ||
+        !fetch_ask(n->fetch, AGENT_RELEASES, &about, on_release, n, (uint64_t)(uintptr_t)call)) {
+        pass_on(n, call);
+        free(call);
+    }
+}
+
+void node_launch(void *user, const struct owner_call *call, struct owner_now now)
+{
+    if (call->succeeds) {
+        ask_release(user, call);
+    } else {
+        store(user, call, now);
+    }
+}
+
+/* --- the agent's answer --- */
 
 /* What keeps this machine from running it, though the slice may have room. */
 static void look_for_lack(const struct node *n, struct run *run)

@@ -99,10 +99,18 @@ struct node_agent {
     struct log_pages *logs;
     struct fly_list runs; /* calls whose workload is being stored */
     uint32_t jobs;        /* under way at the agent */
-    bool fresh;           /* it was told nothing yet */
     bool told;            /* it knows all of the log, and is told of each change */
 
     uint8_t env_key[ENV_KEY_SIZE]; /* as it was asked for last */
+};
+
+/* The VMs that the agent knows of. Times are of the boot clock. */
+struct node_programs {
+    uint32_t count;
+    int64_t renew_ms;  /* leases are due then; 0: there are none */
+    int64_t asked_ms;  /* the owner was asked then; 0: no question is open */
+    int64_t proved_ms; /* this node led its slice then, or later; 0: not known */
+    uint64_t vms[AGENT_VMS_MAX];
 };
 
 struct node_dash;
@@ -121,6 +129,7 @@ struct standby {
     uint32_t tag;
     struct host *host; /* NULL: free */
     bool leads;
+    int64_t leads_ms; /* since then */
     bool closing;
     int64_t gone_ms; /* nobody leads since then; 0: somebody does */
     int64_t not_before_ms;
@@ -152,6 +161,7 @@ struct node {
     struct router *router;
     struct front *front;
     struct node_dash *dash; /* NULL: none */
+    struct node_programs programs;
     struct node_agent agent;
     struct fetch *fetch; /* NULL: nothing runs here */
     struct facts facts;  /* of the machine, if the node brings it */
@@ -281,8 +291,6 @@ void node_agent_fini(struct node *n);
 /* Makes it, and tells it all, once the slice may speak and has its machines: before, VMs that the
  * log does not know yet would end. */
 void node_agent_turn(struct node *n, bool may_speak);
-/* An event of the slice here. */
-void node_agent_event(struct node *n, const struct event *event);
 /* The log was read again. */
 void node_agent_again(struct node *n);
 /* hosts_config.own */
@@ -295,6 +303,15 @@ bool node_agent_ask(void *user, enum agent_question question, const struct agent
                     uint64_t ticket);
 /* Its letters. */
 void node_agent_deliver(struct node *n, enum mail_kind kind, void *what, struct owner_now now);
+
+/* node_programs.c. All of the log, to an agent that is ready. */
+void node_programs_tell(struct node *n, const struct slice_state *s);
+/* An event of the slice here. */
+void node_programs_event(struct node *n, const struct event *event);
+void node_programs_turn(struct node *n, struct owner_now now);
+int64_t node_programs_deadline(const struct node *n);
+/* The answer to a TICKET_LEASE. */
+void node_programs_proved(struct node *n, const struct owner_answer *answer, struct owner_now now);
 
 /* node_launch.c. router_config.run */
 void node_launch(void *user, const struct owner_call *call, struct owner_now now);

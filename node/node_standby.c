@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/front/front_failover.h"
 #include "node/links/answer.h"
 #include "node/node_parts.h"
 #include "proto/base/check.h"
@@ -145,6 +146,7 @@ static void on_ready(void *user)
     fly_log_warn("slice.stands_in", F_STR("slice", slice), F_U64("term", sum->term),
                  F_U64("vms", sum->vms_started), F_STR("reason", "its own node is gone"));
     s->leads = true;
+    s->leads_ms = host_now().boot_ms;
     s->node->look_ms = 0;
 }
 
@@ -263,6 +265,18 @@ static bool alone(struct node *n, struct standby *s, uint32_t place, int64_t now
     return now_ms >= s->gone_ms + STEP_MS * (int64_t)place && now_ms >= s->not_before_ms;
 }
 
+static void look_at_programs(struct node *n, const struct standby *s, int64_t now_ms)
+{
+    struct owner *owner = s->leads ? host_owner(s->host) : NULL;
+
+    for (uint32_t slot = 0; owner != NULL && slot < slice_record_slots(owner_state(owner));
+         slot++) {
+        if (slice_vm_runs(owner_state(owner), slot)) {
+            front_failover_look(n->front, owner, slot, now_ms - s->leads_ms, host_now());
+        }
+    }
+}
+
 static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
 {
     const struct gossip_member *host = directory_host(&n->directory, tag);
@@ -277,6 +291,7 @@ static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
         leave(s);
     } else if (s != NULL && !s->closing) {
         host_want(s->host, alone(n, s, place, now_ms) && node_standby_leads(n) < STANDBY_LEADS_MAX);
+        look_at_programs(n, s, now_ms);
     }
 }
 

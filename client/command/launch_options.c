@@ -7,6 +7,7 @@
 #include "client/lib/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/wire/failover.h"
 
 enum {
     KEY_REGION = 1,
@@ -240,7 +241,8 @@ static unsigned needed_minor(const struct launch_input *input)
     const Fly__V1__Workload *w = &program->workload;
     bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
 
-    return w->release != NULL ? 8
+    return failover_seconds(input->labels) != 0 ? FAILOVER_SOFTWARE >> 8
+           : w->release != NULL                 ? 8
            : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
                    strcmp(w->health, "any") == 0
                ? 7

@@ -19,6 +19,8 @@
 #include "client/deploy/deploy_side.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/time.h"
+#include "proto/wire/failover.h"
 #include "proto/wire/token.h"
 
 enum {
@@ -28,6 +30,7 @@ enum {
     KEY_FOLLOW,
     KEY_ISOLATED,
     KEY_DETACH,
+    KEY_FAILOVER,
     ARGUMENTS_MAX = 600,
     WHOLE_MS = 3600000,
     WHOLE_BYTES = 1 << 30,
@@ -50,11 +53,26 @@ struct deploy {
     bool only_plan;
     bool follows;
     bool detaches;
+    bool failover_given;
     const char *secrets[WORKLOAD_VARIABLES_MAX];
     size_t secret_count;
     struct command command;
     struct deploy_rollout rollout;
 };
+
+static uint32_t failover_of(const char *value)
+{
+    int64_t ms = 0;
+
+    if (strcasecmp(value, "off") == 0) {
+        return 0;
+    }
+    if (!fly_duration_parse(value, &ms) || ms < FAILOVER_MIN_S * 1000 ||
+        ms > FAILOVER_MAX_S * 1000) {
+        command_usage("--failover '%.40s': a time from 10s to 1h, such as 60s; or off", value);
+    }
+    return (uint32_t)(ms / 1000);
+}
 
 static void take(int key, const char *value, void *user)
 {
@@ -64,6 +82,9 @@ static void take(int key, const char *value, void *user)
         d->only_plan = true;
     } else if (key == KEY_DETACH) {
         d->detaches = true;
+    } else if (key == KEY_FAILOVER) {
+        d->failover_given = true;
+        d->rollout.failover_s = failover_of(value);
     } else if (key == KEY_ISOLATED) {
         d->plan.isolated = true;
     } else if (key == KEY_BRANCH || key == KEY_FOLLOW) {
@@ -86,6 +107,8 @@ static const struct argp_option *options(void)
          "A variable that later releases have too: 'flyrpc secrets' changes it", 0},
         {"detach", KEY_DETACH, NULL, 0, "Leave it to the background once it is known what starts",
          0},
+        {"failover", KEY_FAILOVER, "TIME|off", 0,
+         "Start copies on another host when theirs is gone for so long, such as 60s", 0},
         {"branch", KEY_BRANCH, "NAME", 0, "Of the git repository", 0},
         {"follow", KEY_FOLLOW, "BRANCH", 0, "Deploy it again whenever it has changed, for ever", 0},
         {"isolated", KEY_ISOLATED, NULL, 0,
@@ -197,6 +220,7 @@ static int deploy(struct deploy *d)
     }
     prefer_region(d);
     keep_size(d);
+    r->failover_s = d->failover_given ? r->failover_s : r->copies.failover_s;
     r->installs = (d->plan.app.npm[0] != '\0' || d->plan.app.pip[0] != '\0') &&
                   !deploy_packages_may(&d->plan, &d->command);
     r->prepare = prepare;

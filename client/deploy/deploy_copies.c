@@ -6,6 +6,7 @@
 
 #include "client/lib/running.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/wire/failover.h"
 #include "proto/wire/token.h"
 #include "proto/wire/token_chain.h"
 
@@ -47,6 +48,7 @@ static bool take_copy(void *user, const Fly__V1__Vm *vm)
         found->latest = release;
         found->latest_count = order > 0 ? 1 : found->latest_count + 1;
         found->cores = vm->cores;
+        found->failover_s = failover_seconds(vm->labels);
         found->memory_bytes = vm->memory_bytes;
     }
     return true;
@@ -115,6 +117,7 @@ int deploy_copies_find(struct deploy_copies *found, struct command *command, con
         (void)fly_copy_string(found->subject, sizeof found->subject, read_token(command).subject);
     }
     found->count = 0;
+    found->failover_s = 0;
     found->latest = (struct release){.number = 0};
     found->foreign[0] = '\0';
     const int code = deploy_each_vm(command, app, take_copy, found, found->missing);

@@ -17,6 +17,7 @@ struct deploy_copies {
     size_t latest_count;
     uint32_t cores; /* of its copies */
     uint64_t memory_bytes;
+    uint32_t failover_s;
     char foreign[VMID_TEXT_SIZE]; /* one with the app's name that deploy did not make; "": none */
     char missing[DEPLOY_SLICE_SIZE]; /* a slice that did not answer; "": none */
 };

@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/wire/failover.h"
 
 enum {
     WAIT_MS = 60000,
@@ -70,6 +71,7 @@ int deploy_rollout_latest(struct deploy_rollout *r)
     deploy_rollout_like(r, latest);
     input->count = lost ? 1 : (uint32_t)copies->latest_count;
     input->cores = lost ? latest->cores : copies->cores;
+    r->failover_s = copies->failover_s;
     input->memory = "";
     input->memory_bytes = lost ? latest->memory_bytes : copies->memory_bytes;
     return deploy_release_read(&input->program, r->command, input->name, latest->number,
@@ -116,6 +118,10 @@ static void digest(const struct deploy_rollout *r, char out[static RELEASE_DIGES
     (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
     (void)crypto_generichash_update(&state, (const uint8_t *)size, strlen(size));
     (void)crypto_generichash_update(&state, r->of.made_of, sizeof r->of.made_of);
+    if (r->failover_s != 0) {
+        (void)snprintf(size, sizeof size, FAILOVER_LABEL "%u", r->failover_s);
+        (void)crypto_generichash_update(&state, (const uint8_t *)size, strlen(size));
+    }
     add_secrets(&state, &input->program.variables);
     (void)crypto_generichash_final(&state, hash, sizeof hash);
     (void)crypto_generichash(salt, sizeof salt, (const uint8_t *)input->name, strlen(input->name),
@@ -184,12 +190,15 @@ static int launch(struct deploy_rollout *r, struct release *release, size_t miss
     struct launch_input *input = r->input;
     const struct fly_bytes workload = pack(r, release);
     bool apart = missing > 1 || r->copies.latest_count > 0;
+    char label[RELEASE_LABEL_SIZE];
 
-    release_label(release, input->labels);
+    release_label(release, label);
+    (void)snprintf(input->labels, sizeof input->labels,
+                   r->failover_s != 0 ? "%s," FAILOVER_LABEL "%u" : "%s", label, r->failover_s);
     while (missing > 0) {
         struct launching_spec spec = launch_spec(input, r->command, workload);
         spec.count = apart ? 1 : (uint32_t)missing;
-        spec.not_with = apart ? input->labels : NULL;
+        spec.not_with = apart ? label : NULL;
         struct launching_result *result = add(begun);
         program_launch(&input->program, r->command, &spec, result);
         if (apart && result->end == OUTCOME_NOT_DONE) { /* beside the others, or it says why */
@@ -335,6 +344,10 @@ int deploy_rollout_run(struct deploy_rollout *r)
 
     if (alone && wanted > 1) {
         command_usage("%s has a volume, and so one copy: two cannot have one disk", r->input->name);
+    }
+    if (alone && r->failover_s != 0) {
+        command_usage("%s has a volume, which stays on its host: deploy it with --failover off",
+                      r->input->name);
     }
     r->command->session.patient = true; /* to give up now may leave copies of two releases */
     digest(r, text);

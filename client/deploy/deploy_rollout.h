@@ -13,6 +13,7 @@ struct deploy_rollout {
     struct command *command;
     struct launch_input *input; /* name, regions, size and count; its program has all that runs */
     struct deploy_release of;   /* `made_of` and `source` are told, the rest is found */
+    uint32_t failover_s;        /* proto/wire/failover.h; 0: copies stay with their hosts */
     bool installs;              /* copies take their time before they are well */
     /* Called before the first copy begins, for what takes long; the exit code. NULL: nothing. */
     int (*prepare)(void *user);

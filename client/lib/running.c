@@ -55,6 +55,7 @@ static bool has_ended(const struct running *r)
 {
     return r->reason != FLY__V1__VM_REASON__VM_REASON_RUNTIME &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_LOST &&
+           (r->reason != FLY__V1__VM_REASON__VM_REASON_HOST || r->restarts > 0) &&
            (r->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||
             r->state == FLY__V1__VM_STATE__VM_STATE_FAILED || r->restarts > 0);
 }
@@ -67,6 +68,9 @@ static void put_end(const struct running *r, char *out, size_t max)
     if (r->reason == FLY__V1__VM_REASON__VM_REASON_MEMORY) {
         fly_size_format(r->memory_bytes, memory);
         (void)snprintf(out, max, "killed: it wanted more than its %s of memory", memory);
+    } else if (r->reason == FLY__V1__VM_REASON__VM_REASON_HOST &&
+               r->state == FLY__V1__VM_STATE__VM_STATE_FAILED) {
+        (void)snprintf(out, max, "its host was gone: it waits for one with room and its release");
     } else if (reason_of(r) != NULL) {
         (void)snprintf(out, max, "%s", reason_of(r)->words);
     } else if (!has_ended(r) || r->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {

@@ -19,6 +19,7 @@ struct slot {
     int64_t act_ms; /* no further step before */
     uint32_t told;  /* reports that the log did not take yet */
     int64_t tell_ms;
+    int64_t lease_ms; /* that its keeper was told */
 };
 
 struct agent_core {
@@ -229,7 +230,8 @@ static bool is_stale(const struct slot *slot)
 }
 
 /* The step that is missing, if one is. */
-static bool find_action(const struct agent_core *c, const struct slot *slot, struct agent_step *out)
+static bool find_action(const struct agent_core *c, const struct slot *slot, int64_t now_ms,
+                        struct agent_step *out)
 {
     const struct agent_folder *folder = &slot->folder;
     const struct agent_vm *vm = &slot->vm;
@@ -253,7 +255,8 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, str
         return is_stale(slot);
     }
     out->action = AGENT_START;
-    return !current || (is_lost(slot) && !folder->once);
+    return (!current || (is_lost(slot) && !folder->once)) &&
+           (vm->lease_ms == 0 || vm->lease_ms > now_ms);
 }
 
 /* What the VM's state is, if that can be said of its present turn. */
@@ -332,7 +335,12 @@ static bool tell(struct slot *slot, int64_t from_ms, int64_t now_ms, int64_t *du
 static bool take_step(const struct agent_core *c, struct slot *slot, int64_t now_ms,
                       struct agent_step *out, int64_t *due_ms)
 {
-    if (find_action(c, slot, out)) {
+    if (slot->logged && slot->folder.held && slot->lease_ms != slot->vm.lease_ms) {
+        slot->lease_ms = slot->vm.lease_ms;
+        *out = (struct agent_step){.action = AGENT_LEASE, .vm = slot->vm};
+        return true;
+    }
+    if (find_action(c, slot, now_ms, out)) {
         if (slot->act_ms <= now_ms) {
             slot->act_ms = now_ms + AGENT_PATIENCE_MS;
             return true;

@@ -10,6 +10,7 @@
  *   the log wants           the folder                         step
  *   run                     no keeper, no end in this turn     START
  *   run, stop               a keeper, of another turn          RESTART, STOP
+ *   run, with a later lease a keeper                           LEASE
  *   no run                  no keeper, no end                  CLEAN
  *   nothing: no such VM     a keeper                           END, then REMOVE
  *   any                     another state than the log has     REPORT
@@ -17,7 +18,8 @@
  *
  * A turn is one want of a user: what ended in it stays ended until the next. A keeper's lock says
  * whether it lives, never a pid. A VM that lost its keeper (the lock is free, and no end was
- * stored) is started again, unless its workload says that it never is.
+ * stored) is started again, unless its workload says that it never is. Nothing is started whose
+ * lease is over.
  *
  * Memory is one block that the caller gives. Pure: no clock, no heap.
  */
@@ -54,7 +56,8 @@ struct agent_vm {
     uint64_t seq; /* of its last change: an older record changes nothing here */
     enum vm_state state;
     struct vm_seen seen;
-    int64_t age_ms; /* since its launch; counts when the VM is told for the first time */
+    int64_t age_ms;   /* since its launch; counts when the VM is told for the first time */
+    int64_t lease_ms; /* it may run until then; 0: for ever */
 };
 
 /* Its folder, as it is now. */
@@ -80,6 +83,7 @@ enum agent_action {
     AGENT_REMOVE,  /* the folder */
     AGENT_REPORT,  /* `state` and `seen`, with vm's turn and seq, to the log */
     AGENT_DESTROY, /* the VM, by the log */
+    AGENT_LEASE,   /* tell its keeper */
 };
 
 struct agent_step {

@@ -349,13 +349,14 @@ static void start(struct local *l, const struct agent_step *step)
 }
 
 /* Nobody waits for the answer: the state tells it. */
-static void command(struct local *l, const char *what, uint32_t turn)
+static void command(struct local *l, const char *what, const char *name, int64_t number)
 {
-    char line[64];
+    char line[96];
     int fd = local_dial(l->agent, l->id);
 
     if (fd >= 0) {
-        (void)snprintf(line, sizeof line, "{\"do\":\"%s\",\"turn\":%u}\n", what, turn);
+        (void)snprintf(line, sizeof line, "{\"do\":\"%s\",\"%s\":%lld}\n", what, name,
+                       (long long)number);
         (void)send_line(fd, line);
         (void)close(fd);
     }
@@ -452,7 +453,8 @@ void local_obey(struct agent *a, const struct agent_step *step)
 {
     struct local *l = find_or_make(a, step->vm.id);
 
-    if (l->child.watch.fd >= 0) { /* its end will show what is left to do */
+    if (l->child.watch.fd >= 0 &&
+        step->action != AGENT_LEASE) { /* its end will show what is left to do */
         if (step->action == AGENT_START) {
             (void)kill(l->child.pid, SIGKILL); /* it has had AGENT_PATIENCE_MS */
         }
@@ -463,13 +465,16 @@ void local_obey(struct agent *a, const struct agent_step *step)
         start(l, step);
         return;
     case AGENT_STOP:
-        command(l, "stop", step->vm.turn);
+        command(l, "stop", "turn", step->vm.turn);
         return;
     case AGENT_RESTART:
-        command(l, "restart", step->vm.turn);
+        command(l, "restart", "turn", step->vm.turn);
         return;
     case AGENT_END:
-        command(l, "end", 0);
+        command(l, "end", "turn", 0);
+        return;
+    case AGENT_LEASE:
+        command(l, "lease", "until_ms", step->vm.lease_ms);
         return;
     case AGENT_CLEAN:
     case AGENT_REMOVE:

@@ -25,6 +25,9 @@ static void put_vm(struct fly_writer *w, const struct agent_vm *vm)
     fly_put_u8(w, (uint8_t)vm->state);
     vm_seen_put(w, &vm->seen);
     fly_put_u64(w, (uint64_t)vm->age_ms);
+    if (vm->lease_ms != 0) { /* a flyagent that knows none takes the others, and not this one */
+        fly_put_u64(w, (uint64_t)vm->lease_ms);
+    }
 }
 
 static bool get_vm(struct fly_reader *r, struct agent_vm *vm)
@@ -37,8 +40,11 @@ static bool get_vm(struct fly_reader *r, struct agent_vm *vm)
     vm->state = fly_get_u8(r);
     vm_seen_get(r, &vm->seen);
     vm->age_ms = (int64_t)fly_get_u64(r);
-    return fly_name_ok(vm->name) && workload_given(&vm->workload) && vm->cores > 0 &&
-           vm->cores <= CORES_MAX && vm->memory_bytes > 0 && vm->memory_bytes <= INT64_MAX &&
+    const bool leased = fly_reader_left(r) > 0;
+    vm->lease_ms = leased ? (int64_t)fly_get_u64(r) : 0;
+    return leased == (vm->lease_ms != 0) && vm->lease_ms >= 0 && fly_name_ok(vm->name) &&
+           workload_given(&vm->workload) && vm->cores > 0 && vm->cores <= CORES_MAX &&
+           vm->memory_bytes > 0 && vm->memory_bytes <= INT64_MAX &&
            (vm->want == VM_WANT_RUN || vm->want == VM_WANT_STOP) && vm->turn != 0 &&
            state_ok(vm->state) && vm->age_ms >= 0;
 }

@@ -121,6 +121,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->n_links > 0) {
         (void)json_object_set_new(all, "links", encode_links(w));
     }
+    if (vm->lease_ms != 0) {
+        (void)json_object_set_new(all, "lease_ms", json_integer(vm->lease_ms));
+    }
     if (w->open) {
         (void)json_object_set_new(all, "open", json_true());
     }

@@ -9,6 +9,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/exec/cron_runs.h"
 #include "node/exec/exec.h"
+#include "node/front/front_failover.h"
 #include "node/front/front_quota.h"
 #include "node/front/front_settings.h"
 #include "node/front/front_uses.h"
@@ -40,6 +41,8 @@ static void on_answer(void *user, const struct owner_answer *answer, struct owne
         front_together_undone(f, answer->ticket, answer->code == OWNER_VM);
     } else if (kind == TICKET_AGENT) {
         front_destroy_release(f, answer, now);
+    } else if (kind == TICKET_FAILOVER) {
+        front_failover_answer(f, answer, now);
     }
 }
 
@@ -54,6 +57,8 @@ static void on_not_sent(void *user, uint64_t ticket, struct owner_now now)
         front_sweep_not_sent(f, ticket, now);
     } else if (kind == TICKET_LAUNCH) {
         front_launch_not_sent(f, ticket, now);
+    } else if (kind == TICKET_FAILOVER) {
+        front_failover_unanswered(f, ticket, false, now);
     } else if (kind == TICKET_UNDO) {
         front_together_undone(f, ticket, false);
     }
@@ -70,6 +75,8 @@ static void on_lost(void *user, uint64_t ticket, struct owner_now now)
         front_sweep_lost(f, ticket, now);
     } else if (kind == TICKET_LAUNCH) {
         front_launch_lost(f, ticket, now);
+    } else if (kind == TICKET_FAILOVER) {
+        front_failover_unanswered(f, ticket, true, now);
     } else if (kind == TICKET_UNDO) {
         front_together_undone(f, ticket, false);
     }
@@ -103,6 +110,7 @@ struct front *front_create(const struct front_config *config)
     fly_list_init(&f->running);
     fly_list_init(&f->free_launches);
     fly_list_init(&f->quotas);
+    fly_list_init(&f->successions);
     fly_list_init(&f->watchers);
     fly_list_init(&f->queries);
     fly_list_init(&f->readers);
@@ -131,6 +139,7 @@ void front_destroy(struct front *f)
     watch_batches_destroy(f->batches);
     front_work_destroy(f->work);
     front_quota_destroy(f);
+    front_failover_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
     front_cordons_destroy(f);
@@ -178,6 +187,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = front_tokens_deadline(f) < due_ms ? front_tokens_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
+    due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
     return f->watch_due_ms < due_ms ? f->watch_due_ms : due_ms;
 }
 
@@ -195,6 +205,7 @@ void front_turn(struct front *f, struct owner_now now)
     front_watch_turn(f, now);
     front_work_turn(f->work, now);
     front_sweep_turn(f, now);
+    front_failover_turn(f, now);
     if (f->history != NULL) {
         history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
     }

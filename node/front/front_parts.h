@@ -116,6 +116,9 @@ struct front {
     uint64_t reader_next_id;
     struct front_work *work; /* queues */
     struct sweep sweep;
+    struct fly_list successions; /* front_failover.c */
+    uint32_t succession_count;
+    uint32_t succession_generation;
     uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
     int64_t refusal_log_ms;  /* no line about a refused node before */
     uint64_t refusals_unlogged;

@@ -10,6 +10,7 @@
 #include "node/volumes/place.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/wire/failover.h"
 #include "proto/wire/workload.h"
 
 /* The first versions that know of programs, of folders for them, of their variables, disks and
@@ -133,6 +134,22 @@ static void *copy_spec(const struct launch_spec *spec)
     return copy;
 }
 
+/* False: refused here. */
+static bool failover_agrees(const struct front *f, struct rpc_call *call,
+                            const struct launch_spec *spec, const Fly__V1__Workload *workload)
+{
+    if (failover_seconds(spec->labels) == 0) {
+        return true;
+    }
+    if (workload->n_volumes > 0) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                           "a volume stays on its host: an app with one has no failover",
+                           (struct fly_bytes){.size = 0});
+        return false;
+    }
+    return front_hosts_agree(f, call, FAILOVER_SOFTWARE);
+}
+
 bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
                     struct front_needs *needs, struct owner_now now)
 {
@@ -144,6 +161,7 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
            front_workload(call, workload, &spec->workload, needs) &&
            front_scope(f, call, front_user(call), needs->scopes, now) &&
            front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
+           failover_agrees(f, call, spec, needs->workload) &&
            front_hosts_agree(f, call,
                              spec->arch[0] != '\0' && needs->software < SOFTWARE_ARCH
                                  ? SOFTWARE_ARCH

@@ -12,6 +12,7 @@
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
 #include "proto/wire/env.h"
+#include "proto/wire/failover.h"
 
 enum {
     REPLAY_DEFAULT = 256,
@@ -124,6 +125,23 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     return true;
 }
 
+/* A successor has no user. A peer that shares this log could write it there anyway. False: refused
+ * here. */
+static bool succession_agrees(const struct front *f, struct rpc_call *call, uint32_t slice,
+                              const struct owner_call *c)
+{
+    const struct peer *peer = rpc_call_peer(call);
+
+    if (scope_of(c, 0, false) == 0 ||
+        ((c->kind == OWNER_HOLD || c->kind == OWNER_COMMIT) && failover_seconds(c->labels) != 0 &&
+         peer->node.slice_tag != 0 && slice == f->config.tag && host_shares(f->host))) {
+        return true;
+    }
+    rpc_call_turn_away(call, FLY_PERMISSION_DENIED, "only peers that share logs launch successors",
+                       (struct fly_bytes){.size = 0});
+    return false;
+}
+
 /* `run` NULL: nothing runs in it. */
 static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCallRequest *q,
                   const Fly__V1__SliceRunRequest *run, struct owner_now now)
@@ -144,6 +162,7 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
         return;
     }
     if (run != NULL) {
+        c.succeeds = false;
         c.description = (struct fly_bytes){run->workload.data, run->workload.len};
         c.env = (struct fly_bytes){run->env.data, run->env.len};
         if (!front_workload(call, c.description, &c.workload, &needs) ||
@@ -151,7 +170,8 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
             return;
         }
     }
-    if (!user_agrees(f, call, owner, &c, needs.scopes, q->token_hash, now)) {
+    if (c.succeeds ? !succession_agrees(f, call, q->slice, &c)
+                   : !user_agrees(f, call, owner, &c, needs.scopes, q->token_hash, now)) {
         return;
     }
     c.ticket = front_slot_take(&f->served, call);

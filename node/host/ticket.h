@@ -23,6 +23,8 @@ enum ticket_kind {
     TICKET_LOSS,       /* OWNER_LOSS */
     TICKET_AGENT,      /* what the agent of the host here saw, or wants destroyed */
     TICKET_UNDO,       /* a VM of a launch at this edge that came to nothing */
+    TICKET_FAILOVER,   /* the launch of a successor; its calls are steps */
+    TICKET_LEASE,      /* whether this node still leads its slice */
 };
 
 enum { TICKET_PLACES_MAX = 1 << 16, TICKET_STEPS_MAX = 1 << 8 };

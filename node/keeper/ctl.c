@@ -159,6 +159,9 @@ static void obey(struct ctl_client *client, const json_t *request)
         want(client, request, CTL_RESTART, false);
     } else if (strcmp(what, "end") == 0) {
         want(client, request, CTL_END, true);
+    } else if (strcmp(what, "lease") == 0) {
+        lease_renew(client->ctl->lease, json_integer_value(json_object_get(request, "until_ms")));
+        ctl_answer(client, "{\"ok\":true}", -1);
     } else if (strcmp(what, "log") == 0) {
         read_log(client, request);
     } else if (strcmp(what, "delete_log") == 0) {
@@ -175,7 +178,7 @@ static void obey(struct ctl_client *client, const json_t *request)
         ctl_order(client, request);
     } else {
         ctl_refuse(client,
-                   "\"do\" must be watch, stop, kill, start, restart, end, log, delete_log, "
+                   "\"do\" must be watch, stop, kill, start, restart, end, lease, log, delete_log, "
                    "dial, link, exec, size, signal or stats");
     }
 }

@@ -6,6 +6,7 @@
  *   {"do":"stop","grace_ms":10000}                   asks it to end, then kills
  *   {"do":"kill"}  {"do":"start"}  {"do":"restart","grace_ms":10000}
  *   {"do":"end"}                                     kills it and ends the keeper
+ *   {"do":"lease","until_ms":86400000}               renews its lease, if it has one (lease.h)
  *   {"do":"log","since":BYTE,"follow":true}          {"from":BYTE}, then raw lines; a negative
  * since counts from the end, and finds a line's beginning
  *   {"do":"delete_log"}                              {"from":BYTE}: the next line's first
@@ -35,6 +36,7 @@
 
 #include "node/keeper/child.h"
 #include "node/keeper/inside.h"
+#include "node/keeper/lease.h"
 #include "node/keeper/loop.h"
 #include "node/keeper/output.h"
 #include "node/keeper/ring.h"
@@ -55,6 +57,7 @@ struct ctl {
     const char *root; /* of the runtime */
     bool without_unified;
     struct stats *stats;
+    struct lease *lease;
     bool (*vm_lives)(const struct ctl *ctl);
     const char *(*state)(struct ctl *ctl); /* the present line */
     /* `turn`: negative: as it was */

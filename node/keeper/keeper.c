@@ -310,6 +310,16 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
     }
 }
 
+static void on_lease_over(struct lease *lease)
+{
+    struct keeper *k = FLY_CONTAINER(lease, struct keeper, lease);
+
+    relay_close(&k->relay);
+    relay_close(&k->links.relay);
+    on_want(&k->ctl, CTL_END, 0, -1);
+    output_say(&k->output, "killed: its node is gone or cut off, and another host may start it");
+}
+
 static void on_sampled(struct stats *stats)
 {
     ctl_sampled(&FLY_CONTAINER(stats, struct keeper, stats)->ctl);
@@ -384,6 +394,7 @@ static bool open_parts(struct keeper *k)
                           .root = k->run.root,
                           .without_unified = k->cgroup.hybrid,
                           .stats = &k->stats,
+                          .lease = &k->lease,
                           .vm_lives = vm_lives,
                           .state = tell_state,
                           .want = on_want};
@@ -397,7 +408,9 @@ static bool open_parts(struct keeper *k)
     relay_init(&k->relay, files);
     k->links = (struct links){.vm = vm, .inside = &k->run.inside, .output = &k->output};
     links_init(&k->links, &k->loop, files);
-    if (!ring_open(&k->ring) || !run_init(&k->run)) {
+    k->lease = (struct lease){.loop = &k->loop, .over = on_lease_over};
+    if (!ring_open(&k->ring) || !run_init(&k->run) ||
+        (vm->lease_ms != 0 && !k->ending && !lease_open(&k->lease, vm->lease_ms))) {
         return false;
     }
     if (!k->ending) { /* what is mounted from now on goes with the keeper and its VM */

@@ -52,6 +52,7 @@ struct keeper {
     struct health health;
     struct ctl ctl;
     struct stats stats;
+    struct lease lease;
     struct loop_watch signals;
     struct loop_timer tick;  /* life's */
     struct loop_timer store; /* state.json could not be written */

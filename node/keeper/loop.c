@@ -54,6 +54,9 @@ void loop_run(struct loop *loop)
         }
         loop->count = epoll_wait(loop->epoll, loop->events, LOOP_EVENTS_MAX, wait);
         for (int i = 0; i < loop->count; i++) {
+            if (loop->first != NULL) {
+                loop->first->ready(loop->first, 0);
+            }
             struct loop_watch *watch = loop->events[i].data.ptr;
             if (watch != NULL) {
                 watch->ready(watch, loop->events[i].events);

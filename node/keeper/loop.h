@@ -30,6 +30,7 @@ struct loop {
     int epoll;
     int count; /* of the events that are being handed out */
     bool ended;
+    struct loop_watch *first; /* is called before each event of another, with none; or NULL */
     struct epoll_event events[LOOP_EVENTS_MAX];
     struct fly_list timers;
 };

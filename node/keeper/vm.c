@@ -188,6 +188,7 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     vm->host_port = (uint16_t)n.host_port;
     vm->turn = (uint32_t)n.turn;
     vm->ids = (uint32_t)n.ids;
+    vm->lease_ms = json_integer_value(json_object_get(vm->json, "lease_ms"));
     vm->out = out != 0;
     vm->open = open != 0;
     return FLY_OK;

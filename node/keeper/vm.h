@@ -8,12 +8,12 @@
  *    "out":true,"env_file":"/run/flylight/krvnwd50h8q9-1f",
  *    "image":{"layers":["/srv/images/layers/…"],"user":"1000:1000","folder":"/srv"},
  *    "volumes":[{"source":"/srv/volumes/…","path":"/var/lib/db"}],
- *    "links":[{"name":"db","port":5432}],"open":true}
+ *    "links":[{"name":"db","port":5432}],"open":true,"lease_ms":86400000}
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
- * the host's /usr), volumes, links, open. Members that are not known here are left to newer
- * keepers.
+ * the host's /usr), volumes, links, open, lease_ms. Members that are not known here are left to
+ * newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
 #define FLY_KEEPER_VM_H
@@ -58,6 +58,7 @@ struct vm {
     const json_t *volumes;   /* {"source", "path"}, both absolute; or NULL */
     const json_t *links;     /* {"name", "port"}; or NULL */
     bool open;               /* VMs of other users may have links to it */
+    int64_t lease_ms;        /* lease.h; 0: it needs none */
     uint32_t turn;
     uint32_t ids;
     const char *runtime;

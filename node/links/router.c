@@ -98,7 +98,10 @@ struct owner *router_owner(const struct router *r, uint32_t tag)
 void router_call_here(struct router *r, uint32_t tag, const struct owner_call *call,
                       struct owner_now now)
 {
-    if (call->description.size > 0 && r->config.run != NULL && tag == r->config.tag) {
+    const bool places = call->kind == OWNER_OPEN || call->kind == OWNER_HOLD;
+
+    if ((call->description.size > 0 || (call->succeeds && places)) && r->config.run != NULL &&
+        tag == r->config.tag) {
         r->config.run(r->config.user, call, now);
     } else {
         host_call(hosted(r, tag), call, now);

@@ -31,8 +31,8 @@ struct router_config {
     struct links *links; /* NULL: no other nodes (dev) */
     const struct seen
         *seen; /* which slices were declared lost: nobody is asked there; NULL: none */
-    /* Takes a call for the owner here that has a `description`: it is kept before host_call.
-     * NULL: nothing runs here. */
+    /* Takes a call for the owner here that has a `description`, or `succeeds`: it is kept before
+     * host_call. NULL: nothing runs here. */
     void (*run)(void *user, const struct owner_call *call, struct owner_now now);
     void *user;
 };

@@ -75,6 +75,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.ttl_s = call->ttl_s;
     m->pb.packing = (Fly__V1__Packing)call->packing;
     m->pb.count = call->count;
+    m->pb.succeeds = call->succeeds;
     m->pb.labels = (char *)call->labels;
     m->pb.not_with = (char *)call->not_with;
     m->pb.want = (Fly__V1__VmWant)call->want;
@@ -117,7 +118,8 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
                            .cores = pb->cores,
                            .memory_bytes = pb->memory_bytes,
                            .ttl_s = pb->ttl_s,
-                           .count = pb->count};
+                           .count = pb->count,
+                           .succeeds = pb->succeeds};
 
     if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT) {
         return bad(error, "kind");

@@ -186,11 +186,13 @@ struct owner_call {
     struct fly_workload workload;   /* OPEN HOLD: only the host takes it; zero: an allocation */
     struct fly_bytes description;   /* its packed bytes, borrowed: for the host's agent */
     struct fly_bytes env;           /* its variables, sealed (env.h), borrowed likewise */
-    bool folder_missing;            /* the host lacks its folder: nothing new is made there */
-    bool disk_short;                /* … or free disk */
-    struct host_lack lack;          /* … or that */
-    enum fly_status host_status;    /* other than OK: the host cannot take it now, as … */
-    const char *host_text;          /* … this says: static */
+    bool succeeds; /* OPEN HOLD COMMIT: without a user or a description; the host runs the release
+                    * that the labels name (failover.h) */
+    bool folder_missing;         /* the host lacks its folder: nothing new is made there */
+    bool disk_short;             /* … or free disk */
+    struct host_lack lack;       /* … or that */
+    enum fly_status host_status; /* other than OK: the host cannot take it now, as … */
+    const char *host_text;       /* … this says: static */
     enum owner_machine_change machine_change; /* MACHINE */
     uint64_t incarnation;                     /* LOSS: standing_loss() */
     uint64_t seq;        /* LOSS; OBSERVE: the VM's, as the agent knew it: a later one stays */

@@ -93,6 +93,9 @@ export function whyText(vm: Vm): string {
   if (program.reason === 'memory') {
     return `killed: it wanted more than its ${bytes(vm.memory)} of memory`
   }
+  if (program.reason === 'host' && vm.state === 'failed') {
+    return 'its host was gone: it waits for one with room and its release'
+  }
   if (program.reason !== '' || vm.state === 'started') {
     return REASONS[program.reason] ?? program.reason
   }
