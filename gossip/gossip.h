@@ -51,6 +51,8 @@ struct gossip_slice {
     uint64_t epoch; /* term of its leader */
 };
 
+enum { GOSSIP_SYNC_STEP_MS = 100, GOSSIP_SYNC_MAX_MS = 63 * GOSSIP_SYNC_STEP_MS };
+
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
 struct gossip_meta {
     struct gossip_address address; /* where it is reached; all its ports are on this ip */
@@ -80,6 +82,7 @@ struct gossip_meta {
     /* Of the etcd that nodes run themselves (node/council/council.h). */
     bool may_sit;       /* it has the program, and would have a member */
     bool logs_together; /* logs belong there, else at home: who leads the root slice decides */
+    uint16_t sync_ms;   /* of its disk, in whole GOSSIP_SYNC_STEP_MS; 0: quick, or not known */
     uint32_t seat;      /* number of its member; 0: none */
 };
 

@@ -19,6 +19,7 @@ enum {
     META_EXTENSION_SIZE = 3,
     META_MAY_SIT = 1 << 0, /* of the bits about seats */
     META_LOGS_TOGETHER = 1 << 1,
+    META_SYNC_SHIFT = 2,
     META_SEAT_SIZE = 5,
     ACCUSATION_SIGNED = PACKET_ACCUSATION_SIZE - NODE_SIGNATURE_SIZE,
 };
@@ -181,7 +182,8 @@ static void meta_put(struct fly_writer *w, const struct gossip_meta *m)
     }
     if (has_seat(m)) {
         fly_put_u8(w, (uint8_t)((m->may_sit ? META_MAY_SIT : 0) |
-                                (m->logs_together ? META_LOGS_TOGETHER : 0)));
+                                (m->logs_together ? META_LOGS_TOGETHER : 0) |
+                                m->sync_ms / GOSSIP_SYNC_STEP_MS << META_SYNC_SHIFT));
         fly_put_u32(w, m->seat);
     }
 }
@@ -238,6 +240,7 @@ static bool meta_get(struct fly_reader *r, struct gossip_meta *m)
         bits = fly_get_u8(r);
         m->may_sit = (bits & META_MAY_SIT) != 0;
         m->logs_together = (bits & META_LOGS_TOGETHER) != 0;
+        m->sync_ms = (uint16_t)((bits >> META_SYNC_SHIFT) * GOSSIP_SYNC_STEP_MS);
         m->seat = fly_get_u32(r);
     }
     return packet_meta_ok(m);

@@ -15,7 +15,7 @@
 #include "proto/base/log.h"
 #include "proto/base/time.h"
 
-enum { ROLES_MAX = 4, NOTES_MAX = 5, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
+enum { ROLES_MAX = 4, NOTES_MAX = 6, ADDRESS_SIZE = DIRECTORY_URL_SIZE };
 
 /* --- Members --- */
 
@@ -39,6 +39,7 @@ struct member_message {
     char credential[GOSSIP_NOTE_SIZE];
     char leader[GOSSIP_NOTE_SIZE];
     char foreign[GOSSIP_NOTE_SIZE];
+    char disk[GOSSIP_NOTE_SIZE];
     char *notes[NOTES_MAX];
 };
 
@@ -124,6 +125,15 @@ static void fill_foreign(struct member_message *m, const struct gossip_member *f
     add_note(m, m->foreign);
 }
 
+static void fill_disk(struct member_message *m, const struct gossip_member *from)
+{
+    if (from->meta.sync_ms != 0) {
+        (void)snprintf(m->disk, sizeof m->disk, "its disk is slow: a sync takes %u ms or more",
+                       from->meta.sync_ms);
+    }
+    add_note(m, m->disk);
+}
+
 static void fill_member(struct member_message *m, const struct gossip_member *from, int64_t now_ms)
 {
     m->pb = (Fly__V1__Member)FLY__V1__MEMBER__INIT;
@@ -153,6 +163,7 @@ static void fill_member(struct member_message *m, const struct gossip_member *fr
     m->pb.version_text = m->software;
     add_note(m, from->meta.note);
     fill_foreign(m, from);
+    fill_disk(m, from);
     fill_roles(m, from->credential.roles & (from->meta.roles | NODE_ROLE_ADMIT));
     fill_slices(m, &from->meta);
 }

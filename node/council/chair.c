@@ -11,29 +11,10 @@ enum {
     FIRST_ERA = 1,
 };
 
-static size_t gather(struct seating *s)
-{
-    const struct directory *d = s->config.directory;
-    size_t count = 0;
-
-    for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
-        const struct gossip_member *m = &d->members[i];
-        if (seats_count(m)) {
-            s->nodes[count++] = (struct council_node){.id = m->credential.id,
-                                                      .lives = seats_lives(m),
-                                                      .left = m->state == GOSSIP_LEFT,
-                                                      .may_sit = m->meta.may_sit,
-                                                      .seat = m->meta.seat,
-                                                      .since_ms = m->since_ms};
-        }
-    }
-    return count;
-}
-
 static struct council_view look(struct seating *s, int64_t now_ms)
 {
     return (struct council_view){.nodes = s->nodes,
-                                 .node_count = gather(s),
+                                 .node_count = seats_gather(s),
                                  .members = s->members,
                                  .member_count = s->member_count,
                                  .wanted = member_home(s->member) ? 0 : s->config.members,
@@ -152,7 +133,7 @@ void chair_decide(struct seating *s, int64_t now_ms)
 /* Nodes with slices that stay. */
 static size_t staying(struct seating *s)
 {
-    const size_t count = gather(s);
+    const size_t count = seats_gather(s);
     size_t stay = 0;
 
     for (size_t i = 0; i < count; i++) {

@@ -109,7 +109,16 @@ static bool has_majority(const struct council_view *v)
     return voters(v, true) > voters(v, false) / 2;
 }
 
-/* Who lives longest is given a seat first. */
+/* The quickest disk is given a seat first, then who lives longest. */
+static bool comes_before(const struct council_node *a, const struct council_node *b)
+{
+    if (a->sync_ms != b->sync_ms) {
+        return a->sync_ms < b->sync_ms;
+    }
+    return a->since_ms != b->since_ms ? a->since_ms < b->since_ms
+                                      : memcmp(a->id.bytes, b->id.bytes, NODE_ID_SIZE) < 0;
+}
+
 static const struct council_node *candidate(const struct council_view *v)
 {
     const struct council_node *best = NULL;
@@ -118,9 +127,7 @@ static const struct council_node *candidate(const struct council_view *v)
         const struct council_node *n = &v->nodes[i];
         if (n->lives && n->may_sit && n->seat == 0 && member_of(v, n) == NULL &&
             for_long(v, n->since_ms, COUNCIL_SETTLED_MS) &&
-            (best == NULL || n->since_ms < best->since_ms ||
-             (n->since_ms == best->since_ms &&
-              memcmp(n->id.bytes, best->id.bytes, NODE_ID_SIZE) < 0))) {
+            (best == NULL || comes_before(n, best))) {
             best = n;
         }
     }
@@ -184,6 +191,21 @@ static const struct council_node *stranger(const struct council_view *v)
     return NULL;
 }
 
+/* The member with the slowest disk, if that is slow and all of them run. */
+static const struct council_member *slowest(const struct council_view *v)
+{
+    const struct council_member *found = NULL;
+    uint32_t sync_ms = 0;
+
+    for (size_t i = 0; i < v->member_count && voters(v, true) == v->member_count; i++) {
+        if (node_of(v, &v->members[i])->sync_ms > sync_ms) {
+            found = &v->members[i];
+            sync_ms = node_of(v, found)->sync_ms;
+        }
+    }
+    return found;
+}
+
 struct council_step council_next(const struct council_view *v)
 {
     const struct council_node *next = candidate(v);
@@ -211,6 +233,10 @@ struct council_step council_next(const struct council_view *v)
     if (next != NULL && voters(v, false) < v->wanted &&
         (settled(v) >= COUNCIL_SEATS_MAX || voters(v, false) < COUNCIL_LEAST)) {
         return step(COUNCIL_ADDS, next, NULL);
+    }
+    if (next != NULL && next->sync_ms == 0 && v->member_count >= COUNCIL_LEAST &&
+        slowest(v) != NULL && for_long(v, v->strange_ms, COUNCIL_SETTLED_MS)) {
+        return step(COUNCIL_REMOVES, node_of(v, slowest(v)), slowest(v));
     }
     return step(COUNCIL_WAITS, NULL, NULL);
 }
@@ -242,4 +268,23 @@ bool council_together(const struct council_view *v, bool was)
         return false;
     }
     return was || (voters(v, true) >= COUNCIL_LEAST && voters(v, true) == voters(v, false));
+}
+
+uint32_t council_sync_ms(const struct council_node *nodes, size_t count)
+{
+    uint32_t least_ms = UINT32_MAX;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t seated = 0;
+        size_t as_quick = 0;
+        for (size_t k = 0; k < count && nodes[i].seat != 0; k++) {
+            seated += nodes[k].seat != 0 && !nodes[k].left;
+            as_quick +=
+                nodes[k].seat != 0 && nodes[k].lives && nodes[k].sync_ms <= nodes[i].sync_ms;
+        }
+        if (as_quick > seated / 2 && nodes[i].sync_ms < least_ms) {
+            least_ms = nodes[i].sync_ms;
+        }
+    }
+    return least_ms != UINT32_MAX ? least_ms : 0;
 }

@@ -5,6 +5,7 @@
  *   1 or 2 nodes ─ each log in its own folder
  *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
  *   a member's node is dead for a minute, and another could have one ─▶ it goes, and one is added
+ *   a member's disk is slow, and a node with a quick one has none ─▶ the same
  *   2 nodes are left, the others stopped in order ─▶ logs go home
  *
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
@@ -27,6 +28,8 @@ enum {
     COUNCIL_GONE_MS = 60000,   /* a member's node is replaced */
     COUNCIL_STRANGE_MS = 5000, /* what nodes and etcd say may differ for so long */
     COUNCIL_HOME_MS = 30000,   /* too few nodes; a restart is shorter */
+    COUNCIL_ELECTION_MS = 500, /* among quick disks */
+    COUNCIL_SYNCS = 5,         /* that a heartbeat, or an answer, may wait behind */
     COUNCIL_ERA_SHIFT = 24,
 };
 
@@ -38,6 +41,7 @@ struct council_node {
     bool may_sit;     /* has the program, and may have a member */
     uint32_t seat;    /* of the member that it runs; 0: none */
     int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
+    uint32_t sync_ms; /* of its disk; 0: quick */
 };
 
 /* A member as etcd lists it. */
@@ -80,6 +84,9 @@ struct council_step council_next(const struct council_view *v);
 struct council_step council_leave(const struct council_view *v, const struct node_id *leaver);
 /* Whether logs belong together; `was`: they do. */
 bool council_together(const struct council_view *v, bool was);
+
+/* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
+uint32_t council_sync_ms(const struct council_node *nodes, size_t count);
 
 /* "0a1b2c3d4e5f6071-1000002": how the member of a seat is called in etcd, and its sockets. */
 enum { COUNCIL_NAME_SIZE = 26 };

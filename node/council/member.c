@@ -13,6 +13,7 @@
 
 #include "node/council/doors.h"
 #include "node/council/roster.h"
+#include "node/council/sync_probe.h"
 #include "node/folder/folder.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -47,6 +48,10 @@ struct member {
     uv_timer_t again;
     int64_t began_ms;
     uint64_t pause_ms;
+    uint32_t election_ms; /* of the next process */
+    uint32_t running_election_ms;
+    bool founds_slowly; /* it has led from the beginning, with a slow disk */
+    struct sync_probe probe;
     struct doors *doors;
     unsigned open; /* handles */
     bool closing;
@@ -191,7 +196,10 @@ static int run(struct member *m, int log)
     char name[COUNCIL_NAME_SIZE] = "";
     char url[ROSTER_URL_SIZE] = "";
     char client[ROSTER_URL_SIZE + 8];
+    char election[16];
 
+    m->running_election_ms = m->election_ms;
+    (void)snprintf(election, sizeof election, "%" PRIu32, m->election_ms);
     if (m->seat != 0) {
         council_name(&m->config.node, m->seat, name);
         roster_url(&m->config.node, m->seat, url);
@@ -206,7 +214,7 @@ static int run(struct member *m, int log)
         "--listen-client-urls", client, "--advertise-client-urls", client,
         "--initial-cluster", m->members,
         "--initial-cluster-state", m->way == FOUNDS ? "new" : "existing",
-        "--pre-vote", "--heartbeat-interval", "100", "--election-timeout", "500",
+        "--pre-vote", "--heartbeat-interval", "100", "--election-timeout", election,
         "--snapshot-count", "1000", "--quota-backend-bytes", "8589934592",
         "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "5m",
         "--logger", "zap", "--log-level", "warn",
@@ -248,6 +256,43 @@ static void start(struct member *m)
         fly_log_warn("member.refused", F_STR("error", uv_strerror(wrong)));
         uv_close((uv_handle_t *)&m->process, on_process_closed);
     }
+}
+
+/* --- its disk --- */
+
+static void on_measured(struct sync_probe *probe)
+{
+    struct member *m = FLY_CONTAINER(probe, struct member, probe);
+
+    m->open--;
+    finish(m);
+}
+
+void member_measure(struct member *m)
+{
+    if (!m->probe.runs) {
+        m->open++;
+        sync_probe_begin(&m->probe);
+    }
+}
+
+uint32_t member_sync_ms(const struct member *m)
+{
+    return m->probe.sync_ms;
+}
+
+bool member_wait(struct member *m, uint32_t election_ms)
+{
+    m->election_ms = election_ms;
+    return m->runs && m->seat != 0 && (m->running_election_ms < election_ms || m->founds_slowly);
+}
+
+void member_restart(struct member *m)
+{
+    fly_log_info("member.slow_disk", F_U64("election_ms", m->election_ms));
+    m->running_election_ms = m->election_ms;
+    m->founds_slowly = false;
+    end(m);
 }
 
 /* --- seats --- */
@@ -313,6 +358,7 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
         status = write_seat(m, seat, members, founds ? FOUNDS : JOINS, error);
     }
     if (status == FLY_OK) {
+        m->founds_slowly = founds && m->probe.sync_ms != 0;
         begin_anew(m);
     }
     return status;
@@ -401,6 +447,8 @@ enum fly_status member_create(struct member **out, const struct member_config *c
     }
     FLY_CHECK(uv_timer_init(config->loop, &m->again) == 0);
     m->again.data = m;
+    m->election_ms = COUNCIL_ELECTION_MS;
+    m->probe = (struct sync_probe){.loop = config->loop, .dir = m->folder.fd, .done = on_measured};
     m->open = 2; /* this and the doors */
     m->doors = doors_create(&(struct doors_config){
         .loop = config->loop, .dir = m->folder.fd, .wanted = config->wanted, .user = config->user});

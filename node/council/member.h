@@ -54,6 +54,15 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
 enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error);
 bool member_rescued(const struct member *m);
 enum fly_status member_settled(struct member *m, struct fly_error *error);
+/* Finds out anew how slow the disk is, in some seconds. */
+void member_measure(struct member *m);
+/* What was found last; 0: it is quick. */
+uint32_t member_sync_ms(const struct member *m);
+/* How long its process waits for a leader, from its next start on. True: the one that runs waits
+ * less, or leads only since it was the first, and is to member_restart. */
+bool member_wait(struct member *m, uint32_t election_ms);
+/* If it leads, it hands that over first. */
+void member_restart(struct member *m);
 /* Whoever has a seat is reached through this node. */
 void member_know(struct member *m, const struct node_id *node, uint32_t seat);
 /* A connected socket; -1: it does not listen. */

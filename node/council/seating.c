@@ -163,6 +163,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
         return;
     }
     know_members(s);
+    pace_turn(s, now_ms);
     ask_give_up(s, now_ms);
     if (seats_era(s->config.directory) > s->era) {
         if (s->era != 0) {
@@ -196,6 +197,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {
         meta->may_sit = s->may_sit;
+        meta->sync_ms = (uint16_t)member_sync_ms(s->member);
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
         meta->shares = meta->shares || s->together;

@@ -1,7 +1,7 @@
 /*
  * seating_parts - the insides of a seating: seating.c (this node's part), chair.c (who decides
- * about all), ask.c (etcd and other nodes are asked), seats.c (what nodes say of theirs) and
- * replicas.c (what people ask).
+ * about all), ask.c (etcd and other nodes are asked), seats.c (what nodes say of theirs),
+ * pace.c (slow disks), replicas.c (what people ask).
  */
 #ifndef FLY_COUNCIL_SEATING_PARTS_H
 #define FLY_COUNCIL_SEATING_PARTS_H
@@ -32,6 +32,10 @@ struct seating {
     uint32_t era;      /* of the members; 0: there were none */
     int64_t listed_ms; /* when they were told; INT64_MIN: never */
     int64_t strange_ms;
+    /* pace.c */
+    int64_t measure_ms;    /* the disk is measured again from then on, … */
+    uint64_t measured_seq; /* … when the slice has changed since this */
+    int64_t hasty_ms;      /* its member waits too little for a leader since then; 0: it does not */
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
     bool leaves;
@@ -44,8 +48,15 @@ bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
 /* The newest of all that are told; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
-/* The one at `at` of those that live, this node's own first; NULL: there are not so many. */
+/* The one at `at` of those that live: quick disks first, and of those this node's own. NULL: there
+ * are not so many. */
 const struct gossip_member *seats_at(const struct directory *d, unsigned at);
+
+/* All that may have a seat, into s->nodes. */
+size_t seats_gather(struct seating *s);
+
+/* pace.c. Often. */
+void pace_turn(struct seating *s, int64_t now_ms);
 
 /* ask.c. The members are told anew. */
 void ask_list(struct seating *s, int64_t now_ms);

@@ -27,14 +27,34 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at)
 {
     const uint32_t era = seats_era(d);
 
-    for (int own = 1; own >= 0; own--) {
+    for (int order = 0; order < 4; order++) {
         for (uint32_t i = 0; i < d->member_count; i++) {
             const struct gossip_member *m = &d->members[i];
-            if (m->self == (own != 0) && seats_lives(m) && m->meta.seat != 0 &&
-                council_era(m->meta.seat) == era && at-- == 0) {
+            if (2 * (m->meta.sync_ms != 0) + !m->self == order && seats_lives(m) &&
+                m->meta.seat != 0 && council_era(m->meta.seat) == era && at-- == 0) {
                 return m;
             }
         }
     }
     return NULL;
+}
+
+size_t seats_gather(struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (seats_count(m)) {
+            s->nodes[count++] = (struct council_node){.id = m->credential.id,
+                                                      .lives = seats_lives(m),
+                                                      .left = m->state == GOSSIP_LEFT,
+                                                      .may_sit = m->meta.may_sit,
+                                                      .seat = m->meta.seat,
+                                                      .since_ms = m->since_ms,
+                                                      .sync_ms = m->meta.sync_ms};
+        }
+    }
+    return count;
 }

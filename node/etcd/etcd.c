@@ -40,6 +40,7 @@ struct etcd {
     uint64_t numbers;
     uint64_t received; /* when somebody doubted last, */
     int64_t heard_ms;  /* and since when it was so much */
+    int64_t slow_ms;   /* what its disks may take */
     char trouble[TROUBLE_SIZE];
     bool closing;
     void (*closed)(void *user);
@@ -351,6 +352,11 @@ static void on_again(uv_timer_t *timer)
     send_all(e);
 }
 
+void etcd_be_patient(struct etcd *e, int64_t ms)
+{
+    e->slow_ms = ms;
+}
+
 void etcd_doubt(struct etcd *e)
 {
     const int64_t now_ms = (int64_t)uv_now(e->loop);
@@ -365,7 +371,7 @@ void etcd_doubt(struct etcd *e)
     if (h2_received(e->h2) != e->received) {
         e->received = h2_received(e->h2);
         e->heard_ms = now_ms;
-    } else if (now_ms >= e->heard_ms + patience_ms) {
+    } else if (now_ms >= e->heard_ms + patience_ms + e->slow_ms) {
         h2_close(e->h2, "it does not answer");
     }
 }

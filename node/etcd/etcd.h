@@ -50,5 +50,7 @@ void etcd_call(struct etcd *e, const char *path, struct fly_bytes request, etcd_
 void etcd_drop(struct etcd *e, const void *user);
 /* An answer is late: if the server is silent, the next one is asked. */
 void etcd_doubt(struct etcd *e);
+/* Its disks are slow: it may be silent for so much longer. */
+void etcd_be_patient(struct etcd *e, int64_t ms);
 
 #endif

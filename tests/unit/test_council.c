@@ -198,6 +198,7 @@ static void run(uint64_t seed)
     fly_rng_seed(&w.rng, seed);
     for (unsigned i = 0; i < NODES; i++) {
         w.nodes[i] = (struct council_node){.id = id_of(i), .lives = true, .may_sit = i != 4};
+        w.nodes[i].sync_ms = fly_rng_chance(&w.rng, 300) ? 400 : 0;
     }
     for (unsigned i = 0; i < TROUBLE_S; i++) {
         if (fly_rng_chance(&w.rng, 30)) {
@@ -216,6 +217,15 @@ static void run(uint64_t seed)
     if (w.member_count != 3 || !has_majority() || !w.together || w.most > 4) {
         fail_msg("seed %llu ends with %zu members, at most %zu, together %d",
                  (unsigned long long)seed, w.member_count, w.most, w.together);
+    }
+    bool slow_sits = false;
+    bool quick_stands = false;
+    for (unsigned i = 0; i < NODES; i++) {
+        slow_sits |= w.nodes[i].seat != 0 && w.nodes[i].sync_ms != 0;
+        quick_stands |= w.nodes[i].may_sit && w.nodes[i].seat == 0 && w.nodes[i].sync_ms == 0;
+    }
+    if (slow_sits && quick_stands) {
+        fail_msg("seed %llu leaves a member on a slow disk", (unsigned long long)seed);
     }
 }
 
@@ -288,11 +298,29 @@ static void test_dead_then_off(void **state)
     assert_true(has_majority());
 }
 
+static void test_what_an_entry_waits_for(void **state)
+{
+    struct council_node nodes[] = {{.lives = true, .seat = 1, .sync_ms = 400},
+                                   {.lives = true, .seat = 2},
+                                   {.lives = true, .seat = 3, .sync_ms = 200},
+                                   {.lives = true},
+                                   {.lives = true}};
+
+    (void)state;
+    assert_int_equal(council_sync_ms(nodes, 5), 200);
+    nodes[2].sync_ms = 0;
+    assert_int_equal(council_sync_ms(nodes, 5), 0);
+    nodes[1].lives = false;
+    assert_int_equal(council_sync_ms(nodes, 5), 400);
+    assert_int_equal(council_sync_ms(nodes + 3, 2), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names), cmocka_unit_test(test_switched_off),
-        cmocka_unit_test(test_dead_then_off), cmocka_unit_test(test_clusters)};
+        cmocka_unit_test(test_dead_then_off), cmocka_unit_test(test_clusters),
+        cmocka_unit_test(test_what_an_entry_waits_for)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -163,6 +163,7 @@ static void test_seat(void **state)
         struct packet_claim claim = full_claim(&f);
         claim.meta.seat = 7;
         claim.meta.may_sit = true;
+        claim.meta.sync_ms = full != 0 ? GOSSIP_SYNC_MAX_MS : 400;
         claim.meta.logs_together = full != 0;
         if (full != 0) {
             claim.meta.runs = true;
@@ -176,6 +177,7 @@ static void test_seat(void **state)
         assert_true(packet_meta_same(&claim.meta, &back.meta));
         assert_int_equal(back.meta.seat, 7);
         assert_true(back.meta.may_sit);
+        assert_int_equal(back.meta.sync_ms, claim.meta.sync_ms);
         assert_int_equal(back.meta.logs_together, full);
         assert_int_equal(back.meta.names_port, claim.meta.names_port);
         assert_true(packet_claim_decode((struct fly_bytes){bytes, size - 1}, &back));
