@@ -390,6 +390,7 @@ void host_want(struct host *h, bool wanted)
 void host_call(struct host *h, const struct owner_call *call, struct owner_now now)
 {
     if (h->owner != NULL) {
+        h->gather.calls++;
         owner_call(h->owner, call, now);
         return;
     }
@@ -406,7 +407,7 @@ static void append_waiting(struct host *h, struct owner_now now)
     struct fly_error error;
     size_t size = 0;
 
-    while (host_log_free(&h->log) &&
+    while (!gather_waits(&h->gather, host_log_free(&h->log), now.boot_ms) &&
            (size = owner_next_batch(h->owner, now, h->batch, sizeof h->batch)) > 0) {
         failpoint_pass(FAILPOINT_OWNER_BEFORE_APPEND);
         enum fly_status status = host_log_append(&h->log, h->batch, size, &error);
@@ -473,6 +474,8 @@ int64_t host_deadline(const struct host *h)
 {
     int64_t due_ms = h->owner != NULL ? owner_deadline(h->owner) : INT64_MAX;
 
+    due_ms =
+        h->owner != NULL && host_log_open(&h->log) ? gather_deadline(&h->gather, due_ms) : due_ms;
     return h->look_ms < due_ms ? h->look_ms : due_ms;
 }
 

@@ -107,9 +107,12 @@ void host_hand_out(struct host *h)
     while (h->owner != NULL && owner_next_answer(h->owner, &answer)) {
         if (h->log.etcd != NULL && unproved_is(&answer)) {
             unproved_hold(&h->unproved, &answer, etcd_log_mark(h->log.etcd));
-        } else {
-            h->config.hooks.answer(h->config.user, &answer);
+            continue;
         }
+        if (h->log.etcd != NULL && answer.logged) {
+            gather_answered(&h->gather, fly_clock_boot_ms());
+        }
+        h->config.hooks.answer(h->config.user, &answer);
     }
 }
 

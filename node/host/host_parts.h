@@ -6,6 +6,7 @@
 #ifndef FLY_NODE_HOST_PARTS_H
 #define FLY_NODE_HOST_PARTS_H
 
+#include "node/host/gather.h"
 #include "node/host/host.h"
 #include "node/host/host_log.h"
 #include "node/host/moved.h"
@@ -32,6 +33,7 @@ struct host {
     struct fly_error write_error;
     int64_t home_ms; /* not tried before */
     struct fly_list unproved;
+    struct gather gather;
     uint64_t told; /* seq of the last event handed out */
     uv_timer_t reopen;
     int64_t reopen_ms; /* pause before the next opening; 0 once the slice is ready */
