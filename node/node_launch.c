@@ -110,13 +110,17 @@ static void ask_release(struct node *n, const struct owner_call *given)
     Fly__V1__ReleasesRequest ask = FLY__V1__RELEASES_REQUEST__INIT;
     struct owner_call *call = malloc(sizeof *call);
     uint8_t packed[sizeof call->name + sizeof call->subject + 2 * ENV_KEY_SIZE];
+    uint8_t key[ENV_KEY_SIZE] = {0};
 
     FLY_CHECK(call != NULL);
+    if (n->agent.told) {
+        agent_env_key(n->agent.agent, key);
+    }
     *call = *given;
     ask.app = call->name;
     ask.subject = call->subject;
     ask.number = failover_release(call->labels);
-    ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, (uint8_t *)(uintptr_t)node_agent_env_key(n)};
+    ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, key};
     q.ask = &ask;
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};
