@@ -17,6 +17,7 @@
 #include "client/deploy/deploy_plan.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
+#include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -196,6 +197,28 @@ static int prepare(void *user)
     return code;
 }
 
+/* Nobody stands in for a node whose slice has no copies. */
+static void doubt_failover(struct command *command)
+{
+    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    size_t together = 0;
+
+    if (command_try(command, &rpc_council_replicas, &request.base, &reply, &failure) == FLY_OK) {
+        const Fly__V1__ReplicasReply *told = (const Fly__V1__ReplicasReply *)reply.message;
+        for (size_t i = 0; i < told->n_slices; i++) {
+            together += told->slices[i]->together != 0;
+        }
+        if (together < 2) {
+            command_say(command, "no other host starts its copies yet: failover needs three peers "
+                                 "that keep copies for each other ('flyrpc replicas')");
+        }
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+}
+
 static int deploy(struct deploy *d)
 {
     struct deploy_rollout *r = &d->rollout;
@@ -221,6 +244,9 @@ static int deploy(struct deploy *d)
     prefer_region(d);
     keep_size(d);
     r->failover_s = d->failover_given ? r->failover_s : r->copies.failover_s;
+    if (r->failover_s != 0) {
+        doubt_failover(&d->command);
+    }
     r->installs = (d->plan.app.npm[0] != '\0' || d->plan.app.pip[0] != '\0') &&
                   !deploy_packages_may(&d->plan, &d->command);
     r->prepare = prepare;

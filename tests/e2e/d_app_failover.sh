@@ -45,6 +45,7 @@ expect_text "$err" "stays on its host"
 
 step "it holds for later releases"
 expect_exit 0 flyrpc deploy "$tmp/beat" --failover 12s --secret WORD=first --memory 64MB
+refuse_text "$err" "no other host"
 expect_exit 0 flyrpc secrets set beat WORD=hush
 wait_for 30 "one copy" copies beat 'length == 1 and .[0].state == "started"'
 first=$(json_get '.[0].node')
