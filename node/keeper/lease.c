@@ -43,7 +43,7 @@ bool lease_open(struct lease *lease, int64_t until_ms)
 
 void lease_renew(struct lease *lease, int64_t until_ms)
 {
-    if (lease->until_ms != 0 && until_ms > lease->until_ms) {
+    if (lease->until_ms != 0 && until_ms > 0) {
         lease->until_ms = until_ms;
         set_alarm(lease);
     }

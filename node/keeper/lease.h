@@ -18,7 +18,7 @@ struct lease {
 
 /* What stands before `until_ms` is set. False: errno. */
 bool lease_open(struct lease *lease, int64_t until_ms);
-/* Nothing happens to one that is over, or longer. */
+/* Nothing happens to one that is over. */
 void lease_renew(struct lease *lease, int64_t until_ms);
 
 #endif

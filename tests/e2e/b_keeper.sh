@@ -213,6 +213,27 @@ if [ -d /sys/fs/cgroup/unified ]; then
     end_keeper
 fi
 
+step "a keeper that wakes after its lease passes no request on, and ends its VM"
+boot_ms() { awk '{ printf "%.0f", $1 * 1000 }' /proc/uptime; }
+free_port
+start_vm '{command: ["python3", "-m", "http.server", "8080"], port: 8080, host_port: $port, health: "/",
+    lease_ms: '"$(($(boot_ms) + 600000))"'}'
+settles '.state == "started"'
+exec {held}<>"/dev/tcp/127.0.0.1/$port"
+expect_exit 0 curl -sS "http://127.0.0.1:$port/?before"
+until_ms=$(($(boot_ms) + 2000))
+ctl "{\"do\":\"lease\",\"until_ms\":$until_ms}"
+kill -STOP "$(cat "$vm/lock")"
+printf 'GET /?behind HTTP/1.0\r\n\r\n' >&"$held"
+lease_is_over() { [ "$(boot_ms)" -gt "$((until_ms + 20))" ]; }
+wait_for 30 "its lease to end" lease_is_over
+kill -CONT "$(cat "$vm/lock")"
+nothing_left
+expect_equal "$(cat <&"$held" 2>/dev/null)" "" "the answer"
+exec {held}>&-
+log_has "another host may start it" || fail "its log does not say why"
+! log_has behind || fail "a request was passed on"
+
 step "the way out"
 inside_net() { unshare --net sh -c 'ip link set lo up; ip addr add 10.9.0.1/32 dev lo; cd "$1" && echo out-there >word; python3 -m http.server --bind 10.9.0.1 8000 >server.log 2>&1 &
     echo $! >"$1/server"; curl -s --retry 30 --retry-connrefused --retry-delay 1 http://10.9.0.1:8000/ >/dev/null; shift; exec "$@"' - "$tmp" "$@"; }
