@@ -6,7 +6,6 @@
  *
  * Driven over WebDriver BiDi, which both browsers speak.
  */
-import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { signIn, url, WAIT_MS, web } from './lib.mjs'
 
@@ -40,7 +39,8 @@ try {
     look()
     new MutationObserver(look).observe(document.body, { subtree: true, childList: true, characterData: true })
   })
-  const over = once(process, 'SIGTERM').then(() => true)
+  // it may come twice: timeout(1) sends it to its child, and then to its group
+  const over = new Promise((resolve) => process.on('SIGTERM', () => resolve(true)))
   const pause = () => new Promise((resolve) => setTimeout(resolve, 50))
   do {
     for (const line of await page.evaluate(() => window.said.splice(0))) {
