@@ -350,7 +350,7 @@ static void host_event(void *user, const struct event *event, struct fly_bytes b
 static void host_ready(void *user)
 {
     struct node *n = user;
-    const struct slice_totals *sum = slice_totals(owner_state(host_owner(n->host)));
+    const struct slice_totals *sum = slice_totals(host_state(n->host));
 
     fly_log_info("slice.ready", F_U64("term", sum->term), F_U64("seq", sum->seq),
                  F_U64("vms", sum->vms_started), F_U64("machines", sum->machines));

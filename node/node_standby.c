@@ -139,7 +139,7 @@ static void on_event(void *user, const struct event *event, struct fly_bytes bod
 static void on_ready(void *user)
 {
     struct standby *s = user;
-    const struct slice_totals *sum = slice_totals(owner_state(host_owner(s->host)));
+    const struct slice_totals *sum = slice_totals(host_state(s->host));
     char slice[SLICE_TEXT_SIZE];
 
     slice_format(s->tag, slice);

@@ -132,7 +132,7 @@ void node_standing_forgotten(struct node *n, const char *who)
 /* The host leads: for the first time, or again with a new owner. */
 void node_standing_ready(struct node *n, struct owner_now now)
 {
-    const struct slice_totals *sum = slice_totals(owner_state(host_owner(n->host)));
+    const struct slice_totals *sum = slice_totals(host_state(n->host));
 
     if (!n->standing_begun) {
         struct standing_log log = {.incarnation = sum->incarnation,

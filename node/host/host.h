@@ -103,6 +103,8 @@ bool host_founded(const struct host *h);
 bool host_serving(const struct host *h);
 /* For reads; NULL while the slice is not ready, or may have another leader since a while. */
 struct owner *host_owner(struct host *h);
+/* In its hooks, where a slow log may have made host_owner NULL already. */
+const struct slice_state *host_state(const struct host *h);
 void host_stats(const struct host *h, struct host_stats *out);
 
 #endif

@@ -88,6 +88,11 @@ void host_allow_series(struct host *h)
     }
 }
 
+const struct slice_state *host_state(const struct host *h)
+{
+    return owner_state(h->owner);
+}
+
 void host_stats(const struct host *h, struct host_stats *out)
 {
     *out = (struct host_stats){.recoveries = h->recoveries, .failures = h->failures};

@@ -38,7 +38,7 @@ static void keep_known(const struct reconcile *r)
 
 void reconcile_begin(struct reconcile *r, const struct inventory *inventory, struct host *host)
 {
-    const struct slice_state *s = owner_state(host_owner(host));
+    const struct slice_state *s = host_state(host);
     struct fly_error error;
 
     end_round(r);
@@ -62,7 +62,7 @@ void reconcile_begin(struct reconcile *r, const struct inventory *inventory, str
 
 static const struct slice_state *state_of(const struct reconcile *r)
 {
-    return r->host != NULL && host_owner(r->host) != NULL ? owner_state(host_owner(r->host)) : NULL;
+    return r->host != NULL && host_owner(r->host) != NULL ? host_state(r->host) : NULL;
 }
 
 static void mark_open(struct reconcile *r, const char *name)
@@ -122,7 +122,7 @@ static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
 
 static void compare_machine(struct reconcile *r, struct owner_now now, size_t place)
 {
-    const struct slice_state *s = owner_state(host_owner(r->host));
+    const struct slice_state *s = host_state(r->host);
     const struct inventory_machine *listed = inventory_match_listed(r->match);
     uint32_t slot = inventory_match_slot(r->match, place);
     struct inventory_machine m;
@@ -164,7 +164,7 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
 /* A machine of the slice that the inventory does not have, or has under another name as well. */
 static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slot)
 {
-    const struct slice_machine *there = slice_machine_at(owner_state(host_owner(r->host)), slot);
+    const struct slice_machine *there = slice_machine_at(host_state(r->host), slot);
     uint32_t place = inventory_match_doubled(r->match, slot);
     struct inventory_machine m = {.cores = there->cores_used,
                                   .memory_bytes = there->memory_used_bytes};
