@@ -284,7 +284,7 @@ uint32_t member_sync_ms(const struct member *m)
 bool member_wait(struct member *m, uint32_t election_ms)
 {
     m->election_ms = election_ms;
-    return m->runs && m->seat != 0 && (m->running_election_ms < election_ms || m->founds_slowly);
+    return m->runs && m->seat != 0 && (m->running_election_ms != election_ms || m->founds_slowly);
 }
 
 void member_restart(struct member *m)

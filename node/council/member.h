@@ -59,7 +59,7 @@ void member_measure(struct member *m);
 /* What was found last; 0: it is quick. */
 uint32_t member_sync_ms(const struct member *m);
 /* How long its process waits for a leader, from its next start on. True: the one that runs waits
- * less, or leads only since it was the first, and is to member_restart. */
+ * otherwise, or leads only since it was the first, and is to member_restart. */
 bool member_wait(struct member *m, uint32_t election_ms);
 /* If it leads, it hands that over first. */
 void member_restart(struct member *m);

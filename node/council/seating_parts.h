@@ -35,7 +35,7 @@ struct seating {
     /* pace.c */
     int64_t measure_ms;    /* the disk is measured again from then on, … */
     uint64_t measured_seq; /* … when the slice has changed since this */
-    int64_t hasty_ms;      /* its member waits too little for a leader since then; 0: it does not */
+    int64_t amiss_ms;      /* its member has the wrong timeout since then; 0: it has not */
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
     bool leaves;
