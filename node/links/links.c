@@ -32,7 +32,7 @@ struct link {
     char url[DIRECTORY_URL_SIZE];
     char server_name[SERVER_NAME_SIZE];
     bool tls;
-    bool wanted;
+    bool queued;             /* to be opened when fewer others are */
     bool alive;              /* as gossip said last */
     struct attempt *attempt; /* OPENING, OPEN */
     int64_t until_ms;        /* wall: what was shown there is good for so long */
@@ -56,6 +56,7 @@ struct links {
     uint32_t count;
     uint32_t attempts; /* whose last callback has not come */
     uint32_t calls;
+    uint32_t turn; /* of those that are queued */
     bool closing;
 };
 
@@ -174,15 +175,31 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
     k->state = LINK_OPENING;
 }
 
+/* Handshakes are dear: a node that begins all at once finishes none in time, and begins again. */
+static void open_queued(struct links *l, int64_t now_ms)
+{
+    uint32_t opening = 0;
+
+    for (uint32_t i = 0; i < l->count; i++) {
+        opening += l->slots[i]->state == LINK_OPENING && l->slots[i]->alive;
+    }
+    for (uint32_t i = 0; i < l->count && opening < LINK_OPENING_MAX && !l->closing; i++) {
+        struct link *k = l->slots[l->turn++ % l->count];
+        if (k->queued) {
+            k->queued = false;
+            link_open(l, k, now_ms);
+            opening += k->alive;
+        }
+    }
+}
+
 void links_want(struct links *l, const struct node_id *id, int64_t now_ms)
 {
     struct link *k = link_find(l, id);
 
-    if (k != NULL) {
-        k->wanted = true;
-        if (k->state == LINK_DOWN && now_ms >= k->retry_ms && !l->closing) {
-            link_open(l, k, now_ms);
-        }
+    if (k != NULL && k->state == LINK_DOWN && now_ms >= k->retry_ms) {
+        k->queued = true;
+        open_queued(l, now_ms);
     }
 }
 
@@ -238,6 +255,7 @@ void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now
             k->pause_ms = 0;
             fly_log_info("link.up", F_STR("url", k->url));
         }
+        open_queued(l, now_ms);
         return;
     }
     if (k != NULL) {
@@ -248,6 +266,7 @@ void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now
         link_failed(l, k, &error, now_ms);
     }
     attempt_free(l, a);
+    open_queued(l, now_ms);
 }
 
 /* A place for another node; NULL: there is none. When all are taken, that of one whom nobody knows

@@ -136,11 +136,51 @@ static const char *fill(struct tls_context *c, const struct rpc_tls *tls)
     if (tls->key_pem != NULL && !use_key(c->ssl, tls->key_pem)) {
         return "the key is none, or not the certificate's";
     }
-    if (tls->server_name != NULL && !c->server) {
-        c->server_name = strdup(tls->server_name);
-        return c->server_name == NULL ? "out of memory" : NULL;
-    }
     return NULL;
+}
+
+static bool digest_of(const struct rpc_tls *tls, uint8_t out[static SHA256_DIGEST_LENGTH])
+{
+    const char *const parts[] = {tls->ca_pem, tls->cert_pem, tls->key_pem,
+                                 tls->verify_peer ? "" : NULL};
+    EVP_MD_CTX *md = EVP_MD_CTX_new();
+    bool fine = md != NULL && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(parts) && fine; i++) {
+        const size_t size = parts[i] != NULL ? strlen(parts[i]) + 1 : 0;
+        fine = EVP_DigestUpdate(md, &size, sizeof size) == 1 &&
+               EVP_DigestUpdate(md, parts[i], size) == 1;
+    }
+    fine = fine && EVP_DigestFinal_ex(md, out, NULL) == 1;
+    EVP_MD_CTX_free(md);
+    return fine;
+}
+
+/* Reading keys costs more than a handshake, so a client that has the same as the last one shares
+ * what was read. */
+static const char *fill_client(struct tls_context *c, const struct rpc_tls *tls)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static uint8_t last_digest[SHA256_DIGEST_LENGTH];
+    static SSL_CTX *last;
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    const char *wrong = NULL;
+
+    if (!digest_of(tls, digest) ||
+        (tls->server_name != NULL && (c->server_name = strdup(tls->server_name)) == NULL)) {
+        return "out of memory";
+    }
+    (void)pthread_mutex_lock(&lock);
+    if (last != NULL && memcmp(digest, last_digest, sizeof digest) == 0) {
+        c->ssl = last;
+    } else if ((wrong = fill(c, tls)) == NULL) {
+        SSL_CTX_free(last);
+        last = c->ssl;
+        memcpy(last_digest, digest, sizeof digest);
+    }
+    FLY_CHECK(wrong != NULL || SSL_CTX_up_ref(last) == 1);
+    (void)pthread_mutex_unlock(&lock);
+    return wrong;
 }
 
 enum fly_status tls_context_make(struct tls_context **out, const char *url,
@@ -156,7 +196,7 @@ enum fly_status tls_context_make(struct tls_context **out, const char *url,
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
     }
     c->server = server;
-    const char *wrong = fill(c, tls);
+    const char *wrong = server ? fill(c, tls) : fill_client(c, tls);
     if (wrong != NULL) {
         tls_context_free(c);
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %s", url, wrong);
