@@ -390,6 +390,8 @@ static enum fly_status start(struct journal *j, bool found_anew, uint64_t term, 
     j->raft_open = true;
     j->raft.data = j;
     raft_set_snapshot_threshold(&j->raft, UINT_MAX);
+    raft_set_heartbeat_timeout(&j->raft,
+                               60000); /* it has nobody to tell, and would wake the loop */
     raft_set_snapshot_trailing(&j->raft, j->config.trailing);
     enum fly_status status = found_anew ? found(j, address, error) : FLY_OK;
     if (status != FLY_OK) {
