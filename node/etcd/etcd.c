@@ -8,13 +8,14 @@
 #include "proto/base/list.h"
 #include "proto/base/log.h"
 
-enum { PAUSE_MS = 100, TROUBLE_SIZE = 256 };
+enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256 };
 
 struct request {
     struct fly_list node; /* of etcd.requests: first */
     uint64_t number;      /* of this client */
     bool sent;            /* on the connection that stands */
     struct fly_bytes packed;
+    bool copy; /* of one that is late */
     uint64_t id;
     void (*answered)(void *user, uint64_t id, struct fly_bytes reply);
     const char *path;
@@ -195,19 +196,27 @@ static void request_end(struct request *r, enum fly_status status, const char *t
     }
 }
 
-/* What the connection still reads from stays until its answer. */
-void etcd_drop(struct etcd *e, const void *user)
+/* What the connection still reads from stays until its answer. Id 0: all of the user's. */
+static void drop(struct etcd *e, const void *user, uint64_t id)
 {
     for (struct fly_list *at = e->requests.next; at != &e->requests;) {
         struct request *r = (struct request *)at;
         at = at->next;
-        if (r->user == user && r->sent) {
+        if (r->user != user || (id != 0 && r->id != id)) {
+            continue;
+        }
+        if (r->sent) {
             r->user = NULL;
             r->answered = NULL; /* of one that has `done` it is so from the beginning */
-        } else if (r->user == user) {
+        } else {
             request_free(r);
         }
     }
+}
+
+void etcd_drop(struct etcd *e, const void *user)
+{
+    drop(e, user, 0);
 }
 
 static void trouble(struct etcd *e, const char *text)
@@ -264,6 +273,7 @@ static void on_answered(void *user, uint64_t number, enum fly_status status, con
         const struct request copy = *r;
         r->answered = NULL;
         if (copy.answered != NULL) {
+            drop(e, copy.user, copy.id);
             copy.answered(copy.user, copy.id, reply);
         }
         request_free(r);
@@ -320,7 +330,7 @@ static void on_closed(void *user, const struct fly_error *why)
         at = at->next;
         if (r->done != NULL && r->sent) {
             request_end(r, FLY_UNAVAILABLE, why->text, (struct fly_bytes){.size = 0});
-        } else if (r->done == NULL && r->answered == NULL) {
+        } else if (r->copy || (r->done == NULL && r->answered == NULL)) {
             request_free(r);
         } else {
             r->sent = false;
@@ -357,7 +367,30 @@ void etcd_be_patient(struct etcd *e, int64_t ms)
     e->slow_ms = ms;
 }
 
-void etcd_doubt(struct etcd *e)
+/* A member passes a request on to a leader that is dead, and says so only after seconds. */
+static void send_copy(struct etcd *e, const void *user, uint64_t id)
+{
+    struct request copy = {.sent = false};
+    unsigned there = 0;
+
+    for (struct fly_list *at = e->requests.next; at != &e->requests; at = at->next) {
+        const struct request *r = (const struct request *)at;
+        if (r->user == user && r->id == id) {
+            copy = *r;
+            there++;
+        }
+    }
+    if (copy.sent && there <= COPIES_MAX) {
+        void *data = malloc(copy.packed.size);
+        FLY_CHECK(data != NULL);
+        copy.packed.data = memcpy(data, copy.packed.data, copy.packed.size);
+        copy.sent = false;
+        copy.copy = true;
+        request_add(e, &copy);
+    }
+}
+
+void etcd_doubt(struct etcd *e, const void *user, uint64_t id)
 {
     const int64_t now_ms = (int64_t)uv_now(e->loop);
     /* what a member was asked while it had no leader it never answers */
@@ -373,6 +406,10 @@ void etcd_doubt(struct etcd *e)
         e->heard_ms = now_ms;
     } else if (now_ms >= e->heard_ms + patience_ms + e->slow_ms) {
         h2_close(e->h2, "it does not answer");
+        return;
+    }
+    if (e->slow_ms == 0) {
+        send_copy(e, user, id);
     }
 }
 

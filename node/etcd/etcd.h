@@ -48,8 +48,8 @@ void etcd_call(struct etcd *e, const char *path, struct fly_bytes request, etcd_
                void *user);
 /* Nobody waits for the answers of this user any more. */
 void etcd_drop(struct etcd *e, const void *user);
-/* An answer is late: if the server is silent, the next one is asked. */
-void etcd_doubt(struct etcd *e);
+/* This answer is late: it is asked for once more, and if the server is silent, of the next one. */
+void etcd_doubt(struct etcd *e, const void *user, uint64_t id);
 /* Its disks are slow: it may be silent for so much longer. */
 void etcd_be_patient(struct etcd *e, int64_t ms);
 

@@ -263,7 +263,7 @@ static void step(struct etcd_log *l)
         if (ask.tries == 1) {
             etcd_txn(l->config.etcd, txn_pack(l->prefix, &ask), ask.id, on_answer, l);
         } else if (!late) {
-            etcd_doubt(l->config.etcd);
+            etcd_doubt(l->config.etcd, l, ask.id);
         }
     }
     const int64_t due_ms = replica_deadline(&l->replica);
@@ -274,6 +274,12 @@ static void step(struct etcd_log *l)
 void etcd_log_want(struct etcd_log *l, bool wanted)
 {
     l->wanted = wanted;
+    step(l);
+}
+
+void etcd_log_look(struct etcd_log *l)
+{
+    replica_look(&l->replica);
     step(l);
 }
 

@@ -36,6 +36,7 @@ void etcd_log_open(struct etcd_log **out, const struct etcd_log_config *config);
 void etcd_log_close(struct etcd_log *l, void (*closed)(void *user), void *user);
 /* Whether it is to lead. */
 void etcd_log_want(struct etcd_log *l, bool wanted);
+void etcd_log_look(struct etcd_log *l);
 /* It leads, and takes an entry now. */
 bool etcd_log_free(const struct etcd_log *l);
 /* Only then; ends in apply() or failed(). */

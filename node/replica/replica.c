@@ -41,6 +41,11 @@ void replica_want(struct replica *r, bool wanted)
     r->wanted = wanted;
 }
 
+void replica_look(struct replica *r)
+{
+    r->look_ms = INT64_MIN;
+}
+
 void replica_found(struct replica *r, uint64_t term, struct fly_bytes data)
 {
     FLY_CHECK(r->ids == 0 && data.size > 0);
@@ -204,7 +209,7 @@ static void log_read(struct replica *r, const struct replica_answer *answer, int
         }
     } else if (!taken || same_lead(&answer->lead, &r->lead)) {
         r->lead = answer->lead;
-        r->look_ms = now_ms + (answer->entry_count > 0 ? REPLICA_BUSY_MS : REPLICA_LOOK_MS);
+        r->look_ms = now_ms + (answer->entry_count > 0 ? REPLICA_BUSY_MS : REPLICA_REST_MS);
         read_entries(r, answer);
     } /* else the server is behind: it is asked again */
     if (r->state == REPLICA_CATCHES_UP && r->near) {

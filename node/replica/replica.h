@@ -37,8 +37,9 @@ enum {
     REPLICA_HEAD_BYTES = 16,       /* before it: term and sum */
     REPLICA_SUM_BYTES = 8,
     REPLICA_READ_MAX = 32,  /* entries in one answer */
-    REPLICA_AGAIN_MS = 250, /* a request without an answer is sent again */
-    REPLICA_LOOK_MS = 1000, /* a follower reads, and a leader asks whether it still leads */
+    REPLICA_AGAIN_MS = 125, /* a request without an answer is sent again */
+    REPLICA_LOOK_MS = 1000, /* a leader asks whether it still leads */
+    REPLICA_REST_MS = 5000, /* the follower of a log that rests reads */
     REPLICA_BUSY_MS = 100,  /* the follower of a log that grows */
 };
 
@@ -176,6 +177,8 @@ struct replica {
 void replica_init(struct replica *r, const struct replica_hooks *hooks, void *user, uint64_t boot);
 /* Whether it should lead. Who leads goes on: another takes it away. */
 void replica_want(struct replica *r, bool wanted);
+/* The log has grown, or another leads, as is known otherwise: it reads now. */
+void replica_look(struct replica *r);
 /* The state of a log that ended elsewhere in `term`: to be there before this leads. Once, before
  * anything else; data is borrowed until lead() or over(). */
 void replica_found(struct replica *r, uint64_t term, struct fly_bytes data);

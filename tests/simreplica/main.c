@@ -95,6 +95,7 @@ static struct world {
     struct store store;
     struct node nodes[NODES];
     struct letter letters[LETTERS];
+    size_t letters_used; /* those from here on are free */
     struct truth log[STORE_ENTRIES_MAX];
     enum folder folder;
     uint8_t folder_has[KEYS];
@@ -305,6 +306,7 @@ static struct letter *letter_new(void)
 {
     for (size_t i = 0; i < LETTERS; i++) {
         if (w.letters[i].at_ms == 0) {
+            w.letters_used = i < w.letters_used ? w.letters_used : i + 1;
             return &w.letters[i];
         }
     }
@@ -493,6 +495,9 @@ static void step(struct node *n)
     }
     /* a log without anything in it is only led where it may begin */
     replica_want(&n->replica, n->wants && (n->number == 0 || n->replica.last > 0));
+    if (w.now_ms % 500 == 0 && n->index < w.store.last) { /* the leader's events tell of it */
+        replica_look(&n->replica);
+    }
     if (n->leads && n->leaves) {
         leave(n);
     } else if (n->leads && w.now_ms < END_MS - WELL_MS) {
@@ -539,7 +544,10 @@ static void run(uint64_t seed)
         open_node(&w.nodes[i]);
     }
     for (; w.now_ms < END_MS; w.now_ms++) {
-        for (size_t i = 0; i < LETTERS; i++) {
+        while (w.letters_used > 0 && w.letters[w.letters_used - 1].at_ms == 0) {
+            w.letters_used--;
+        }
+        for (size_t i = 0; i < w.letters_used; i++) {
             if (w.letters[i].at_ms == w.now_ms) {
                 deliver(&w.letters[i]);
             }
