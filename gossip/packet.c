@@ -10,17 +10,6 @@ static const char accusation_domain[] = "flylight-accusation-1";
 enum {
     CLUSTER_SIZE = 32,
     CLAIM_LEFT = 1 << 0,
-    META_TLS = 1 << 0,
-    META_SERVING = 1 << 1,
-    META_ROLES_SHIFT = 4,
-    META_HTTPS = 1 << 0, /* of the extension's bits */
-    META_RUNS = 1 << 1,
-    META_SHARES = 1 << 2,
-    META_EXTENSION_SIZE = 3,
-    META_MAY_SIT = 1 << 0, /* of the bits about seats */
-    META_LOGS_TOGETHER = 1 << 1,
-    META_SYNC_SHIFT = 2,
-    META_SEAT_SIZE = 5,
     ACCUSATION_SIGNED = PACKET_ACCUSATION_SIZE - NODE_SIGNATURE_SIZE,
 };
 
@@ -118,134 +107,6 @@ bool packet_full_split(struct fly_bytes full, struct fly_bytes *credential, stru
 
 /* --- claims --- */
 
-static bool text_ok(const char *text, size_t max)
-{
-    size_t size = strnlen(text, max);
-
-    for (size_t i = 0; i < size; i++) {
-        if (text[i] < ' ' || text[i] > '~') {
-            return false;
-        }
-    }
-    return size < max;
-}
-
-bool packet_meta_ok(const struct gossip_meta *meta)
-{
-    return meta->address.port != 0 && meta->slice_count <= GOSSIP_SLICES_MAX &&
-           text_ok(meta->region, sizeof meta->region) && text_ok(meta->note, sizeof meta->note);
-}
-
-static bool has_env_key(const struct gossip_meta *m)
-{
-    static const uint8_t none[GOSSIP_ENV_KEY_SIZE];
-
-    return memcmp(m->env_key, none, sizeof none) != 0;
-}
-
-static bool has_seat(const struct gossip_meta *m)
-{
-    return m->may_sit || m->logs_together || m->seat != 0;
-}
-
-/* Behind the note stands what came with newer versions: each reader leaves alone what is behind all
- * that it knows, so whatever is told has all before it. */
-static void meta_put(struct fly_writer *w, const struct gossip_meta *m)
-{
-    fly_put_bytes(w, m->address.ip, sizeof m->address.ip);
-    fly_put_u16(w, m->address.port);
-    fly_put_u16(w, m->rpc_port);
-    fly_put_u16(w, m->pub_port);
-    fly_put_u8(w, (uint8_t)((m->tls ? META_TLS : 0) | (m->serving ? META_SERVING : 0) |
-                            (m->roles & NODE_ROLE_ALL) << META_ROLES_SHIFT));
-    fly_put_string8(w, m->region);
-    fly_put_u32(w, m->software);
-    fly_put_u8(w, m->slice_count);
-    for (unsigned i = 0; i < m->slice_count; i++) {
-        fly_put_u32(w, m->slices[i].tag);
-        fly_put_u64(w, m->slices[i].epoch);
-    }
-    fly_put_string8(w, m->note);
-    if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || has_seat(m)) {
-        fly_put_u16(w, m->http_port);
-        fly_put_u8(w, (uint8_t)((m->https && m->http_port != 0 ? META_HTTPS : 0) |
-                                (m->runs ? META_RUNS : 0) | (m->shares ? META_SHARES : 0)));
-    }
-    if (m->nng_port != 0 || (m->runs && has_env_key(m)) || has_seat(m)) {
-        fly_put_u16(w, m->nng_port);
-    }
-    if ((m->runs && has_env_key(m)) || has_seat(m)) {
-        fly_put_bytes(w, m->env_key, sizeof m->env_key);
-    }
-    if ((m->runs && has_env_key(m) && m->names_port != 0) || has_seat(m)) {
-        fly_put_u16(w, m->names_port);
-    }
-    if (has_seat(m)) {
-        fly_put_u8(w, (uint8_t)((m->may_sit ? META_MAY_SIT : 0) |
-                                (m->logs_together ? META_LOGS_TOGETHER : 0) |
-                                m->sync_ms / GOSSIP_SYNC_STEP_MS << META_SYNC_SHIFT));
-        fly_put_u32(w, m->seat);
-    }
-}
-
-bool packet_meta_same(const struct gossip_meta *a, const struct gossip_meta *b)
-{
-    uint8_t bytes_a[PACKET_CLAIM_MAX];
-    uint8_t bytes_b[PACKET_CLAIM_MAX];
-    struct fly_writer wa = fly_writer_over(bytes_a, sizeof bytes_a);
-    struct fly_writer wb = fly_writer_over(bytes_b, sizeof bytes_b);
-
-    meta_put(&wa, a);
-    meta_put(&wb, b);
-    return wa.size == wb.size && memcmp(bytes_a, bytes_b, wa.size) == 0;
-}
-
-static bool meta_get(struct fly_reader *r, struct gossip_meta *m)
-{
-    fly_get_copy(r, m->address.ip, sizeof m->address.ip);
-    m->address.port = fly_get_u16(r);
-    m->rpc_port = fly_get_u16(r);
-    m->pub_port = fly_get_u16(r);
-    uint8_t bits = fly_get_u8(r);
-    m->tls = (bits & META_TLS) != 0;
-    m->serving = (bits & META_SERVING) != 0;
-    m->roles = (uint32_t)bits >> META_ROLES_SHIFT;
-    fly_get_string8(r, m->region, sizeof m->region);
-    m->software = fly_get_u32(r);
-    m->slice_count = fly_get_u8(r);
-    if (r->failed || m->slice_count > GOSSIP_SLICES_MAX) {
-        return false;
-    }
-    for (unsigned i = 0; i < m->slice_count; i++) {
-        m->slices[i].tag = fly_get_u32(r);
-        m->slices[i].epoch = fly_get_u64(r);
-    }
-    fly_get_string8(r, m->note, sizeof m->note);
-    if (r->failed || fly_reader_left(r) > PACKET_CLAIM_EXTENSION_MAX) {
-        return false;
-    }
-    if (fly_reader_left(r) >= META_EXTENSION_SIZE) {
-        m->http_port = fly_get_u16(r);
-        bits = fly_get_u8(r);
-        m->https = m->http_port != 0 && (bits & META_HTTPS) != 0;
-        m->runs = (bits & META_RUNS) != 0;
-        m->shares = (bits & META_SHARES) != 0;
-        m->nng_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0; /* the rest is newer */
-    }
-    if (fly_reader_left(r) >= sizeof m->env_key) {
-        fly_get_copy(r, m->env_key, sizeof m->env_key);
-        m->names_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
-    }
-    if (fly_reader_left(r) >= META_SEAT_SIZE) {
-        bits = fly_get_u8(r);
-        m->may_sit = (bits & META_MAY_SIT) != 0;
-        m->logs_together = (bits & META_LOGS_TOGETHER) != 0;
-        m->sync_ms = (uint16_t)((bits >> META_SYNC_SHIFT) * GOSSIP_SYNC_STEP_MS);
-        m->seat = fly_get_u32(r);
-    }
-    return packet_meta_ok(m);
-}
-
 /* Cluster ‖ bytes: a node key that serves two clusters signs for each of them apart. */
 static struct fly_bytes message_of(const char *cluster, struct fly_bytes bytes, uint8_t *room)
 {
@@ -268,7 +129,7 @@ size_t packet_claim_encode(const struct packet_claim *claim, const struct node_k
     fly_put_u64(&w, claim->boot);
     fly_put_u8(&w, claim->left ? CLAIM_LEFT : 0);
     fly_put_u64(&w, claim->credential_tag);
-    meta_put(&w, &claim->meta);
+    packet_meta_put(&w, &claim->meta);
     FLY_CHECK(!w.failed);
     node_sign(keys, claim_domain,
               message_of(cluster, (struct fly_bytes){.data = out, .size = w.size}, room),
@@ -289,7 +150,7 @@ bool packet_claim_decode(struct fly_bytes bytes, struct packet_claim *out)
     out->boot = fly_get_u64(&r);
     out->left = (fly_get_u8(&r) & CLAIM_LEFT) != 0;
     out->credential_tag = fly_get_u64(&r);
-    return meta_get(&r, &out->meta);
+    return packet_meta_get(&r, &out->meta);
 }
 
 bool packet_claim_signed(struct fly_bytes bytes, const uint8_t key[static NODE_KEY_SIZE],

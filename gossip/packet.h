@@ -125,6 +125,9 @@ bool packet_claim_signed(struct fly_bytes bytes, const uint8_t key[static NODE_K
                          const char *cluster);
 /* A port, texts that are terminated, printable ASCII, no more slices than there is room for. */
 bool packet_meta_ok(const struct gossip_meta *meta);
+void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m);
+/* False: it is not packet_meta_ok. */
+bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m);
 /* Whether two good ones say the same. */
 bool packet_meta_same(const struct gossip_meta *a, const struct gossip_meta *b);
 /* <0, 0, >0: a is older than, the same as, newer than b. */

@@ -187,7 +187,8 @@ static void step_phase(struct node *n, struct owner_now now)
         !seating_leaving(n->seating, now.boot_ms)) {
         begin_close(n);
     }
-    bool serves = n->phase == SERVING && (n->tag == 0 || (may_speak && host_serving(n->host)));
+    bool serves = n->phase == SERVING &&
+                  (n->tag == 0 || n->yields_ms != 0 || (may_speak && host_serving(n->host)));
     atomic_store(&n->serving, serves);
     if (n->phase < DRAINING) {
         node_builtin_health(n, serves);
@@ -205,7 +206,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     int64_t due_ms = earlier(front_deadline(n->front), node_cluster_deadline(n));
 
     due_ms = earlier(due_ms, node_standing_deadline(n));
-    due_ms = earlier(due_ms, node_standby_deadline(n));
+    due_ms = earlier(due_ms, node_standby_deadline(n, now.boot_ms));
     due_ms = earlier(due_ms, node_programs_deadline(n));
     due_ms = earlier(due_ms, node_dash_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
@@ -445,7 +446,7 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     node_agent_open(n);
     node_make_hosts(n);
     node_make_ingress(n);
-    node_make_front(n);
+    node_make_front(n, node_standby_lead);
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_peers(n, error);
     }

@@ -131,7 +131,9 @@ static void fill_disk(struct member_message *m, const struct gossip_member *from
         (void)snprintf(m->disk, sizeof m->disk, "its disk is slow: a sync takes %u ms or more",
                        from->meta.sync_ms);
     }
-    add_note(m, m->disk);
+    add_note(m, from->meta.member_fails
+                    ? "its etcd does not start: see etcd/log in its state folder"
+                    : m->disk);
 }
 
 static void fill_member(struct member_message *m, const struct gossip_member *from, int64_t now_ms)
@@ -306,7 +308,7 @@ static void judge(struct node *n, const struct stream *st, const struct gossip_m
         pb->state = (char *)"stale";
         pb->reason = (char *)"this node is behind its events";
     } else if (owner->credential.slice_tag != st->tag) {
-        pb->reason = (char *)"its own node is gone: no new VMs on its machines";
+        pb->reason = (char *)"its own node does not lead it: no new VMs on its machines";
     }
 }
 

@@ -182,7 +182,7 @@ void node_tell(struct node *n)
     say_leads(&meta, n->tag, owner);
     for (size_t i = 0; i < STANDBYS_MAX; i++) {
         const struct standby *s = &n->standbys[i];
-        say_leads(&meta, s->tag, s->leads ? host_owner(s->host) : NULL);
+        say_leads(&meta, s->tag, s->leads && meta.shares ? host_owner(s->host) : NULL);
     }
     (void)fly_copy_string(meta.note, sizeof meta.note, n->note);
     if (!packet_meta_same(&meta, &n->told)) {
@@ -534,8 +534,9 @@ static struct fly_bytes body_of(void *user, uint64_t seq)
     return retain_at(&st->retain, seq);
 }
 
-static void publish(struct node *n, uint32_t tag, struct outlet *o, int64_t now_ms)
+static void publish(struct node *n, uint32_t tag, struct outlet *o, struct owner_now now)
 {
+    const int64_t now_ms = now.boot_ms;
     struct stream *st = streams_find(n->streams, tag);
     uint64_t from = 0;
     uint64_t to = 0;
@@ -556,6 +557,7 @@ static void publish(struct node *n, uint32_t tag, struct outlet *o, int64_t now_
         uint8_t *out = n->feed_message;
         size_t size = 0;
         if (kind == FLUSH_HEARTBEAT) {
+            flush_hasten(&o->flush, node_into_round_ms(now, FLUSH_HEARTBEAT_MS));
             size = event_heartbeat_encode(st->tag, st->incarnation, to, out);
             feed_publish(n->publisher, (struct fly_bytes){.data = out, .size = size});
             continue;
@@ -570,17 +572,17 @@ static void publish(struct node *n, uint32_t tag, struct outlet *o, int64_t now_
     }
 }
 
-static void publish_all(struct node *n, int64_t now_ms)
+static void publish_all(struct node *n, struct owner_now now)
 {
     if (n->publisher == NULL) {
         return;
     }
     if (n->standing_begun) {
-        publish(n, n->tag, &n->outlet, now_ms);
+        publish(n, n->tag, &n->outlet, now);
     }
     for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
         if (n->standbys[i].leads) {
-            publish(n, n->standbys[i].tag, &n->standbys[i].outlet, now_ms);
+            publish(n, n->standbys[i].tag, &n->standbys[i].outlet, now);
         }
     }
 }
@@ -629,12 +631,12 @@ void node_cluster_turn(struct node *n, struct owner_now now)
     if (streams_complete(n->streams)) {
         front_open(n->front);
     }
-    publish_all(n, now.boot_ms);
+    publish_all(n, now);
     node_forget_turn(n, now.boot_ms);
     /* a slice that somebody told of may have any machine, from the first call on */
     if (now.boot_ms >= n->look_ms || n->slices_judged != streams_count(n->streams)) {
         n->slices_judged = streams_count(n->streams);
-        n->look_ms = now.boot_ms + LOOK_MS;
+        n->look_ms = now.boot_ms + LOOK_MS - node_into_round_ms(now, LOOK_MS);
         judge_slices(n, now);
         node_standby_look(n, now.boot_ms);
         if (n->seating != NULL) {

@@ -14,7 +14,7 @@
 #include "proto/wire/token.h"
 
 enum {
-    HEAR_MS = 250,  /* how old each slice's word is */
+    HEAR_MS = 500,  /* how old each slice's word is */
     LOOK_MS = 1000, /* round trips */
     EDGES_MAX = 16, /* as many as a list of edges takes (client/lib/address.h) */
     EDGE_SIZE = DIRECTORY_URL_SIZE + 1,
@@ -463,7 +463,7 @@ void node_dash_turn(struct node *n, struct owner_now now)
         return;
     }
     if (now.boot_ms >= d->hear_ms) {
-        d->hear_ms = now.boot_ms + HEAR_MS;
+        d->hear_ms = now.boot_ms + HEAR_MS - node_into_round_ms(now, HEAR_MS);
         hear(n, now.boot_ms);
     }
     if (now.boot_ms < d->look_ms) {

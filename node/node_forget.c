@@ -142,15 +142,13 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
 {
     const Fly__V1__ForgetSliceRequest *q =
         (const Fly__V1__ForgetSliceRequest *)rpc_call_request(call);
-    uint8_t bytes[3];
+    uint32_t tag = 0;
 
-    if (strlen(q->slice) != 2 * sizeof bytes ||
-        !fly_hex_decode(q->slice, strlen(q->slice), bytes, sizeof bytes)) {
+    if (!slice_parse(q->slice, &tag)) {
         refuse(call, FLY_INVALID_ARGUMENT, "a slice is named by six hex digits, such as 0a1b2c",
                "");
         return 0;
     }
-    uint32_t tag = (uint32_t)bytes[0] << 16 | (uint32_t)bytes[1] << 8 | bytes[2];
     const struct gossip_member *owner = directory_owner(&n->directory, tag);
     if (tag == 0 || (owner == NULL && streams_find(n->streams, tag) == NULL &&
                      !seen_find(n->seen, tag, NULL, NULL, NULL))) {

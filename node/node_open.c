@@ -236,7 +236,7 @@ void node_make_ingress(struct node *n)
     }
 }
 
-void node_make_front(struct node *n)
+void node_make_front(struct node *n, front_lead *lead)
 {
     const struct router_config router = {.tag = n->tag,
                                          .directory = &n->directory,
@@ -268,6 +268,7 @@ void node_make_front(struct node *n)
                                   .names = registry_names(n->registry),
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
+                                  .lead = lead,
                                   .agent_user = n,
                                   .region = n->agent.region,
                                   .reads_per_s = n->run != NULL ? n->run->reads_per_s : 0,

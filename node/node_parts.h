@@ -72,6 +72,7 @@ enum {
     ADDRESS_MS = 60000,     /* for an address that the host has not yet */
     LET_GO_MS = 2,          /* pause between looks at connections that close */
     LEAVE_LOOK_MS = 20,     /* and at what other nodes still need of this one */
+    EARLY_MS = 5,
     VERIFY_PER_S = 200,
     VERIFY_BURST = 400,
 };
@@ -133,6 +134,8 @@ struct standby {
     bool closing;
     int64_t gone_ms; /* nobody leads since then; 0: somebody does */
     int64_t not_before_ms;
+    int64_t asked_ms; /* a person wants it led here: that is tried until then */
+    bool silent;      /* a heartbeat of its events is missing */
     struct outlet outlet;
 };
 
@@ -218,6 +221,7 @@ struct node {
     struct outlet outlet; /* of the own slice */
     struct standby standbys[STANDBYS_MAX];
     uint32_t standby_count;
+    int64_t yields_ms; /* another node is to lead the own slice from then on at the latest; 0: no */
     struct node_forget forget; /* node_forget.c */
     uint64_t feed_refused;     /* that were told */
     int64_t feed_tell_ms;      /* not before */
@@ -234,6 +238,13 @@ struct node {
     bool orphans_told;
 };
 
+/* How long ago a round of `period_ms` began, by the wall clock. What all nodes do in such rounds
+ * wakes each of them once and not for each other one. Timers may be a little early. */
+static inline int64_t node_into_round_ms(struct owner_now now, int64_t period_ms)
+{
+    return (now.wall_ms + EARLY_MS) % period_ms - EARLY_MS;
+}
+
 /* node_open.c: each step needs the ones before it. */
 /* Once the roles are known, before anything listens. */
 void node_share_descriptors(struct node *n);
@@ -249,7 +260,7 @@ void node_put_machines(struct node *n, const struct slice_state *s);
 void node_gate_config(const struct node *n, struct gate_config *out);
 void node_make_hosts(struct node *n);
 void node_make_ingress(struct node *n);
-void node_make_front(struct node *n);
+void node_make_front(struct node *n, front_lead *lead);
 
 /* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */
 void node_make_streams(struct node *n);
@@ -346,10 +357,11 @@ void node_serve_seen(struct node *n, struct rpc_call *call);
 enum fly_status node_make_seating(struct node *n, struct fly_error *error);
 /* Every half second, and whenever members changed. */
 void node_standby_look(struct node *n, int64_t now_ms);
+front_lead node_standby_lead;
 /* Of how many slices. */
 uint32_t node_standby_leads(const struct node *n);
 void node_standby_turn(struct node *n, struct owner_now now);
-int64_t node_standby_deadline(const struct node *n);
+int64_t node_standby_deadline(const struct node *n, int64_t now_ms);
 /* Before etcd is closed. */
 void node_standby_stop(struct node *n);
 

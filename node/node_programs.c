@@ -80,7 +80,7 @@ static void tell(struct node *n, const struct slice_record *r)
 
 void node_programs_event(struct node *n, const struct event *event)
 {
-    struct owner *owner = n->agent.told && event->vm != 0 ? host_owner(n->host) : NULL;
+    struct owner *owner = n->agent.told && event->vm != 0 ? host_ready_owner(n->host) : NULL;
 
     if (owner != NULL) {
         const struct slice_state *s = owner_state(owner);

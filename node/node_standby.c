@@ -4,7 +4,7 @@
  *
  * Each slice has two standbys, chosen by all nodes alike from those that live (rendezvous hashing).
  * They agree on nothing else: whoever takes the log has it (node/replica). A host that comes back
- * takes its own again.
+ * takes its own again, unless a person has moved it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,8 +19,9 @@ enum {
     EACH = 2,                  /* standbys of a slice */
     SOFTWARE_SEATING = 9 << 8, /* nodes from 0.9.0 on know of their own etcd */
     STEP_MS = 400,             /* the second one waits for the first */
-    SILENT_MS = 1500,          /* a heartbeat of its events is missing */
+    SILENT_MS = 1100,          /* a heartbeat of its events is missing */
     AGAIN_MS = 10000,          /* who lives, though it seems gone from here, is not fought */
+    MOVE_MS = 5000,            /* for a move that a person asked for */
 };
 
 static uint64_t score(const struct node_id *id, uint32_t tag)
@@ -34,7 +35,7 @@ static uint64_t score(const struct node_id *id, uint32_t tag)
 
 static bool lives(const struct gossip_member *m)
 {
-    return m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
+    return (m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT) && !m->meta.hands_over;
 }
 
 /* How many others come before this node. */
@@ -144,8 +145,11 @@ static void on_ready(void *user)
 
     slice_format(s->tag, slice);
     fly_log_warn("slice.stands_in", F_STR("slice", slice), F_U64("term", sum->term),
-                 F_U64("vms", sum->vms_started), F_STR("reason", "its own node is gone"));
+                 F_U64("vms", sum->vms_started),
+                 F_STR("reason", host_now().boot_ms < s->asked_ms ? "it was moved here"
+                                                                  : "its own node is gone"));
     s->leads = true;
+    s->asked_ms = 0;
     s->leads_ms = host_now().boot_ms;
     s->node->look_ms = 0;
 }
@@ -162,6 +166,7 @@ static void on_lost(void *user)
     }
     stream_leave(streams_find(s->node->streams, s->tag), host_now().boot_ms);
     s->leads = false;
+    s->silent = false;
     s->outlet.resets = 0;
 }
 
@@ -207,7 +212,8 @@ static struct standby *find(struct node *n, uint32_t tag)
     return NULL;
 }
 
-static void follow(struct node *n, uint32_t tag)
+/* NULL: it follows as many as it can. */
+static struct standby *follow(struct node *n, uint32_t tag)
 {
     struct host_config config = {.dir = "",
                                  .loop = &n->loop,
@@ -229,7 +235,7 @@ static void follow(struct node *n, uint32_t tag)
         s++;
     }
     if (s == n->standbys + STANDBYS_MAX) {
-        return;
+        return NULL;
     }
     *s = (struct standby){.node = n, .tag = tag};
     config.user = s;
@@ -237,25 +243,23 @@ static void follow(struct node *n, uint32_t tag)
               host_open(&s->host, &config, &error) == FLY_OK);
     n->standby_count++;
     router_attach(n->router, tag, s->host);
+    return s;
 }
 
 /* Who is suspect, and has hung up or says nothing, is not waited for: too early is no harm, since
  * whoever lives takes its slice back. */
-static bool is_gone(struct node *n, const struct gossip_member *host, uint32_t tag, int64_t now_ms)
+static bool is_gone(struct node *n, const struct gossip_member *m, const struct standby *s)
 {
-    return host == NULL || !lives(host) ||
-           (host->state == GOSSIP_SUSPECT &&
-            (!links_open(n->links, &host->credential.id) ||
-             follow_stale_ms(&streams_find(n->streams, tag)->follow, now_ms) >= SILENT_MS));
+    return m == NULL || !lives(m) ||
+           (m->state == GOSSIP_SUSPECT && (s->silent || !links_open(n->links, &m->credential.id)));
 }
 
 /* Whether nobody else speaks for the slice. */
 static bool alone(struct node *n, struct standby *s, uint32_t place, int64_t now_ms)
 {
     const struct gossip_member *host = directory_host(&n->directory, s->tag);
-    const struct gossip_member *owner = directory_owner(&n->directory, s->tag);
-    const bool gone = is_gone(n, host, s->tag, now_ms) &&
-                      (owner == NULL || owner == host || owner->self || !lives(owner));
+    const struct gossip_member *leader = directory_leader(&n->directory, s->tag);
+    const bool gone = is_gone(n, host, s) && (is_gone(n, leader, s) || leader->self);
 
     if (!gone) {
         s->gone_ms = s->not_before_ms = 0;
@@ -277,28 +281,91 @@ static void look_at_programs(struct node *n, const struct standby *s, int64_t no
     }
 }
 
+/* A log that rests is seldom read. Events and gossip tell when it has grown, or has a new leader.
+ */
+static void keep_up(struct node *n, struct host *host, uint32_t tag)
+{
+    const struct stream *st = streams_find(n->streams, tag);
+
+    if (st != NULL && directory_led_by_another(&n->directory, tag)) {
+        host_follow_to(host, st->local ? UINT64_MAX : st->follow.next - 1);
+    }
+}
+
 static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
 {
     const struct gossip_member *host = directory_host(&n->directory, tag);
     const uint32_t place = rank(n, tag);
     struct standby *s = find(n, tag);
-    const bool follows = place < EACH && (host == NULL || host->meta.shares) &&
-                         !streams_find(n->streams, tag)->forgotten;
+    const bool may = n->told.shares && !streams_find(n->streams, tag)->forgotten;
+    const bool follows = may && place < EACH && (host == NULL || host->meta.shares);
 
     if (s == NULL && follows) {
-        follow(n, tag);
-    } else if (s != NULL && !s->closing && !follows && !s->leads) {
+        (void)follow(n, tag);
+    } else if (s != NULL && (!may || (!follows && !s->leads && now_ms >= s->asked_ms))) {
         leave(s);
     } else if (s != NULL && !s->closing) {
-        host_want(s->host, alone(n, s, place, now_ms) && node_standby_leads(n) < STANDBY_LEADS_MAX);
+        const bool wanted = alone(n, s, place, now_ms) || now_ms < s->asked_ms;
+        host_want(s->host,
+                  wanted && n->phase == SERVING && node_standby_leads(n) < STANDBY_LEADS_MAX);
+        keep_up(n, s->host, tag);
         look_at_programs(n, s, now_ms);
     }
 }
 
+/* A node hears of its programs only from a slice that it leads. */
+static bool may_yield(const struct node *n)
+{
+    return n->programs.count == 0 && n->told.shares &&
+           (n->seating == NULL || n->told.logs_together);
+}
+
+static void take_back(struct node *n)
+{
+    n->yields_ms = 0;
+    host_want(n->host, true);
+}
+
+const char *node_standby_lead(void *user, uint32_t tag, bool here)
+{
+    struct node *n = user;
+    const int64_t now_ms = host_now().boot_ms;
+    struct standby *s = find(n, tag);
+
+    if (n->host == NULL || n->phase != SERVING || streams_find(n->streams, tag) == NULL) {
+        return "a node that has a part in this does not serve yet";
+    }
+    if (tag == n->tag && here) {
+        take_back(n);
+    } else if (!n->told.shares) {
+        return "only peers that keep copies for each other lead each other's slices";
+    } else if (tag == n->tag && !may_yield(n)) {
+        return "programs run on the slice's own node, which must lead it for them: drain that "
+               "first";
+    } else if (tag == n->tag) {
+        n->yields_ms = now_ms + MOVE_MS;
+        host_want(n->host, false);
+    } else if (here && (s == NULL || !s->leads || directory_led_by_another(&n->directory, tag))) {
+        if ((node_standby_leads(n) == STANDBY_LEADS_MAX && (s == NULL || !s->leads)) ||
+            (s == NULL && (s = follow(n, tag)) == NULL)) {
+            return "that node leads as many slices as a node can";
+        }
+        s->asked_ms = now_ms + MOVE_MS;
+        n->look_ms = now_ms;
+    }
+    return NULL;
+}
+
 void node_standby_look(struct node *n, int64_t now_ms)
 {
-    if (n->etcd == NULL || n->phase != SERVING) {
+    if (n->etcd == NULL || n->host == NULL || n->phase < SERVING) {
         return;
+    }
+    keep_up(n, n->host, n->tag);
+    if (n->yields_ms != 0 && n->phase == SERVING &&
+        (!may_yield(n) ||
+         (now_ms >= n->yields_ms && !directory_led_by_another(&n->directory, n->tag)))) {
+        take_back(n);
     }
     for (uint32_t i = 0; i < streams_count(n->streams); i++) {
         const uint32_t tag = streams_at(n->streams, i)->tag;
@@ -318,22 +385,44 @@ uint32_t node_standby_leads(const struct node *n)
     return count;
 }
 
+/* Until a heartbeat of the slice's events is missing; 0 or less: it is. */
+static int64_t heard_for_ms(const struct standby *s, int64_t now_ms)
+{
+    return SILENT_MS - follow_stale_ms(&streams_find(s->node->streams, s->tag)->follow, now_ms);
+}
+
+/* Gossip would come to a silent leader only in its turn. */
+static void listen_to(struct node *n, struct standby *s, int64_t now_ms)
+{
+    const bool was = s->silent;
+
+    s->silent = heard_for_ms(s, now_ms) <= 0;
+    if (s->silent && !was && directory_led_by_another(&n->directory, s->tag)) {
+        gossip_thread_hint_down(n->gossip, &directory_leader(&n->directory, s->tag)->credential.id);
+    }
+    n->look_ms = s->silent && !was ? now_ms : n->look_ms;
+}
+
 void node_standby_turn(struct node *n, struct owner_now now)
 {
     for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
         if (n->standbys[i].leads) {
             host_turn(n->standbys[i].host, now);
+        } else if (n->standbys[i].host != NULL) {
+            listen_to(n, &n->standbys[i], now.boot_ms);
         }
     }
 }
 
-int64_t node_standby_deadline(const struct node *n)
+int64_t node_standby_deadline(const struct node *n, int64_t now_ms)
 {
     int64_t due_ms = INT64_MAX;
 
     for (size_t i = 0; i < STANDBYS_MAX && n->standby_count > 0; i++) {
         const struct standby *s = &n->standbys[i];
-        int64_t at_ms = s->leads ? host_deadline(s->host) : INT64_MAX;
+        const int64_t at_ms = s->leads                        ? host_deadline(s->host)
+                              : s->host != NULL && !s->silent ? now_ms + heard_for_ms(s, now_ms)
+                                                              : INT64_MAX;
         due_ms = at_ms < due_ms ? at_ms : due_ms;
     }
     return due_ms;

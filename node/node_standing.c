@@ -74,7 +74,7 @@ static void tell_orphans(struct node *n, struct owner *owner)
  * a new one then. */
 static void apply_verdict(struct node *n, bool again)
 {
-    struct owner *owner = host_owner(n->host);
+    struct owner *owner = host_ready_owner(n->host);
     enum standing_state state = standing_state(&n->standing);
 
     if (owner == NULL || (state == n->standing_applied && !again)) {

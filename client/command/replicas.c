@@ -170,11 +170,12 @@ static int rescue(int argc, char **argv)
     }
     if (command_call(&command, &rpc_council_rescue, &request.base, true, &reply, &code) == FLY_OK) {
         const Fly__V1__RescueReply *message = (const Fly__V1__RescueReply *)reply.message;
-        command_did(&command, "one copy counts, those of %s do not", message->lost);
+        const char *lost = message->lost[0] != '\0' ? message->lost : "other nodes";
+        command_did(&command, "one copy counts, those of %s do not", lost);
         if (command.json) {
             command_put_json(json_pack("{s:o}", "lost", shape_text(message->lost)));
         } else {
-            (void)printf("one copy counts now; those of %s never again\n", message->lost);
+            (void)printf("one copy counts now; those of %s never again\n", lost);
         }
     }
     rpc_reply_fini(&reply);

@@ -1,4 +1,4 @@
-/* flyrpc slice - the slices of the cluster; and the last word about one that is lost. */
+/* flyrpc slice - the cluster's slices; who leads one; the last word about one that is lost. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,10 +8,11 @@
 #include "client/lib/shape.h"
 #include "client/lib/text.h"
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
-enum { SLICE_DIGITS = 6, KEY_YES = 1 };
+enum { SLICE_DIGITS = 6, KEY_YES = 1, LOOK_MS = 100, LOOKS = 100 };
 
 static int by_id(const void *x, const void *y)
 {
@@ -123,29 +124,100 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
-/* What is known of it, for who is about to give it up. A token for forgetting need not be one for
- * reading: then nothing is shown. */
-static void say_what_it_is(struct command *command, const char *slice)
+static const char *take_slice(const char *word)
+{
+    if (strlen(word) != SLICE_DIGITS || strspn(word, "0123456789abcdef") != SLICE_DIGITS) {
+        command_usage("'%.40s' is not a slice: %d digits such as 0a1b2c", word, SLICE_DIGITS);
+    }
+    return word;
+}
+
+/* Borrowed from `reply`. NULL: it is not known, or the token is not one for reading. */
+static const Fly__V1__SliceInfo *look_up(struct command *command, const char *slice,
+                                         struct rpc_reply *reply)
 {
     Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
+    const Fly__V1__SliceInfo *found = NULL;
     struct failure ignored = {0};
 
-    if (command_try(command, &rpc_admin_slices, &request.base, &reply, &ignored) == FLY_OK) {
-        const Fly__V1__SlicesReply *message = (const Fly__V1__SlicesReply *)reply.message;
+    if (command_try(command, &rpc_admin_slices, &request.base, reply, &ignored) == FLY_OK) {
+        const Fly__V1__SlicesReply *message = (const Fly__V1__SlicesReply *)reply->message;
         for (size_t i = 0; i < message->n_slices; i++) {
-            const Fly__V1__SliceInfo *info = message->slices[i];
-            if (strcmp(info->slice, slice) == 0) {
-                command_say(command, "slice %s: %s, owner %s, %u machines, %llu of %llu cores used",
-                            slice, info->state, info->owner[0] != '\0' ? info->owner : "<none>",
-                            info->machines,
-                            (unsigned long long)(info->cores_total - info->cores_free),
-                            (unsigned long long)info->cores_total);
-            }
+            found = strcmp(message->slices[i]->slice, slice) == 0 ? message->slices[i] : found;
         }
     }
-    rpc_reply_fini(&reply);
     failure_fini(&ignored);
+    return found;
+}
+
+static bool comes_to_lead(struct command *command, const char *slice, const char *node)
+{
+    bool leads = false;
+
+    for (int looks = 0; !leads && looks < LOOKS && session_pause(LOOK_MS); looks++) {
+        struct rpc_reply reply = {0};
+        const Fly__V1__SliceInfo *info = look_up(command, slice, &reply);
+        leads = info != NULL && strcmp(info->owner, node) == 0;
+        rpc_reply_fini(&reply);
+    }
+    return leads;
+}
+
+static int move(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc slice move",
+        .args_doc = "SLICE NODE",
+        .doc = "Has another peer lead a slice, or its own node again.\v"
+               "Launches go on meanwhile. While another peer leads, the slice's machines take no "
+               "new VMs; that ends when either node stops. Needs a token with scopes admin and "
+               "read.",
+        .words_min = 2,
+        .words_max = 2,
+    };
+    Fly__V1__MoveSliceRequest request = FLY__V1__MOVE_SLICE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    request.slice = (char *)(uintptr_t)take_slice(command.words[0]);
+    request.node = (char *)(uintptr_t)command.words[1];
+    const enum fly_status status =
+        command_call(&command, &rpc_edge_move_slice, &request.base, true, &reply, &code);
+    rpc_reply_fini(&reply);
+    if (status != FLY_OK) {
+        return command_end(&command, code);
+    }
+    if (!comes_to_lead(&command, request.slice, request.node)) {
+        command_say(&command,
+                    "%s was asked, and is not seen to lead: 'flyrpc slice list' shows who does",
+                    request.node);
+        return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
+    }
+    command_did(&command, "%s leads slice %s", request.node, request.slice);
+    if (command.json) {
+        command_put_json(json_pack("{s:o, s:o}", "slice", shape_text(request.slice), "owner",
+                                   shape_text(request.node)));
+    } else {
+        (void)printf("%s leads slice %s\n", request.node, request.slice);
+    }
+    return command_end(&command, code);
+}
+
+/* What is known of it, for who is about to give it up. */
+static void say_what_it_is(struct command *command, const char *slice)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__SliceInfo *info = look_up(command, slice, &reply);
+
+    if (info != NULL) {
+        command_say(command, "slice %s: %s, owner %s, %u machines, %llu of %llu cores used", slice,
+                    info->state, info->owner[0] != '\0' ? info->owner : "<none>", info->machines,
+                    (unsigned long long)(info->cores_total - info->cores_free),
+                    (unsigned long long)info->cores_total);
+    }
+    rpc_reply_fini(&reply);
 }
 
 /* A person types the slice's id. */
@@ -202,10 +274,7 @@ static int forget(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    const char *slice = command.words[0];
-    if (strlen(slice) != SLICE_DIGITS || strspn(slice, "0123456789abcdef") != SLICE_DIGITS) {
-        command_usage("'%.40s' is not a slice: %d digits such as 0a1b2c", slice, SLICE_DIGITS);
-    }
+    const char *slice = take_slice(command.words[0]);
     if (!yes && isatty(STDIN_FILENO) == 0) {
         command_usage("nobody can be asked here: if slice %s is lost for good, say --yes", slice);
     }
@@ -234,6 +303,7 @@ int command_slice(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
         {"list", list, "Slices, their owners and what is free"},
+        {"move", move, "Have another peer lead a slice"},
         {"forget", forget, "Declare a slice lost for good"},
     };
 

@@ -98,6 +98,7 @@ void ask_sit(struct seating *s, const struct council_node *node, uint32_t seat, 
     }
     if (node_id_equal(&node->id, &s->config.node)) {
         if (member_sit(s->member, seat, text, false, &error) != FLY_OK) {
+            s->unfit_ms = now_ms + SEATING_UNFIT_MS;
             fly_log_warn("council.refused", F_STR("error", error.text));
         }
         done(s, SEATING_STEP_MS);

@@ -7,9 +7,21 @@
 enum {
     LIST_MS = 10000,  /* when nothing is to be done */
     LEAVE_MS = 10000, /* etcd loses what is proposed while its leader goes, and says so after 6 s */
-    HEARD_MS = 300,   /* until the other members know that a change counts: three heartbeats */
+    HAND_OVER_MS = 2000, /* of that, for another node to lead its slice */
+    HEARD_MS = 300,      /* until the other members know that a change counts: three heartbeats */
     FIRST_ERA = 1,
 };
+
+static size_t absent(const struct directory *d)
+{
+    size_t count = 0;
+
+    for (uint32_t i = 0; i < d->slice_count; i++) {
+        count += directory_host(d, d->slices[i].tag) == NULL &&
+                 directory_leader(d, d->slices[i].tag) != NULL;
+    }
+    return count;
+}
 
 static struct council_view look(struct seating *s, int64_t now_ms)
 {
@@ -18,7 +30,9 @@ static struct council_view look(struct seating *s, int64_t now_ms)
                                  .members = s->members,
                                  .member_count = s->member_count,
                                  .wanted = member_home(s->member) ? 0 : s->config.members,
+                                 .absent = absent(s->config.directory),
                                  .now_ms = now_ms,
+                                 .began_ms = s->began_ms,
                                  .strange_ms = s->strange_ms};
 }
 
@@ -166,8 +180,8 @@ static bool gives_up(struct seating *s, int64_t now_ms)
     return false;
 }
 
-/* With too few others its slice comes home first, and is there when this node returns alone. Then
- * its member leaves those of the others. */
+/* With too few others its slice comes home first, and is there when this node returns alone; else
+ * another node takes it. Then its member leaves those of the others. */
 bool seating_leaving(struct seating *s, int64_t now_ms)
 {
     struct host *host = s != NULL ? *s->config.host : NULL;
@@ -184,8 +198,15 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
     if (now_ms >= s->leave_until_ms || seats_at(s->config.directory, 0) == NULL) {
         return false;
     }
-    if (staying(s) < COUNCIL_LEAST && (host_shares(host) || host_owner(host) == NULL)) {
+    s->hands_over = staying(s) >= COUNCIL_LEAST;
+    host_want(host, !s->hands_over);
+    if (!s->hands_over && (host_shares(host) || host_owner(host) == NULL)) {
         host_share(host, false);
+        return true;
+    }
+    if (s->hands_over && host_shares(host) &&
+        now_ms < s->leave_until_ms - LEAVE_MS + HAND_OVER_MS &&
+        !directory_led_by_another(s->config.directory, s->config.tag)) {
         return true;
     }
     ask_give_up(s, now_ms);

@@ -73,7 +73,7 @@ static bool runs(const struct council_view *v, const struct council_member *m)
 {
     const struct council_node *n = node_of(v, m);
 
-    return n != NULL && n->lives && n->seat == m->seat;
+    return n != NULL && n->lives && n->seat == m->seat && !n->fails;
 }
 
 static bool for_long(const struct council_view *v, int64_t since_ms, int64_t time_ms)
@@ -81,7 +81,7 @@ static bool for_long(const struct council_view *v, int64_t since_ms, int64_t tim
     return v->now_ms >= since_ms + time_ms;
 }
 
-/* Nobody waits for it any more: its node stopped in order, is dead for long, or lost its disk. */
+/* Nobody waits for it any more: its node stopped in order, is dead for long, or cannot run it. */
 static bool is_lost(const struct council_view *v, const struct council_member *m)
 {
     const struct council_node *n = node_of(v, m);
@@ -89,7 +89,7 @@ static bool is_lost(const struct council_view *v, const struct council_member *m
     if (n == NULL) { /* gossip has forgotten it */
         return for_long(v, v->strange_ms, COUNCIL_GONE_MS);
     }
-    return n->left || (n->lives ? n->seat != m->seat && for_long(v, v->strange_ms, COUNCIL_GONE_MS)
+    return n->left || (n->lives ? !runs(v, m) && for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
                                 : for_long(v, n->since_ms, COUNCIL_GONE_MS));
 }
 
@@ -126,8 +126,7 @@ static const struct council_node *candidate(const struct council_view *v)
     for (size_t i = 0; i < v->node_count; i++) {
         const struct council_node *n = &v->nodes[i];
         if (n->lives && n->may_sit && n->seat == 0 && member_of(v, n) == NULL &&
-            for_long(v, n->since_ms, COUNCIL_SETTLED_MS) &&
-            (best == NULL || comes_before(n, best))) {
+            for_long(v, n->since_ms, COUNCIL_BACK_MS) && (best == NULL || comes_before(n, best))) {
             best = n;
         }
     }
@@ -172,7 +171,8 @@ static struct council_step teach(const struct council_view *v, const struct coun
     if (runs(v, m)) {
         return step(COUNCIL_PROMOTES, n, m);
     }
-    if (n == NULL || !n->lives || for_long(v, v->strange_ms, COUNCIL_GONE_MS)) {
+    if (n == NULL || !n->lives || !n->may_sit || n->fails ||
+        for_long(v, v->strange_ms, COUNCIL_GONE_MS)) {
         return step(COUNCIL_REMOVES, n, m);
     }
     return step(n->seat == 0 ? COUNCIL_SEATS : COUNCIL_UNSEATS, n, m);
@@ -222,20 +222,22 @@ struct council_step council_next(const struct council_view *v)
         }
         lost = is_lost(v, m) ? m : lost;
     }
-    if (stranger(v) != NULL) {
-        return step(COUNCIL_UNSEATS, stranger(v), NULL);
-    }
-    /* one that said good-bye is not waited for; a dead one is, unless another can take its place */
+    /* only a dead one may return with its member: it is waited for unless another can follow it */
+    const struct council_node *loser = lost != NULL ? node_of(v, lost) : NULL;
     if (lost != NULL && has_majority(v) &&
-        (next != NULL || (node_of(v, lost) != NULL && node_of(v, lost)->left))) {
-        return step(COUNCIL_REMOVES, node_of(v, lost), lost);
+        (next != NULL || (loser != NULL && (loser->left || loser->lives)))) {
+        return step(COUNCIL_REMOVES, loser, lost);
     }
     if (next != NULL && voters(v, false) < v->wanted &&
         (settled(v) >= COUNCIL_SEATS_MAX || voters(v, false) < COUNCIL_LEAST)) {
         return step(COUNCIL_ADDS, next, NULL);
     }
-    if (next != NULL && next->sync_ms == 0 && v->member_count >= COUNCIL_LEAST &&
-        slowest(v) != NULL && for_long(v, v->strange_ms, COUNCIL_SETTLED_MS)) {
+    if (stranger(v) != NULL) {
+        return step(COUNCIL_UNSEATS, stranger(v), NULL);
+    }
+    if (next != NULL && next->sync_ms == 0 && for_long(v, next->since_ms, COUNCIL_SETTLED_MS) &&
+        v->member_count >= COUNCIL_LEAST && slowest(v) != NULL &&
+        for_long(v, v->strange_ms, COUNCIL_SETTLED_MS)) {
         return step(COUNCIL_REMOVES, node_of(v, slowest(v)), slowest(v));
     }
     return step(COUNCIL_WAITS, NULL, NULL);
@@ -264,7 +266,9 @@ struct council_step council_leave(const struct council_view *v, const struct nod
 
 bool council_together(const struct council_view *v, bool was)
 {
-    if (v->wanted == 0 || nodes(v, COUNCIL_HOME_MS) < COUNCIL_LEAST) {
+    /* after all were off, nodes and slices are known only little by little */
+    if (v->wanted == 0 || (nodes(v, COUNCIL_HOME_MS) + v->absent < COUNCIL_LEAST &&
+                           for_long(v, v->began_ms, COUNCIL_HOME_MS))) {
         return false;
     }
     return was || (voters(v, true) >= COUNCIL_LEAST && voters(v, true) == voters(v, false));

@@ -5,6 +5,7 @@
  *   1 or 2 nodes ─ each log in its own folder
  *   3 of them, for a minute ─▶ a member ─▶ a second one learns, votes ─▶ a third ─▶ logs move there
  *   a member's node is dead for a minute, and another could have one ─▶ it goes, and one is added
+ *   a member fails, or its node is back without it ─▶ the same, and that node may have the new one
  *   a member's disk is slow, and a node with a quick one has none ─▶ the same
  *   2 nodes are left, the others stopped in order ─▶ logs go home
  *
@@ -25,6 +26,7 @@ enum {
     COUNCIL_SEATS_MAX = 5,
     COUNCIL_LEAST = 3, /* nodes that share logs */
     COUNCIL_SETTLED_MS = 60000,
+    COUNCIL_BACK_MS = 3000,    /* a node may have a seat that is free */
     COUNCIL_GONE_MS = 60000,   /* a member's node is replaced */
     COUNCIL_STRANGE_MS = 5000, /* what nodes and etcd say may differ for so long */
     COUNCIL_HOME_MS = 30000,   /* too few nodes; a restart is shorter */
@@ -40,6 +42,7 @@ struct council_node {
     bool left;        /* it said good-bye */
     bool may_sit;     /* has the program, and may have a member */
     uint32_t seat;    /* of the member that it runs; 0: none */
+    bool fails;       /* that member ends each time it is started */
     int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
     uint32_t sync_ms; /* of its disk; 0: quick */
 };
@@ -57,8 +60,10 @@ struct council_view {
     size_t node_count;
     const struct council_member *members; /* none: nobody has founded it */
     size_t member_count;
+    size_t absent;   /* slices that are led for a node of which gossip knows nothing */
     uint32_t wanted; /* members, odd; 0: none, and logs stay at home */
     int64_t now_ms;
+    int64_t began_ms;   /* who decides has run since then */
     int64_t strange_ms; /* the members are as they are since then */
 };
 

@@ -25,8 +25,10 @@
 enum {
     PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
     PAUSE_MAX_MS = 10000,
-    END_MS = 3000,   /* for it to end when it is told to */
-    GOOD_MS = 30000, /* pauses begin anew */
+    END_MS = 3000,     /* for it to end when it is told to */
+    GOOD_MS = 30000,   /* pauses begin anew */
+    FAILS = 4,         /* ends in a row, each of a process that … */
+    STARTED_MS = 3000, /* … did not run for so long */
     FILE_MAX = ROSTER_TEXT_SIZE + 128,
     LOG_MAX = 4 << 20,
 };
@@ -48,6 +50,7 @@ struct member {
     uv_timer_t again;
     int64_t began_ms;
     uint64_t pause_ms;
+    unsigned ends;        /* early ones, in a row */
     uint32_t election_ms; /* of the next process */
     uint32_t running_election_ms;
     bool founds_slowly; /* it has led from the beginning, with a slow disk */
@@ -168,6 +171,7 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     struct member *m = process->data;
 
     if (!m->closing && m->seat != 0) {
+        m->ends = (int64_t)uv_now(m->config.loop) - m->began_ms < STARTED_MS ? m->ends + 1 : 0;
         fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
                      F_STR("log", m->dir));
     }
@@ -302,6 +306,12 @@ uint32_t member_seat(const struct member *m)
     return m->seat;
 }
 
+bool member_fails(const struct member *m)
+{
+    return m->ends >= FAILS &&
+           (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < STARTED_MS);
+}
+
 bool member_founded(const struct member *m)
 {
     return folder_has(&m->folder, FOUNDED_FILE);
@@ -342,6 +352,7 @@ static void begin_anew(struct member *m)
 {
     fly_log_info("member.seat", F_U64("seat", m->seat), F_STR("members", m->members));
     m->pause_ms = 0;
+    m->ends = 0;
     if (m->runs) { /* what runs has another seat */
         end(m);
     } else {

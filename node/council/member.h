@@ -40,6 +40,8 @@ void member_close(struct member *m, void (*closed)(void *user), void *user);
 
 /* 0: none. */
 uint32_t member_seat(const struct member *m);
+/* Its process ends each time it is started: its data is damaged, or its disk full. */
+bool member_fails(const struct member *m);
 /* This node founds the etcd, or did so ever: only once. */
 bool member_founded(const struct member *m);
 /* Logs are to stay at home, whatever the number of nodes: a person's word, kept in a file. */

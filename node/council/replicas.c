@@ -22,6 +22,7 @@ struct replicas_message {
     char tags[DIRECTORY_SLICES_MAX][SLICE_TEXT_SIZE];
     size_t up;
     size_t together;
+    size_t led;               /* of those */
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
     char summary[SUMMARY_SIZE];
@@ -36,7 +37,7 @@ static void add_name(char out[static NAMES_SIZE], const char *name)
 
 static void add_member(struct replicas_message *m, const struct gossip_member *from, uint32_t era)
 {
-    const bool up = seats_lives(from);
+    const bool up = seats_lives(from) && !from->meta.member_fails;
 
     if (seats_count(from) && up && !from->meta.may_sit) {
         add_name(m->without, from->credential.name);
@@ -70,6 +71,7 @@ static void add_slice(struct replicas_message *m, const struct gossip_member *fr
     s->node = (char *)from->credential.name;
     s->together = from->meta.shares;
     m->together += from->meta.shares;
+    m->led += from->meta.shares && seats_lives(from) ? from->meta.slice_count : 0;
     m->slice_pointers[m->pb.n_slices++] = s;
 }
 
@@ -88,6 +90,10 @@ static void sum_up(struct replicas_message *m)
                 " Three nodes with etcd keep copies for each other: apt install etcd-server on %s.",
                 m->without);
         }
+    } else if (m->silent[0] == '\0' && m->led == 0) {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Slices wait: nodes with copies must come back, for only %zu %s there.",
+                       m->up, m->up == 1 ? "is" : "are");
     } else if (m->up <= all / 2) {
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices wait: %s must come back, for only %zu of %zu copies are there.",
@@ -147,7 +153,8 @@ void replicas_settle(struct seating *s, const struct gossip_member *root, struct
     refusal_turn_away(call, &r);
 }
 
-/* Those that are not heard count no more, also when they come back. */
+/* Those that are not heard count no more, also when they come back. A node that has started
+ * since they fell silent knows of none of them: it sees only that its slice waits. */
 void replicas_rescue(struct seating *s, struct rpc_call *call)
 {
     const struct directory *d = s != NULL ? s->config.directory : NULL;
@@ -162,9 +169,10 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
     for (uint32_t i = 0; d != NULL && i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (m->meta.seat != 0 && council_era(m->meta.seat) == era && m->state != GOSSIP_LEFT) {
-            up += seats_lives(m);
-            silent += !seats_lives(m);
-            if (!seats_lives(m)) {
+            const bool there = seats_lives(m) && !m->meta.member_fails;
+            up += there;
+            silent += !there;
+            if (!there) {
                 add_name(lost, m->credential.name);
             }
         }
@@ -173,7 +181,7 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
                     "`flyrpc replicas` shows who has one: say its address with --addr",
                     "this node has no copy");
-    } else if (up > silent) {
+    } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
                     "%zu of %zu copies are there: nothing has to be rescued", up, up + silent);
     } else if (member_rescue(s->member, (era + 1) << COUNCIL_ERA_SHIFT | 1, &error) == FLY_OK) {

@@ -85,6 +85,7 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
     s->config = *config;
     s->may_sit = config->members > 0 && member_possible();
     s->listed_ms = INT64_MIN;
+    s->began_ms = host_now().boot_ms;
     enum fly_status status = member_create(&s->member, &member, error);
     if (status != FLY_OK) {
         free(s);
@@ -196,7 +197,9 @@ bool seating_sits(const struct seating *s)
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {
-        meta->may_sit = s->may_sit;
+        meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
+        meta->member_fails = member_fails(s->member);
+        meta->hands_over = s->hands_over;
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
@@ -227,6 +230,7 @@ static void sit(struct seating *s, struct rpc_call *call)
                member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
     } else {
+        s->unfit_ms = host_now().boot_ms + SEATING_UNFIT_MS;
         refuse(call, error.status, error.text);
     }
 }

@@ -10,7 +10,7 @@
 #include "node/council/member.h"
 #include "node/council/seating.h"
 
-enum { SEATING_NODES_MAX = 256, SEATING_STEP_MS = 1000 };
+enum { SEATING_NODES_MAX = 256, SEATING_STEP_MS = 1000, SEATING_UNFIT_MS = 10000 };
 
 /* What is under way; one thing at a time. */
 enum seating_asks { SEATING_IDLE, SEATING_LISTS, SEATING_CHANGES, SEATING_TELLS };
@@ -20,7 +20,9 @@ struct seating {
     struct etcd *etcd;
     struct member *member; /* NULL: it is closed */
     struct wires *wires;
+    int64_t began_ms;
     bool may_sit;
+    int64_t unfit_ms;    /* its disk took no seat: it asks for none until then */
     bool together;       /* logs belong there: decided here, or heard */
     int64_t together_ms; /* since then; 0: they do not */
     /* ask.c */
@@ -39,6 +41,7 @@ struct seating {
     /* chair.c */
     struct council_node nodes[SEATING_NODES_MAX];
     bool leaves;
+    bool hands_over; /* its slices, to others */
     int64_t leave_until_ms;
     int64_t left_ms; /* its member is none any more since then; 0: it is one */
 };
@@ -48,8 +51,8 @@ bool seats_count(const struct gossip_member *m);
 bool seats_lives(const struct gossip_member *m);
 /* The newest of all that are told; 0: there is none. */
 uint32_t seats_era(const struct directory *d);
-/* The one at `at` of those that live: quick disks first, and of those this node's own. NULL: there
- * are not so many. */
+/* The one at `at` of those that answer: quick disks first, and of those this node's own. NULL:
+ * there are not so many. */
 const struct gossip_member *seats_at(const struct directory *d, unsigned at);
 
 /* All that may have a seat, into s->nodes. */

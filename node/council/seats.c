@@ -30,8 +30,9 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at)
     for (int order = 0; order < 4; order++) {
         for (uint32_t i = 0; i < d->member_count; i++) {
             const struct gossip_member *m = &d->members[i];
-            if (2 * (m->meta.sync_ms != 0) + !m->self == order && seats_lives(m) &&
-                m->meta.seat != 0 && council_era(m->meta.seat) == era && at-- == 0) {
+            if (2 * (m->meta.sync_ms != 0) + !m->self == order && m->state == GOSSIP_ALIVE &&
+                !m->meta.member_fails && m->meta.seat != 0 && council_era(m->meta.seat) == era &&
+                at-- == 0) {
                 return m;
             }
         }
@@ -52,6 +53,7 @@ size_t seats_gather(struct seating *s)
                                                       .left = m->state == GOSSIP_LEFT,
                                                       .may_sit = m->meta.may_sit,
                                                       .seat = m->meta.seat,
+                                                      .fails = m->meta.member_fails,
                                                       .since_ms = m->since_ms,
                                                       .sync_ms = m->meta.sync_ms};
         }

@@ -444,8 +444,8 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
         return;
     }
     if (edge_call(f, call, now) || front_cordon_call(f, call, now) ||
-        front_trace_call(f, call, now) || slice_call(f, call, now) ||
-        front_work_call(f->work, call, now)) {
+        front_move_call(f, call, now) || front_trace_call(f, call, now) ||
+        slice_call(f, call, now) || front_work_call(f->work, call, now)) {
         return;
     }
     rpc_call_turn_away(call, FLY_UNIMPLEMENTED,

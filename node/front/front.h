@@ -27,6 +27,9 @@ struct cron_runs;
 struct execs;
 struct fetch;
 struct front;
+
+/* A person wants this node to lead a slice, or another one. NULL: it was noted; else why not. */
+typedef const char *front_lead(void *user, uint32_t tag, bool here);
 struct hosts;
 struct links;
 struct router;
@@ -60,7 +63,8 @@ struct front_config {
     /* What variables of programs here are sealed for; zero: nothing runs here now. Borrowed until
      * the next call. */
     const uint8_t *(*env_key)(void *user);
-    void *agent_user;
+    front_lead *lead;
+    void *agent_user;        /* of these three */
     const char *region;      /* of the machine that it runs on; NULL: none */
     struct gate_config gate; /* copied; its book is the front's own */
     uint32_t reads_per_s;    /* calls of one person at this edge; 0: any; and so the next one */

@@ -159,7 +159,9 @@ void front_figures_turn(struct front *f, struct owner_now now)
         return;
     }
     f->figures_ms = now.boot_ms + EVERY_MS;
-    bool ready = f->open && !f->stopping && (f->config.tag == 0 || leads);
+    bool ready = f->open && !f->stopping &&
+                 (f->config.tag == 0 || leads ||
+                  directory_led_by_another(f->config.directory, f->config.tag));
     text.size = 0;
     put_self(&text, f, ready, now);
     put_members(&text, f->config.directory);

@@ -15,7 +15,7 @@ static uint32_t tag_of(const struct front *f, uint32_t i)
     const struct gossip_member *m = &f->config.directory->members[i];
 
     return m->meta.runs && m->state != GOSSIP_LEFT && m->meta.slice_count > 0
-               ? m->meta.slices[0].tag
+               ? m->credential.slice_tag
                : 0;
 }
 

@@ -433,6 +433,9 @@ bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now n
 void front_figures_turn(struct front *f, struct owner_now now);
 int64_t front_figures_deadline(const struct front *f);
 
+/* front_move.c: MoveSlice and Lead. False: the method is another one. */
+bool front_move_call(struct front *f, struct rpc_call *call, struct owner_now now);
+
 /* front_cordon.c: machines that people cordoned. */
 void front_cordons_create(struct front *f);
 void front_cordons_destroy(struct front *f);

@@ -132,7 +132,7 @@ static void ask_away(struct round *r, const struct rpc_call *call, const struct 
 {
     const struct rpc_call_options options = {.timeout_ms = patience_of(call), .parent = call};
     struct front *f = r->front;
-    uint32_t slice = m->meta.slices[0].tag;
+    uint32_t slice = m->credential.slice_tag;
     uint8_t hash[TOKEN_HASH_SIZE];
 
     if (m->state == GOSSIP_ALIVE && front_owner_away(f, call, slice, hash) != NULL &&
@@ -182,7 +182,7 @@ bool front_round(struct front *f, struct rpc_call *call, const struct round_kind
     r->user = user;
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        if (!m->self && m->meta.runs && m->meta.slice_count > 0 && !front_host_is_gone(f, m)) {
+        if (!m->self && m->meta.runs && !front_host_is_gone(f, m)) {
             ask_away(r, call, m, what);
         }
     }

@@ -491,7 +491,5 @@ bool host_serving(const struct host *h)
 
 struct owner *host_owner(struct host *h)
 {
-    const bool leads = h->log.etcd == NULL || etcd_log_leads(h->log.etcd);
-
-    return h->owner != NULL && owner_ready(h->owner) && leads ? h->owner : NULL;
+    return h->log.etcd == NULL || etcd_log_leads(h->log.etcd) ? host_ready_owner(h) : NULL;
 }

@@ -78,6 +78,8 @@ bool host_closes(const struct host *h);
 
 /* Whether a standby is to lead. Who leads goes on until another node takes it. */
 void host_want(struct host *h, bool wanted);
+/* Who leads has come to this event. */
+void host_follow_to(struct host *h, uint64_t seq);
 
 /* Where the log belongs: in etcd, or in the folder. It moves there when it is read again, which is
  * at once: calls under way are UNKNOWN, and the next ones wait for that. */
@@ -103,6 +105,8 @@ bool host_founded(const struct host *h);
 bool host_serving(const struct host *h);
 /* For reads; NULL while the slice is not ready, or may have another leader since a while. */
 struct owner *host_owner(struct host *h);
+/* The same, however long its last entry took: for what that entry has brought. */
+struct owner *host_ready_owner(struct host *h);
 /* In its hooks, where a slow log may have made host_owner NULL already. */
 const struct slice_state *host_state(const struct host *h);
 void host_stats(const struct host *h, struct host_stats *out);

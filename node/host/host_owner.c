@@ -88,6 +88,18 @@ void host_allow_series(struct host *h)
     }
 }
 
+void host_follow_to(struct host *h, uint64_t seq)
+{
+    if (h->log.etcd != NULL && !h->log_closing && slice_totals(host_state(h))->seq < seq) {
+        etcd_log_look(h->log.etcd);
+    }
+}
+
+struct owner *host_ready_owner(struct host *h)
+{
+    return h->owner != NULL && owner_ready(h->owner) ? h->owner : NULL;
+}
+
 const struct slice_state *host_state(const struct host *h)
 {
     return owner_state(h->owner);

@@ -299,7 +299,7 @@ static void ask_all(struct fetch *f, const struct sources_step *step)
     for (uint32_t i = 0; i < d->member_count && f->config.links != NULL; i++) {
         const struct gossip_member *m = &d->members[i];
         if (!m->self && m->meta.runs && m->meta.slice_count > 0 && directory_serves(m)) {
-            uint64_t context = CONTEXT(step->id, m->meta.slices[0].tag);
+            uint64_t context = CONTEXT(step->id, m->credential.slice_tag);
             count++;
             missed += !call(f, m, &step->digest, step->size, on_answer, f, context);
         }

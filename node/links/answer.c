@@ -18,6 +18,15 @@ void slice_format(uint32_t tag, char out[static SLICE_TEXT_SIZE])
     fly_hex_encode(bytes, sizeof bytes, out);
 }
 
+bool slice_parse(const char *text, uint32_t *tag)
+{
+    uint8_t bytes[3] = {0};
+    const bool ok = fly_hex_decode(text, strlen(text), bytes, sizeof bytes);
+
+    *tag = (uint32_t)bytes[0] << 16 | (uint32_t)bytes[1] << 8 | bytes[2];
+    return ok;
+}
+
 void call_log(enum fly_log_level level, const char *event, const struct fly_field *fields,
               size_t count, const struct rpc_call *call)
 {

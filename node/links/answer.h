@@ -74,6 +74,7 @@ void region_tags_fill(struct region_tags *out, const struct catalog *c);
 void region_tags_add(struct region_tags *out, const struct catalog *c, const char *region);
 /* "0a1b2c": a slice as people see it. */
 void slice_format(uint32_t tag, char out[static SLICE_TEXT_SIZE]);
+bool slice_parse(const char *text, uint32_t *tag);
 /* All of it but tags, leader and slice, which are the caller's. `hint` NULL: none. */
 __attribute__((format(printf, 6, 7))) void refusal_set(struct refusal *r, enum fly_status status,
                                                        Fly__V1__Reason reason, bool retryable,

@@ -208,6 +208,26 @@ const struct gossip_member *directory_host(const struct directory *d, uint32_t t
     return last;
 }
 
+const struct gossip_member *directory_leader(const struct directory *d, uint32_t tag)
+{
+    const struct gossip_member *owner = directory_owner(d, tag);
+
+    for (uint8_t k = 0; owner != NULL && k < owner->meta.slice_count; k++) {
+        if (owner->meta.slices[k].tag == tag && !owner->meta.hands_over &&
+            (owner->state == GOSSIP_ALIVE || owner->state == GOSSIP_SUSPECT)) {
+            return owner;
+        }
+    }
+    return NULL;
+}
+
+bool directory_led_by_another(const struct directory *d, uint32_t tag)
+{
+    const struct gossip_member *leader = directory_leader(d, tag);
+
+    return leader != NULL && !leader->self && leader->state == GOSSIP_ALIVE;
+}
+
 bool directory_serves(const struct gossip_member *m)
 {
     return m->state == GOSSIP_ALIVE && m->meta.serving;

@@ -61,6 +61,10 @@ const struct gossip_member *directory_member(const struct directory *d, const st
 const struct directory_slice *directory_slice(const struct directory *d, uint32_t tag);
 /* The member that leads the slice, whatever its state; NULL: not known. */
 const struct gossip_member *directory_owner(const struct directory *d, uint32_t tag);
+/* The same if it lives, still says so and does not hand the slice over; else NULL. */
+const struct gossip_member *directory_leader(const struct directory *d, uint32_t tag);
+/* That is another node, and nobody doubts that it lives. */
+bool directory_led_by_another(const struct directory *d, uint32_t tag);
 /* The one that it belongs to. */
 const struct gossip_member *directory_host(const struct directory *d, uint32_t tag);
 /* Alive and its loop runs: new work may go there. */

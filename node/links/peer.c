@@ -147,6 +147,7 @@ static const struct access table[] = {
     {.method = &rpc_edge_set, .scope = TOKEN_SCOPE_ADMIN},
     {.method = &rpc_edge_trace, .scope = TOKEN_SCOPE_READ},
     {.method = &rpc_edge_cordon, .scope = TOKEN_SCOPE_ADMIN},
+    {.method = &rpc_edge_move_slice, .scope = TOKEN_SCOPE_ADMIN},
     {.method = &rpc_edge_invite, .scope = TOKEN_SCOPE_ADMIN},
     {.method = &rpc_admin_members, .scope = TOKEN_SCOPE_READ},
     {.method = &rpc_admin_slices, .scope = TOKEN_SCOPE_READ},
@@ -188,6 +189,7 @@ static const struct access table[] = {
     {.method = &rpc_slice_uses, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_trace, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_cordon, .roles = NODE_ROLE_EDGE},
+    {.method = &rpc_slice_lead, .roles = NODE_ROLE_EDGE},
     {.method = &rpc_slice_token_notes, .roles = NODE_ROLE_ALL},
     {.method = &rpc_slice_forget, .roles = NODE_ROLE_ALL}, /* the word speaks for itself */
 };

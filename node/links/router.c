@@ -321,7 +321,8 @@ bool router_call(struct router *r, uint32_t to, const struct owner_call *call, c
         router_answer(r, &lost, now);
         return true;
     }
-    if (router_owner(r, to) != NULL || (to == r->config.tag && hosted(r, to) != NULL)) {
+    if (router_owner(r, to) != NULL || (to == r->config.tag && hosted(r, to) != NULL &&
+                                        !directory_led_by_another(r->config.directory, to))) {
         router_call_here(r, to, call, now);
         return true;
     }

@@ -22,6 +22,11 @@ void flush_note(struct flush *f, uint64_t last)
     f->last = last;
 }
 
+void flush_hasten(struct flush *f, int64_t ms)
+{
+    f->spoken_ms -= ms;
+}
+
 int64_t flush_deadline(const struct flush *f)
 {
     int64_t heartbeat = f->spoken_ms + FLUSH_HEARTBEAT_MS;

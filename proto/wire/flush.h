@@ -46,6 +46,8 @@ struct flush {
 void flush_init(struct flush *f, int64_t interval_ms, uint64_t last, int64_t now_ms);
 /* The log's last event is `last` now; never less than before. */
 void flush_note(struct flush *f, uint64_t last);
+/* The next heartbeat comes so much sooner. */
+void flush_hasten(struct flush *f, int64_t ms);
 /* What to publish now; it counts as published. Call again until NOTHING. Of a heartbeat, `to`. */
 enum flush_kind flush_next(struct flush *f, int64_t now_ms, uint64_t *from, uint64_t *to);
 /* When flush_next has something to say without another note before. */

@@ -8,7 +8,7 @@ for word in regions launch list status destroy cancel watch members dash slice j
     expect_text "$out" "$word"
 done
 for command in regions launch list status destroy cancel watch members dash version "token create" \
-    "token inspect" "slice list" "slice forget" "join-token create" "join-token list" \
+    "token inspect" "slice list" "slice forget" "slice move" "join-token create" "join-token list" \
     "join-token revoke"; do
     # shellcheck disable=SC2086
     expect_exit 0 flyrpc $command --help
@@ -43,7 +43,7 @@ for command in "" "nonsense" "launch" "launch --region SIN" "status" "destroy" "
     "launch --region SIN --memory six --cores 4" "launch --region SIN --memory 6 --cores 1.5" \
     "launch --region SIN --memory 6 --cores 4 --timeout 5" "watch --since nonsense" "slice" \
     "slice forget 0a1b2c" "slice forget nonsense --yes" "join-token create --roles king" \
-    "join-token create --uses 0" "join-token revoke" "regions --ca /nowhere" \
+    "slice move 0a1b2c" "slice move nonsense alpha" "join-token create --uses 0" "join-token revoke" "regions --ca /nowhere" \
     "regions --addr h:0"; do
     # shellcheck disable=SC2086
     expect_exit 64 flyrpc $command --addr tcp://127.0.0.1:1

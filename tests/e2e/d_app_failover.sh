@@ -31,7 +31,7 @@ for node in a b; do
 done
 cluster_join e --roles edge
 start_member e --roles edge
-use_edges regions,launch,run,read,destroy e
+use_edges regions,launch,run,read,destroy,admin e
 wait_for 30 "both hosts" sh -c 'flyrpc machines --json | jq -e "length == 2" >/dev/null'
 
 step "what cannot fail over is refused"
@@ -54,6 +54,17 @@ expect_exit 0 flyrpc list --label failover=12 --json
 expect_json 'length == 1'
 region=$(json_get '.[0].region')
 expect_exit 0 flyrpc deploy "$tmp/beat" --name stays --region "$region" --memory 64MB
+
+step "its slice cannot be moved away from it"
+expect_exit 0 flyrpc list --name beat --json
+expect_exit 1 flyrpc slice move "$(json_get '.[0].slice')" "$second"
+expect_text "$err" "drain that first"
+
+step "a program starts, though its entry took so long that another node might have led"
+kill -STOP "${etcd_pid[0]}"
+(sleep 4.5 && kill -CONT "${etcd_pid[0]}") &
+expect_exit 0 flyrpc launch --region "$region" --memory 64MB --cores 1 --name late --timeout 30s -- sleep 1000
+expect_exit 0 flyrpc destroy late
 
 step "its node is killed: it ends by itself, and then runs on the other host, with its secret"
 kill -KILL "${node_pid[$first]}"

@@ -8,8 +8,9 @@
 # without (--loopback asks for that). CHAOS_LAUNCHES (default 1000), CHAOS_CLIENTS (8),
 # CHAOS_FAULTS (6), CHAOS_KINDS ("kill stop cut isolate between"), CHAOS_SEED (repeats the choices,
 # not the interleaving); --long: 20,000 launches,
-# 16 clients, 40 faults. On loopback: --etcd: the peers' logs are there, and its members are killed too;
-# --members: they are in an etcd that the peers run, and move home and back.
+# 16 clients, 40 faults. --etcd, on loopback: the peers' logs are there, and its members are killed too.
+# --members: five peers keep their logs in an etcd that they run; more kinds: "restart oneway full lost move
+# home", and in the end there are three copies again.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 place=netns
@@ -20,7 +21,7 @@ for word in "$@"; do
     --long) : "${CHAOS_LAUNCHES:=20000}" "${CHAOS_CLIENTS:=16}" "${CHAOS_FAULTS:=40}" ;;
     --loopback) place=loopback ;;
     --etcd) place=loopback etcd=on ;;
-    --members) place=loopback own=on ;;
+    --members) own=on ;;
     *) fail "unknown argument $word" ;;
     esac
 done
@@ -30,8 +31,11 @@ faults=${CHAOS_FAULTS:-6}
 seed=${CHAOS_SEED:-$RANDOM}
 RANDOM=$seed
 peers=(1 2 3)
-edges=(4 5)
-nodes=(1 2 3 4 5)
+[ -z "$own" ] || peers=(1 2 3 4 5)
+edges=($((${#peers[@]} + 1)) $((${#peers[@]} + 2)))
+everyone=("${peers[@]}" "${edges[@]}")
+longest=30 # tenths of a second that a fault lasts
+[ "$faults" -lt 20 ] || [ -n "$own" ] || longest=100
 declare -A done_faults=()
 between=0 # faults that hit between the calls of one launch
 armed=
@@ -55,24 +59,24 @@ possible() {
         ip netns add "fly$$-try" 2>/dev/null && ip netns del "fly$$-try"
 }
 
-roles_of() { if [ "$1" -le 3 ]; then echo peer; else echo edge; fi; }
+roles_of() { if [ "$1" -le "${#peers[@]}" ]; then echo peer; else echo edge; fi; }
 
 if [ "$place" = netns ] && possible; then
     . "$root/tests/e2e/netns.sh"
     export FLY_NETNS_MACHINES=$tmp/machines.csv
-    begin() { netns_up 5; }
+    begin() { netns_up "${#everyone[@]}"; }
+    node_folder() { echo "$FLY_NETNS_DIR/$1"; }
     at() { on lan "$@"; }
     become() { exec "$root/deploy/netns" exec lan "$@"; }
-    node_state() { echo "$FLY_NETNS_DIR/$1/state"; }
     node_log() { echo "$FLY_NETNS_DIR/$1/log"; }
     node_there() { netns_pid "$1" >/dev/null; }
+    node_process() { netns_pid "$1"; }
     node_start() { netns_start "$1"; }
     node_kill() { netns_kill9 "$1"; }
     node_freeze() { netns_freeze "$1"; }
     node_thaw() { netns_thaw "$1"; }
     node_stop() { netns_stop "$1"; }
     node_collect() { :; }
-    edge_list() { echo 10.74.0.4:7401,10.74.0.5:7401; }
     load_arguments() { echo --ca "$FLY_NETNS_DIR/1/state/tls-ca.pem"; }
     cut() { netns_cut "$1" "$2"; }
     heal() { netns_heal; }
@@ -83,22 +87,23 @@ else
         cluster_init 1
         node_start 1
         wait_for "$ready_s" "node 1 to serve" member_serves 1
-        for ((i = 2; i <= 5; i++)); do
+        for ((i = 2; i <= ${#everyone[@]}; i++)); do
             cluster_join "$i" --roles "$(roles_of "$i")"
             node_start "$i"
         done
         all=regions,launch,read,destroy,watch,admin
-        use_edges "$all" 4 5
+        use_edges "$all" "${edges[@]}"
     }
     at() { "$@"; }
     become() { exec "$@"; }
-    node_state() { echo "$tmp/$1/state"; }
+    node_folder() { echo "$tmp/$1"; }
     node_log() { echo "$tmp/$1/log"; }
     node_there() { node_runs "$1"; }
+    node_process() { echo "${node_pid[$1]}"; }
     node_start() {
         local arguments=(--roles "$(roles_of "$1")")
-        [ "$1" -gt 3 ] || arguments+=(--machines "$tmp/machines.csv" --share "$1/3")
-        [ "$1" -gt 3 ] || [ -z "$etcd" ] || arguments+=(--etcd "$etcd_urls")
+        [ "$1" -gt "${#peers[@]}" ] || arguments+=(--machines "$tmp/machines.csv" --share "$1/${#peers[@]}")
+        [ "$1" -gt "${#peers[@]}" ] || [ -z "$etcd" ] || arguments+=(--etcd "$etcd_urls")
         launch_member "$1" "${arguments[@]}"
     }
     node_kill() { kill9_node "$1" 2>/dev/null; }
@@ -106,11 +111,15 @@ else
     node_thaw() { thaw "$1"; }
     node_stop() { stop_node "$1"; }
     node_collect() { node_ended "$1" 2>/dev/null; }
-    edge_list() { echo "127.0.0.1:${node_port[4]},127.0.0.1:${node_port[5]}"; }
+    address_of() { echo "127.0.0.1:${node_port[$1]}"; }
     load_arguments() { :; }
     heal() { :; }
     kinds=(kill kill stop between)
 fi
+
+node_state() { echo "$(node_folder "$1")/state"; }
+edge_list() { echo "$(address_of "${edges[0]}"),$(address_of "${edges[1]}")"; }
+ask() { at flyrpc "$@" --addr "$(edge_list)" --timeout 5s >"$out" 2>"$err" </dev/null; }
 
 if [ -n "$etcd" ]; then
     . "$root/tests/e2e/etcd.sh"
@@ -123,7 +132,7 @@ if [ -n "$own" ]; then
     . "$root/tests/unpacked.sh"
     unpacked etcd etcd-server
     export FLYNODE_MEMBERS=3 PATH=$PATH:${program%/*}
-    kinds=(kill kill stop between move)
+    . "$root/tests/e2e/chaos_members.sh"
 fi
 
 [ -z "${CHAOS_KINDS:-}" ] || read -r -a kinds <<<"$CHAOS_KINDS"
@@ -140,10 +149,10 @@ some_time() { # some_time FROM TO
     sleep "$((tenths / 10)).$((tenths % 10))"
 }
 
-alive_for_edge() { # alive_for_edge EDGE - whether that edge sees all five
+alive_for_edge() { # alive_for_edge EDGE - whether that edge sees all
     at flyrpc members --addr "$(edge_list | command cut -d, -f "$1")" --json --timeout 3s \
         >"$out" 2>"$err" </dev/null &&
-        jq -e 'map(select(.state == "alive")) | length == 5' "$out" >/dev/null
+        jq -e 'map(select(.state == "alive")) | length == $n' --argjson n "${#everyone[@]}" "$out" >/dev/null
 }
 
 all_alive() { alive_for_edge 1 && alive_for_edge 2; }
@@ -153,28 +162,28 @@ fault() {
     local node other point
     case "$1" in
     kill)
-        node=$(pick "${nodes[@]}")
+        node=$(pick "${everyone[@]}")
         node_kill "$node"
         some_time 0 15
         node_start "$node"
         ;;
     stop)
-        node=$(pick "${nodes[@]}")
+        node=$(pick "${everyone[@]}")
         node_freeze "$node"
-        some_time 10 "$([ "$faults" -ge 20 ] && echo 100 || echo 30)"
+        some_time 10 "$longest"
         node_thaw "$node"
         ;;
     cut)
         node=$(pick "${peers[@]}")
-        other=$(pick "${edges[@]}" "$((1 + node % 3))")
+        other=$(pick "${edges[@]}" "$((1 + node % ${#peers[@]}))")
         cut "$node" "$other"
-        some_time 10 "$([ "$faults" -ge 20 ] && echo 100 || echo 30)"
+        some_time 10 "$longest"
         heal
         ;;
     isolate)
-        node=$(pick "${nodes[@]}")
+        node=$(pick "${everyone[@]}")
         netns_isolate "$node"
-        some_time 10 "$([ "$faults" -ge 20 ] && echo 100 || echo 30)"
+        some_time 10 "$longest"
         heal
         ;;
     member)
@@ -182,11 +191,6 @@ fault() {
         etcd_kill "$node"
         some_time 0 30
         etcd_start "$node"
-        ;;
-    move)
-        settle local
-        some_time 0 30
-        settle together
         ;;
     between) # the node comes to that point by itself
         armed_since=$SECONDS
@@ -201,7 +205,7 @@ fault() {
             node_kill "$armed"
         fi
         if [ "$armed_action" = stop ]; then
-            some_time 10 "$([ "$faults" -ge 20 ] && echo 60 || echo 30)"
+            some_time 10 "$longest"
             node_thaw "$armed"
         else
             wait_for 20 "node $armed to be gone" node_gone "$armed"
@@ -210,20 +214,17 @@ fault() {
             node_start "$armed"
         fi
         ;;
+    *) "fault_$1" ;;
     esac
     done_faults[$1]=$((${done_faults[$1]:-0} + 1))
 }
 
-# settle local|together - by who decides, the first node
-settle() {
-    settled() { flyrpc replicas "$1" --addr "tcp://127.0.0.1:${node_port[1]}" --timeout 5s >"$out" 2>"$err" </dev/null; }
-    wait_for 60 "logs to go $1" settled "$1"
-}
-
 node_gone() { ! node_there "$1"; }
 
-hits() { cat "$(node_log 1)" "$(node_log 2)" "$(node_log 3)" "$(node_log 4)" "$(node_log 5)" |
-    grep -c '^failpoint '; }
+hits() {
+    local node
+    for node in "${everyone[@]}"; do cat "$(node_log "$node")"; done | grep -c '^failpoint '
+}
 hit() { [ "$(hits)" -gt "$hits_before" ]; }
 
 # arm - one node is started again so that it is killed or stops between the calls of a launch
@@ -231,11 +232,12 @@ arm() {
     local point
     point=$(pick edge-after-open edge-after-open edge-after-hold edge-after-bind edge-after-commit \
         owner-before-append owner-before-append owner-after-append owner-after-append)
+    [ "$each" -ge 100 ] || point=$(pick owner-before-append owner-after-append)
     armed_action=$(pick kill kill stop)
     case "$point" in
     # an edge comes there only where home has no room: rarer than the rest
     edge-*) n=$((1 + RANDOM % 4)) ;;
-    *) n=$((1 + RANDOM % 40)) ;;
+    *) n=$((1 + RANDOM % (each < 100 ? 6 : 40))) ;;
     esac
     case "$point" in
     edge-*) armed=$(pick "${edges[@]}") ;;
@@ -259,11 +261,10 @@ answer() {
 
 # --- the run ---
 
-step "five nodes ($place), $clients clients, $launches launches, $faults faults, seed $seed"
+step "${#everyone[@]} nodes ($place), $clients clients, $launches launches, $faults faults, seed $seed"
 begin
 wait_for "$ready_s" "all to be alive" all_alive
-shared() { [ "$(grep -l "^etcd members" "$tmp"/[123]/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
-[ -z "$own" ] || wait_for 200 "their logs to be together" shared
+[ -z "$own" ] || members_begin
 mkdir "$tmp/h"
 for ((n = 0; n < clients; n++)); do
     token=$(flyrpc token create --state "$(node_state 1)" --sub "client-$n" --ttl 2h \
@@ -303,7 +304,7 @@ answer
 for ((f = 0; f < faults; f++)); do
     kind=$(pick "${kinds[@]}")
     # a tenth of them at the least hits between two calls, and some do not hit
-    [ $((between * 5)) -gt "$f" ] || kind=between
+    [ $((between * 9)) -gt "$f" ] || kind=between
     round "$kind" "$each"
 done
 for ((f = 0; f < 5 && between * 10 < faults; f++)); do
@@ -349,11 +350,13 @@ jq -s '[.[] | select(.type != "reset")] | group_by([.slice, .incarnation]) |
 [ "$resets" -gt 0 ] || expect_json '. == 0'
 watched=$(jq -s 'map(select(.type == "vm_started")) | length' "$tmp/watched")
 
+[ -z "$own" ] || members_end
+
 step "the auditor finds all that they were told in the logs, and nothing else"
 for node in "${edges[@]}" "${peers[@]}"; do
     node_stop "$node"
 done
-for node in "${nodes[@]}"; do
+for node in "${everyone[@]}"; do
     ! grep -qE 'check failed:|ERROR: (Address|Leak)Sanitizer|runtime error:' "$(node_log "$node")" ||
         fail "node $node reported a bug"
 done
@@ -365,8 +368,8 @@ for node in "${peers[@]}"; do
 done
 call_s=300
 expect_exit 0 fly_audit --complete "${states[@]}" "$tmp"/h/history.*
-expect_json '.findings == 0 and .slices == 3 and .acknowledged >= $n and .running == $running' \
-    --argjson n "$((launches - aside))" --argjson running "$running"
+expect_json '.findings == 0 and .slices == $slices and .acknowledged >= $n and .running == $running' \
+    --argjson n "$((launches - aside))" --argjson running "$running" --argjson slices "${#peers[@]}"
 for kind in "${!done_faults[@]}"; do
     printf '%s: %s %d\n' "$script" "$kind" "${done_faults[$kind]}"
 done

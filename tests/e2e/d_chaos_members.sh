@@ -1,3 +1,4 @@
 #!/bin/bash
-# The same with all peers' logs in the etcd that they run themselves, which move home and back.
+# The same over five peers with an etcd of their own, whose disks run full and whose folders are lost too.
+: "${CHAOS_FAULTS:=60}" "${CHAOS_LAUNCHES:=$((CHAOS_FAULTS * 40))}"
 . "$(dirname "${BASH_SOURCE[0]}")/d_chaos.sh" --members "$@"

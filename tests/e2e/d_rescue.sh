@@ -26,7 +26,13 @@ expect_exit 75 launch --timeout 3s
 expect_exit 0 flyrpc replicas
 expect_text "$out" "Slices wait"
 
-step "the third one counts"
+step "the third one counts, though it has started again and knows of no others"
+kill9_node e
+kill9_node p2
+peer launch_member 2
+start_member e --roles edge
+waits() { flyrpc replicas --addr "tcp://127.0.0.1:${node_port[p2]}" 2>"$err" </dev/null | grep -q "Slices wait"; }
+wait_for 20 "it to say that slices wait" waits
 expect_exit 64 flyrpc replicas rescue --addr "tcp://127.0.0.1:${node_port[p2]}"
 expect_exit 0 flyrpc replicas rescue --yes --addr "tcp://127.0.0.1:${node_port[p2]}"
 all_there() { flyrpc list --json --timeout 2s >"$out" 2>"$err" </dev/null && [ "$(jq length "$out")" -eq 20 ]; }

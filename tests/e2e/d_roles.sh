@@ -20,8 +20,8 @@ answers() {
         line=$(grep "^$method " "$out") || fail "$who: no answer of $method"
         read -r _ got_status got_reason _ <<<"$line"
         if [ "$status" = '*' ]; then
-            # Present was let in, and had no token to show
-            [[ "$got_status" != 7 && ("$got_status" != 16 || "$method" = Slice/Present) ]] || fail "$who: $line"
+            # Present and Lead were let in, and had no token to show
+            [[ "$got_status" != 7 && ("$got_status" != 16 || "$method" =~ ^Slice/(Present|Lead)$) ]] || fail "$who: $line"
         else
             [ "$got_status $got_reason" = "$status $reason" ] || fail "$who: $line, expected $status $reason"
         fi
@@ -65,14 +65,14 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
-    [Edge/Quotas]=read [Edge/Set]=admin)
+    [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Slice/Present]=edge [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
-    [Slice/Uses]=edge [Slice/Past]=edge)
+    [Slice/Uses]=edge [Slice/Past]=edge [Slice/Lead]=edge)
 
 step "a cluster, and another"
 cluster_init p1 --region SIN --roles-for-join peer,edge,dash,admit

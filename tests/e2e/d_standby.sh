@@ -47,7 +47,27 @@ wait_for 20 "p2 to lead $slice" leads p2 "$slice"
 expect_exit 0 flyrpc list --json --state destroyed
 expect_json 'any(.[]; .id == $vm)' --arg vm "$vm"
 
-step "so it does for one that is stopped"
+step "it is moved to another peer and back, and its keys with it"
+for p in p3 p1 p2; do
+    expect_exit 0 flyrpc slice move "$slice" "$p" --json
+    expect_json '. == {slice: $slice, owner: $p}' --arg slice "$slice" --arg p "$p"
+    expect_exit 1 launch --key "$key"
+    expect_json '.id == $vm' --arg vm "$vm"
+done
+expect_exit 1 flyrpc slice move "$slice" e
+expect_text "$err" "no peer of that name"
+expect_exit 1 flyrpc slice move 000001 p1
+expect_text "$err" "no such slice"
+
+step "one that was moved stays there while its own node serves, and returns when that peer dies"
+expect_exit 0 flyrpc slice move "$slice" p3
+sleep 6
+leads p3 "$slice" && members_are alive p2 || fail "p2 took it back, or does not serve"
+kill9_node p3
+wait_for 20 "p2 to lead $slice" leads p2 "$slice"
+peer start_member 3
+
+step "another leads it for one that is stopped"
 stop_node p2
 wait_for 20 "another to lead $slice" led_by_another p2 "$slice"
 expect_exit 1 launch --key "$key"

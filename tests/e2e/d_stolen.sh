@@ -39,7 +39,7 @@ caller --credential "$tmp/other"
 grep -q '^HELLO 16 NODE_INVALID' "$out" || fail "it was let in as another node"
 caller
 for method in Admin/ForgetMember Admin/ForgetSlice Admin/CreateJoinToken Edge/Invite Edge/CreateToken Edge/RevokeToken \
-    Edge/Cordon Edge/Launch Edge/Destroy; do
+    Edge/Cordon Edge/MoveSlice Edge/Launch Edge/Destroy; do
     grep -q "^$method 7 ROLE" "$out" || fail "$method: $(grep "^$method" "$out")"
 done
 

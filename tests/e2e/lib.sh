@@ -55,6 +55,7 @@ cleanup() {
     # shellcheck disable=SC2046
     kill -KILL $(jobs -p) 2>/dev/null
     wait 2>/dev/null
+    [ ! -e "$tmp/mounts" ] || xargs umount -l <"$tmp/mounts" 2>/dev/null
     rm -rf "${TMPDIR:-/tmp}/fly-ports-$(id -u)"/*."$$"
     if [ -n "${FLY_KEEP:-}" ] && [ "$code" -ne 0 ]; then
         printf '%s: left for you: %s\n' "$script" "$tmp" >&2
@@ -169,6 +170,21 @@ wait_for() {
         sleep "0.$((turn < 10 ? 0 : 2))5"
         turn=$((turn + 1))
     done
+}
+
+# small_disk FOLDER SIZE - an empty file system there until the script ends: ext4, else tmpfs. Root only.
+small_disk() {
+    truncate -s "$2" "$1.image"
+    { mkfs.ext4 -q -F -m 0 "$1.image" && mount -o loop "$1.image" "$1"; } >/dev/null 2>&1 ||
+        mount -t tmpfs -o "size=$2" tmpfs "$1" 2>/dev/null || return 1
+    echo "$1" >>"$tmp/mounts"
+}
+
+# fill_disk FOLDER - with FOLDER/filler*; in steps, as the last blocks are only given to small writes
+fill_disk() {
+    fallocate -l "$(($(df --output=avail -k "$1" | tail -n 1) - 1024))K" "$1/filler" 2>/dev/null
+    dd if=/dev/zero of="$1/filler2" bs=4k 2>/dev/null
+    sync "$1/filler2"
 }
 
 node_runs() {

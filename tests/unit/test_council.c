@@ -92,7 +92,7 @@ static bool has_majority(void)
     for (size_t i = 0; i < w.member_count; i++) {
         const struct council_node *n = node_at(&w.members[i]);
         all += !w.members[i].learns;
-        running += !w.members[i].learns && n->lives && n->seat == w.members[i].seat;
+        running += !w.members[i].learns && n->lives && n->seat == w.members[i].seat && !n->fails;
     }
     return running > all / 2;
 }
@@ -125,8 +125,10 @@ static void act(struct council_step step)
         w.nodes[0].seat = w.seats;
     } else if (step.act == COUNCIL_SEATS) {
         n->seat = step.member->seat;
+        n->fails = false;
     } else if (step.act == COUNCIL_UNSEATS) {
         n->seat = 0;
+        n->fails = false;
     } else if (could && step.act == COUNCIL_ADDS) {
         add(n, true);
     } else if (could && step.act == COUNCIL_PROMOTES) {
@@ -192,6 +194,22 @@ static void second(void)
     w.now_ms += SECOND;
 }
 
+static void seconds(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        second();
+    }
+}
+
+static void three_nodes(void)
+{
+    memset(&w, 0, sizeof w);
+    for (unsigned i = 0; i < NODES; i++) {
+        w.nodes[i] = (struct council_node){.id = id_of(i), .left = i >= 3};
+        w.nodes[i].lives = w.nodes[i].may_sit = i < 3;
+    }
+}
+
 static void run(uint64_t seed)
 {
     memset(&w, 0, sizeof w);
@@ -211,9 +229,7 @@ static void run(uint64_t seed)
             change(&w.nodes[i], true, false);
         }
     }
-    for (unsigned i = 0; i < CALM_S; i++) {
-        second();
-    }
+    seconds(CALM_S);
     if (w.member_count != 3 || !has_majority() || !w.together || w.most > 4) {
         fail_msg("seed %llu ends with %zu members, at most %zu, together %d",
                  (unsigned long long)seed, w.member_count, w.most, w.together);
@@ -241,18 +257,10 @@ static void test_clusters(void **state)
 static void test_switched_off(void **state)
 {
     (void)state;
-    memset(&w, 0, sizeof w);
-    for (unsigned i = 0; i < NODES; i++) {
-        w.nodes[i] = (struct council_node){.id = id_of(i), .left = i >= 3};
-        w.nodes[i].lives = w.nodes[i].may_sit = i < 3;
-    }
-    for (unsigned i = 0; i < 59; i++) {
-        second();
-    }
+    three_nodes();
+    seconds(59);
     assert_int_equal(w.member_count, 0);
-    for (unsigned i = 0; i < 20; i++) {
-        second();
-    }
+    seconds(20);
     assert_int_equal(w.member_count, 3);
     assert_true(w.together);
     switch_off(&w.nodes[1]);
@@ -262,15 +270,11 @@ static void test_switched_off(void **state)
     assert_int_equal(w.member_count, 1);
     assert_true(has_majority());
     assert_true(w.together);
-    for (unsigned i = 0; i < 31; i++) {
-        second();
-    }
+    seconds(31);
     assert_false(w.together);
     change(&w.nodes[0], true, false);
     change(&w.nodes[1], true, false);
-    for (unsigned i = 0; i < 80; i++) {
-        second();
-    }
+    seconds(80);
     assert_int_equal(w.member_count, 3);
     assert_true(w.together);
 }
@@ -279,23 +283,70 @@ static void test_switched_off(void **state)
 static void test_dead_then_off(void **state)
 {
     (void)state;
-    memset(&w, 0, sizeof w);
-    for (unsigned i = 0; i < NODES; i++) {
-        w.nodes[i] = (struct council_node){.id = id_of(i), .left = i >= 3};
-        w.nodes[i].lives = w.nodes[i].may_sit = i < 3;
-    }
-    for (unsigned i = 0; i < 80; i++) {
-        second();
-    }
+    three_nodes();
+    seconds(80);
     change(&w.nodes[2], false, false);
-    for (unsigned i = 0; i < 500; i++) {
-        second();
-    }
+    seconds(500);
     assert_int_equal(w.member_count, 3);
     assert_true(w.together);
     switch_off(&w.nodes[1]);
     assert_int_equal(w.member_count, 1);
     assert_true(has_majority());
+}
+
+/* Of only three nodes one has lost its member's data, or all of its seat: it gets a new one. */
+static void test_alive_without_a_member(void **state)
+{
+    (void)state;
+    for (int fails = 0; fails < 2; fails++) {
+        three_nodes();
+        seconds(80);
+        const uint32_t seat = w.nodes[2].seat;
+        w.nodes[2].fails = fails != 0;
+        w.nodes[2].seat = fails != 0 ? seat : 0;
+        change(&w.nodes[2], true, false);
+        seconds(15);
+        assert_int_equal(w.member_count, 3);
+        assert_true(w.nodes[2].seat > seat && !w.nodes[2].fails);
+        assert_false(w.members[2].learns);
+    }
+}
+
+/* A node that cannot even give up its seat, on a full disk, keeps nobody else from having one. */
+static void test_full_disk(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.nodes[3].may_sit = true;
+    change(&w.nodes[3], true, false);
+    w.nodes[2].fails = true;
+    for (unsigned i = 0; i < 15; i++) {
+        const struct council_view v = view();
+        const struct council_step next = council_next(&v);
+        if (next.act != COUNCIL_UNSEATS) {
+            act(next);
+        }
+        w.now_ms += SECOND;
+    }
+    assert_int_not_equal(w.nodes[3].seat, 0);
+    assert_int_equal(w.member_count, 3);
+}
+
+/* All were off, and two are back: they know nothing of the third, but its slice needs them. */
+static void test_back_without_the_third(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    struct council_view v = view();
+    v.node_count = 2;
+    v.began_ms = v.now_ms;
+    assert_true(council_together(&v, true));
+    v.now_ms += COUNCIL_HOME_MS;
+    assert_false(council_together(&v, true));
+    v.absent = 1;
+    assert_true(council_together(&v, true));
 }
 
 static void test_what_an_entry_waits_for(void **state)
@@ -317,10 +368,14 @@ static void test_what_an_entry_waits_for(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names), cmocka_unit_test(test_switched_off),
-        cmocka_unit_test(test_dead_then_off), cmocka_unit_test(test_clusters),
-        cmocka_unit_test(test_what_an_entry_waits_for)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
+                                       cmocka_unit_test(test_switched_off),
+                                       cmocka_unit_test(test_dead_then_off),
+                                       cmocka_unit_test(test_clusters),
+                                       cmocka_unit_test(test_alive_without_a_member),
+                                       cmocka_unit_test(test_full_disk),
+                                       cmocka_unit_test(test_back_without_the_third),
+                                       cmocka_unit_test(test_what_an_entry_waits_for)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

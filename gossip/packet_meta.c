@@ -1,0 +1,155 @@
+/* packet_meta - what a member says of itself, as it stands in a claim. */
+#include <string.h>
+
+#include "gossip/packet.h"
+
+enum {
+    META_TLS = 1 << 0,
+    META_SERVING = 1 << 1,
+    META_ROLES_SHIFT = 4,
+    META_HTTPS = 1 << 0, /* of the extension's bits */
+    META_RUNS = 1 << 1,
+    META_SHARES = 1 << 2,
+    META_EXTENSION_SIZE = 3,
+    META_MAY_SIT = 1 << 0, /* of the bits about seats */
+    META_LOGS_TOGETHER = 1 << 1,
+    META_SYNC_SHIFT = 2,
+    META_SEAT_SIZE = 5,
+    META_MEMBER_FAILS = 1 << 0, /* of the bits behind the seat */
+    META_HANDS_OVER = 1 << 1,
+};
+
+static bool text_ok(const char *text, size_t max)
+{
+    size_t size = strnlen(text, max);
+
+    for (size_t i = 0; i < size; i++) {
+        if (text[i] < ' ' || text[i] > '~') {
+            return false;
+        }
+    }
+    return size < max;
+}
+
+bool packet_meta_ok(const struct gossip_meta *meta)
+{
+    return meta->address.port != 0 && meta->slice_count <= GOSSIP_SLICES_MAX &&
+           text_ok(meta->region, sizeof meta->region) && text_ok(meta->note, sizeof meta->note);
+}
+
+static bool has_env_key(const struct gossip_meta *m)
+{
+    static const uint8_t none[GOSSIP_ENV_KEY_SIZE];
+
+    return memcmp(m->env_key, none, sizeof none) != 0;
+}
+
+static bool has_seat(const struct gossip_meta *m)
+{
+    return m->may_sit || m->logs_together || m->seat != 0;
+}
+
+/* Behind the note stands what came with newer versions: each reader leaves alone what is behind all
+ * that it knows, so whatever is told has all before it. */
+void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
+{
+    fly_put_bytes(w, m->address.ip, sizeof m->address.ip);
+    fly_put_u16(w, m->address.port);
+    fly_put_u16(w, m->rpc_port);
+    fly_put_u16(w, m->pub_port);
+    fly_put_u8(w, (uint8_t)((m->tls ? META_TLS : 0) | (m->serving ? META_SERVING : 0) |
+                            (m->roles & NODE_ROLE_ALL) << META_ROLES_SHIFT));
+    fly_put_string8(w, m->region);
+    fly_put_u32(w, m->software);
+    fly_put_u8(w, m->slice_count);
+    for (unsigned i = 0; i < m->slice_count; i++) {
+        fly_put_u32(w, m->slices[i].tag);
+        fly_put_u64(w, m->slices[i].epoch);
+    }
+    fly_put_string8(w, m->note);
+    if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || has_seat(m)) {
+        fly_put_u16(w, m->http_port);
+        fly_put_u8(w, (uint8_t)((m->https && m->http_port != 0 ? META_HTTPS : 0) |
+                                (m->runs ? META_RUNS : 0) | (m->shares ? META_SHARES : 0)));
+    }
+    if (m->nng_port != 0 || (m->runs && has_env_key(m)) || has_seat(m)) {
+        fly_put_u16(w, m->nng_port);
+    }
+    if ((m->runs && has_env_key(m)) || has_seat(m)) {
+        fly_put_bytes(w, m->env_key, sizeof m->env_key);
+    }
+    if ((m->runs && has_env_key(m) && m->names_port != 0) || has_seat(m)) {
+        fly_put_u16(w, m->names_port);
+    }
+    if (has_seat(m)) {
+        fly_put_u8(w, (uint8_t)((m->may_sit ? META_MAY_SIT : 0) |
+                                (m->logs_together ? META_LOGS_TOGETHER : 0) |
+                                m->sync_ms / GOSSIP_SYNC_STEP_MS << META_SYNC_SHIFT));
+        fly_put_u32(w, m->seat);
+    }
+    if (has_seat(m) && (m->member_fails || m->hands_over)) {
+        fly_put_u8(w, (uint8_t)((m->member_fails ? META_MEMBER_FAILS : 0) |
+                                (m->hands_over ? META_HANDS_OVER : 0)));
+    }
+}
+
+bool packet_meta_same(const struct gossip_meta *a, const struct gossip_meta *b)
+{
+    uint8_t bytes_a[PACKET_CLAIM_MAX];
+    uint8_t bytes_b[PACKET_CLAIM_MAX];
+    struct fly_writer wa = fly_writer_over(bytes_a, sizeof bytes_a);
+    struct fly_writer wb = fly_writer_over(bytes_b, sizeof bytes_b);
+
+    packet_meta_put(&wa, a);
+    packet_meta_put(&wb, b);
+    return wa.size == wb.size && memcmp(bytes_a, bytes_b, wa.size) == 0;
+}
+
+bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
+{
+    fly_get_copy(r, m->address.ip, sizeof m->address.ip);
+    m->address.port = fly_get_u16(r);
+    m->rpc_port = fly_get_u16(r);
+    m->pub_port = fly_get_u16(r);
+    uint8_t bits = fly_get_u8(r);
+    m->tls = (bits & META_TLS) != 0;
+    m->serving = (bits & META_SERVING) != 0;
+    m->roles = (uint32_t)bits >> META_ROLES_SHIFT;
+    fly_get_string8(r, m->region, sizeof m->region);
+    m->software = fly_get_u32(r);
+    m->slice_count = fly_get_u8(r);
+    if (r->failed || m->slice_count > GOSSIP_SLICES_MAX) {
+        return false;
+    }
+    for (unsigned i = 0; i < m->slice_count; i++) {
+        m->slices[i].tag = fly_get_u32(r);
+        m->slices[i].epoch = fly_get_u64(r);
+    }
+    fly_get_string8(r, m->note, sizeof m->note);
+    if (r->failed || fly_reader_left(r) > PACKET_CLAIM_EXTENSION_MAX) {
+        return false;
+    }
+    if (fly_reader_left(r) >= META_EXTENSION_SIZE) {
+        m->http_port = fly_get_u16(r);
+        bits = fly_get_u8(r);
+        m->https = m->http_port != 0 && (bits & META_HTTPS) != 0;
+        m->runs = (bits & META_RUNS) != 0;
+        m->shares = (bits & META_SHARES) != 0;
+        m->nng_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0; /* the rest is newer */
+    }
+    if (fly_reader_left(r) >= sizeof m->env_key) {
+        fly_get_copy(r, m->env_key, sizeof m->env_key);
+        m->names_port = fly_reader_left(r) >= 2 ? fly_get_u16(r) : 0;
+    }
+    if (fly_reader_left(r) >= META_SEAT_SIZE) {
+        bits = fly_get_u8(r);
+        m->may_sit = (bits & META_MAY_SIT) != 0;
+        m->logs_together = (bits & META_LOGS_TOGETHER) != 0;
+        m->sync_ms = (uint16_t)((bits >> META_SYNC_SHIFT) * GOSSIP_SYNC_STEP_MS);
+        m->seat = fly_get_u32(r);
+        bits = has_seat(m) && fly_reader_left(r) > 0 ? fly_get_u8(r) : 0;
+        m->member_fails = (bits & META_MEMBER_FAILS) != 0;
+        m->hands_over = (bits & META_HANDS_OVER) != 0;
+    }
+    return packet_meta_ok(m);
+}
