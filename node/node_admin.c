@@ -224,6 +224,9 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     for (uint32_t i = 0; i < count; i++) {
         pointers[i] = &order[i]->pb;
     }
+    char copies[SEATING_SUMMARY_SIZE];
+    seating_summary(&n->directory, copies);
+    reply.copies = copies;
     reply.n_members = count;
     reply.members = pointers;
     rpc_call_reply(call, &reply.base);

@@ -329,6 +329,9 @@ static void fill_member(const struct node_dash *d, const struct gossip_member *m
     (void)fly_copy_string(out->address, sizeof out->address, strstr(url, "://") + 3);
     (void)snprintf(out->version, sizeof out->version, "%u.%u.%u", v >> 16, v >> 8 & 0xff, v & 0xff);
     (void)fly_copy_string(out->note, sizeof out->note, m->meta.note);
+    if (out->note[0] == '\0' && m->meta.serving && m->meta.address.port != 0) { /* not `dev` */
+        (void)fly_copy_string(out->note, sizeof out->note, seating_note(m));
+    }
     for (uint8_t i = 0; i < m->meta.slice_count && i < FLY_ARRAY_COUNT(out->slices); i++) {
         out->slices[out->slice_count++] = (struct dash_member_slice){
             .tag = m->meta.slices[i].tag, .epoch = m->meta.slices[i].epoch};

@@ -177,7 +177,10 @@ int command_members(int argc, char **argv)
             }
             command_put_json_lines(array);
         } else {
+            char copies[RPC_TEXT_SIZE];
             put_table(message->members, message->n_members, wide);
+            text_clean(message->copies, copies, sizeof copies);
+            (void)printf("%s%s", copies, copies[0] != '\0' ? "\n" : "");
         }
     }
     rpc_reply_fini(&reply);

@@ -11,7 +11,7 @@
 #include "node/links/answer.h"
 #include "proto/base/check.h"
 
-enum { SUMMARY_SIZE = 512, NAMES_SIZE = 200 };
+enum { NAMES_SIZE = 200 };
 
 struct replicas_message {
     Fly__V1__ReplicasReply pb;
@@ -25,7 +25,7 @@ struct replicas_message {
     size_t led;               /* of those */
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
-    char summary[SUMMARY_SIZE];
+    char summary[SEATING_SUMMARY_SIZE];
 };
 
 static void add_name(char out[static NAMES_SIZE], const char *name)
@@ -90,6 +90,9 @@ static void sum_up(struct replicas_message *m)
                 " Three nodes with etcd keep copies for each other: apt install etcd-server on %s.",
                 m->without);
         }
+    } else if (all == 0 && m->led > 0) {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Slices are in an etcd of yours: any peer may die while that answers.");
     } else if (m->silent[0] == '\0' && m->led == 0) {
         (void)snprintf(m->summary, sizeof m->summary,
                        "Slices wait: nodes with copies must come back, for only %zu %s there.",
@@ -108,7 +111,8 @@ static void sum_up(struct replicas_message *m)
     }
 }
 
-void replicas_show(const struct directory *directory, struct rpc_call *call)
+/* To be freed. */
+static struct replicas_message *gather(const struct directory *directory)
 {
     struct replicas_message *m = calloc(1, sizeof *m);
 
@@ -122,8 +126,37 @@ void replicas_show(const struct directory *directory, struct rpc_call *call)
     }
     sum_up(m);
     m->pb.summary = m->summary;
+    return m;
+}
+
+void replicas_show(const struct directory *directory, struct rpc_call *call)
+{
+    struct replicas_message *m = gather(directory);
+
     rpc_call_reply(call, &m->pb.base);
     free(m);
+}
+
+void seating_summary(const struct directory *directory, char out[static SEATING_SUMMARY_SIZE])
+{
+    struct replicas_message *m = gather(directory);
+
+    (void)fly_copy_string(out, SEATING_SUMMARY_SIZE,
+                          m->pb.n_slices > 1 || m->together > 0 ? m->summary : "");
+    free(m);
+}
+
+const char *seating_note(const struct gossip_member *m)
+{
+    if (!seats_count(m) || m->state == GOSSIP_LEFT) {
+        return "";
+    }
+    if (!m->meta.shares) {
+        return "its slice has no copy";
+    }
+    return m->meta.seat == 0                         ? "others keep copies of its slice"
+           : seats_lives(m) && !m->meta.member_fails ? "keeps a copy of all slices"
+                                                     : "its copy of all slices is missing";
 }
 
 void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call)

@@ -51,6 +51,11 @@ bool seating_call(struct seating *s, const struct directory *directory, uint32_t
                   struct rpc_call *call);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
+/* For people: what may die, and what is in the way; empty with only one peer. */
+enum { SEATING_SUMMARY_SIZE = 512 };
+void seating_summary(const struct directory *directory, char out[static SEATING_SUMMARY_SIZE]);
+/* The same of one node. */
+const char *seating_note(const struct gossip_member *m);
 /* It has a member. NULL is fine. */
 bool seating_sits(const struct seating *s);
 /* The node stops: true until it can do so without harm to the others. NULL is fine. */

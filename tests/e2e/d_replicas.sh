@@ -8,6 +8,8 @@ own_etcd
 
 step "three peers and an edge"
 three_peers
+expect_exit 0 flyrpc members
+expect_text "$out" "Each node keeps its slice alone"
 
 step "launches go on while their logs move"
 launches() {
@@ -31,6 +33,8 @@ expect_json "length == $vms"
 step "it is said who has copies; and logs go home when somebody wants that"
 expect_exit 0 flyrpc replicas --json
 expect_json '(.replicas | length) == 3 and all(.slices[]; .together) and .summary == "Any one node may die."'
+expect_exit 0 flyrpc members
+expect_text "$out" "Any one node may die."
 expect_exit 1 flyrpc replicas local
 expect_text "$err" "node p1 decides about copies, at tcp://127.0.0.1:${node_port[p1]}"
 expect_exit 0 flyrpc replicas local --addr "tcp://127.0.0.1:${node_port[p1]}"

@@ -69,7 +69,7 @@
         <tr data-member={member.name}>
           <td><a class="name" href="/members?q={member.name}">{member.name}</a> {#if member.self}<span class="muted">this node</span>{/if}</td>
           <td><span class="tag" class:loud={look.tone === 'bad' || look.tone === 'warn'}><Shape tone={look.tone} />{look.word}{member.state === 'dead' && member.sinceMs > 0 ? ` for ${age(live.now - member.sinceMs)}` : ''}</span></td>
-          <td class="wide muted">{does(member.roles, member.runs)}</td>
+          <td class="wide muted">{does(member.roles, member.runs)}{member.note !== '' ? `; ${member.note}` : ''}</td>
           <td class="wide">{#if member.region !== ''}<a href="/machines?region={member.region}">{member.region}</a>{:else}–{/if}</td>
           <td class="wide mono">{member.address || '–'}</td>
           <td class="right numbers muted">{member.self ? 'itself' : `${member.state === 'dead' && member.rttUs > 0 ? 'last ' : ''}${rtt(member.rttUs)}`}</td>
