@@ -189,11 +189,13 @@ static int open_log(const struct member *m)
     return fd;
 }
 
-/* The data of other seats goes first: they are none any more. */
+/* What other seats have left goes first: they are none any more. A member ends with its node, and at
+ * once: one that took its time would remove the sockets of the next. */
 static const char script[] =
-    "for old in *-*/; do [ \"$old\" = \"$1/\" ] || rm -rf -- \"$old\"; done\n"
+    "for old in *-*/; do old=${old%/}\n"
+    "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "shift\n"
-    "[ $# -eq 0 ] || exec setpriv --pdeathsig TERM \"$@\"\n";
+    "[ $# -eq 0 ] || exec setpriv --pdeathsig KILL \"$@\"\n";
 
 static int run(struct member *m, int log)
 {

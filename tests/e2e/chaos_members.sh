@@ -95,7 +95,6 @@ fault_lost() {
     state=$(node_state "$node")
     member=$(pgrep -P "$(node_process "$node")" -x etcd)
     node_kill "$node"
-    [ -z "$member" ] || kill -KILL "$member" 2>/dev/null
     member_gone() { ! process_mark "${member:-0}" >/dev/null; }
     wait_for 30 "its member to end" member_gone
     if [ $((RANDOM % 2)) -eq 0 ]; then
