@@ -402,6 +402,9 @@ void *chaos_client_run(void *user)
     struct chaos_client *c = user;
 
     while (take_turn(c)) {
+        while (c->aside_count > 1) { /* their VMs would fill the regions */
+            settle(c, &c->aside[--c->aside_count]);
+        }
         if (!failed(c)) {
             launch(c);
         }
