@@ -51,7 +51,9 @@ static void on_move(uv_timer_t *timer)
         h->writes = true;
         h->write.data = h;
         FLY_CHECK(uv_queue_work(h->config.loop, &h->write, host_write_home, on_written) == 0);
-    } else if (host_note(h, true)) {
+    } else {
+        h->moves = host_note(h, true);
+        h->moving_term = h->moves ? h->moving_term : 0; /* else the folder is opened again */
         close_log(h);
     }
 }

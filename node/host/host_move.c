@@ -12,6 +12,7 @@
 #include "node/host/home.h"
 #include "node/host/host_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/log.h"
 
 enum fly_status host_find_log(struct host *h, struct fly_error *error)
 {
@@ -43,13 +44,17 @@ bool host_note(struct host *h, bool under_way)
                        strcmp(h->moved.servers, h->config.etcd_servers) == 0)) {
         return true;
     }
-    h->moved = (struct moved){.tag = h->config.tag, .under_way = under_way};
-    (void)fly_copy_string(h->moved.servers, sizeof h->moved.servers, h->config.etcd_servers);
-    if (moved_write(h->config.dir, &h->moved, &error) == FLY_OK) {
-        return true;
+    struct moved note = {.tag = h->config.tag, .under_way = under_way};
+    (void)fly_copy_string(note.servers, sizeof note.servers, h->config.etcd_servers);
+    const bool written = moved_write(h->config.dir, &note, &error) == FLY_OK;
+    if (!written) {
+        fly_log_warn("slice.stays", F_STR("error", error.text),
+                     F_STR("effect", under_way ? "its log moves later" : "its log is in etcd"));
     }
-    host_die(h, &error);
-    return false;
+    if (written || !under_way) { /* the earlier note has etcd asked first, too */
+        h->moved = note;
+    }
+    return written;
 }
 
 bool host_take_state(struct host *h)
@@ -111,7 +116,10 @@ enum host_way host_way(struct host *h)
     if (empty && (!h->together || (!moves && h->moved.under_way))) {
         return HOST_IS_BACK;
     }
-    return !h->together ? HOST_GOES : host_note(h, false) ? HOST_STAYS : HOST_DIES;
+    if (h->together) {
+        (void)host_note(h, false);
+    }
+    return h->together ? HOST_STAYS : HOST_GOES;
 }
 
 bool host_shares(const struct host *h)

@@ -65,11 +65,10 @@ enum host_way {
     HOST_STAYS,   /* the log is where it belongs */
     HOST_GOES,    /* to the other place, with its state */
     HOST_IS_BACK, /* etcd has nothing of it: the folder counts */
-    HOST_DIES,    /* host_die was called */
 };
 /* What who leads does before it says anything. */
 enum host_way host_way(struct host *h);
-/* Notes that the log is in etcd from now on, or soon. False: host_die was called. */
+/* Notes that the log is in etcd from now on, or soon. False: the disk did not take that. */
 bool host_note(struct host *h, bool under_way);
 /* Etcd has the log no more. False: host_die was called. */
 bool host_came_home(struct host *h);

@@ -56,10 +56,14 @@ settle() { # settle local|together - by who decides, the first node
     wait_for 60 "logs to go $1" settled "$1"
 }
 
-fault_home() {
+fault_home() { # on the way back one disk may be full
+    local state=
+    [ "$place" = loopback ] || [ $((RANDOM % 2)) -eq 0 ] || state=$(node_state "$(pick "${peers[@]:1}")")
     settle local
     some_time 0 "$longest"
+    [ -z "$state" ] || fill_disk "$state"
     settle together
+    [ -z "$state" ] || { sleep 4 && rm "$state"/filler*; }
 }
 
 fault_restart() {
