@@ -318,12 +318,16 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
                                            .meta = n->meta,
                                            .group = n->identity.group,
                                            .timing = gossip_timing_lan()};
+    if (n->seating != NULL) { /* or its first word would be that it has lost its seat */
+        seating_tell(n->seating, &config.gossip.meta);
+    }
     memcpy(config.gossip.ca, n->identity.record.ca, NODE_KEY_SIZE);
     enum fly_status status = gossip_thread_create(&n->gossip, &config, error);
     sodium_memzero(&config.gossip.keys, sizeof config.gossip.keys);
     if (status == FLY_OK) {
         n->meta.address.port = gossip_thread_port(n->gossip);
-        n->told = n->meta;
+        n->told = config.gossip.meta;
+        n->told.address = n->meta.address;
         n->renewing = renewing_create(&n->identity, n->gossip);
     }
     return status;

@@ -89,7 +89,8 @@ static bool is_lost(const struct council_view *v, const struct council_member *m
     if (n == NULL) { /* gossip has forgotten it */
         return for_long(v, v->strange_ms, COUNCIL_GONE_MS);
     }
-    return n->left || (n->lives ? !runs(v, m) && for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
+    return n->left || (n->lives ? !runs(v, m) && for_long(v, n->since_ms, COUNCIL_BACK_MS) &&
+                                      for_long(v, v->strange_ms, COUNCIL_STRANGE_MS)
                                 : for_long(v, n->since_ms, COUNCIL_GONE_MS));
 }
 
