@@ -141,6 +141,20 @@ static void put_table(Fly__V1__Member *const *members, size_t count, bool wide)
     put_notes(members, count);
 }
 
+/* In lines of at most 80 columns. */
+static void put_paragraph(const char *text)
+{
+    char clean[RPC_TEXT_SIZE];
+
+    text_clean(text, clean, sizeof clean);
+    for (const char *at = clean; *at != '\0'; at += strspn(at, " ")) {
+        const char *space = strlen(at) > 80 ? memrchr(at, ' ', 81) : NULL;
+        const size_t size = space != NULL ? (size_t)(space - at) : strlen(at);
+        (void)printf("%.*s\n", (int)size, at);
+        at += size;
+    }
+}
+
 int command_members(int argc, char **argv)
 {
     bool wide = false;
@@ -177,10 +191,8 @@ int command_members(int argc, char **argv)
             }
             command_put_json_lines(array);
         } else {
-            char copies[RPC_TEXT_SIZE];
             put_table(message->members, message->n_members, wide);
-            text_clean(message->copies, copies, sizeof copies);
-            (void)printf("%s%s", copies, copies[0] != '\0' ? "\n" : "");
+            put_paragraph(message->copies);
         }
     }
     rpc_reply_fini(&reply);
