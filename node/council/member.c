@@ -189,8 +189,8 @@ static int open_log(const struct member *m)
     return fd;
 }
 
-/* What other seats have left goes first: they are none any more. A member ends with its node, and at
- * once: one that took its time would remove the sockets of the next. */
+/* What other seats have left goes first: they are none any more. A member ends with its node, and
+ * at once: one that took its time would remove the sockets of the next. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
