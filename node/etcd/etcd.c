@@ -3,12 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "kv.pb-c.h"
 #include "node/etcd/h2.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/base/log.h"
 
-enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256 };
+enum { PAUSE_MS = 100, COPIES_MAX = 8, TROUBLE_SIZE = 256, SEEK_ANSWERS = 128 };
 
 struct request {
     struct fly_list node; /* of etcd.requests: first */
@@ -42,6 +43,9 @@ struct etcd {
     uint64_t received; /* when somebody doubted last, */
     int64_t heard_ms;  /* and since when it was so much */
     int64_t slow_ms;   /* what its disks may take */
+    uint64_t answers;  /* since the server was asked whether it leads */
+    unsigned misses;   /* servers in a row that did not */
+    bool seeking;      /* the connection is closed for that */
     char trouble[TROUBLE_SIZE];
     bool closing;
     void (*closed)(void *user);
@@ -243,6 +247,36 @@ static void again_soon(struct etcd *e)
     }
 }
 
+static void on_status(void *user, enum fly_status status, const char *text, struct fly_bytes reply)
+{
+    struct etcd *e = user;
+    Etcdserverpb__StatusResponse *r =
+        status == FLY_OK ? etcdserverpb__status_response__unpack(NULL, reply.size, reply.data)
+                         : NULL;
+
+    (void)text;
+    if (r == NULL) {
+        return;
+    }
+    e->seeking = r->header != NULL && r->leader != 0 && r->leader != r->header->member_id;
+    e->misses = e->seeking ? e->misses + 1 : 0;
+    etcdserverpb__status_response__free_unpacked(r, NULL);
+    if (e->seeking) {
+        h2_close(e->h2, "it does not lead");
+    }
+}
+
+/* A follower passes every write on to its leader, so the next server is tried; ever more seldom
+ * while none leads that can be reached. */
+static void seek_leader(struct etcd *e)
+{
+    if (e->count > 1 && !e->closing && (++e->answers >> (e->misses / e->count)) >= SEEK_ANSWERS) {
+        e->answers = 0;
+        etcd_call(e, "/etcdserverpb.Maintenance/Status", (struct fly_bytes){.size = 0}, on_status,
+                  e);
+    }
+}
+
 static void on_answered(void *user, uint64_t number, enum fly_status status, const char *text,
                         struct fly_bytes reply)
 {
@@ -277,6 +311,7 @@ static void on_answered(void *user, uint64_t number, enum fly_status status, con
             copy.answered(copy.user, copy.id, reply);
         }
         request_free(r);
+        seek_leader(e);
         return;
     }
 }
@@ -324,7 +359,10 @@ static void on_closed(void *user, const struct fly_error *why)
         uv_close((uv_handle_t *)&e->again, free_all);
         return;
     }
-    trouble(e, why->text);
+    if (!e->seeking) {
+        trouble(e, why->text);
+    }
+    e->seeking = false;
     for (struct fly_list *at = e->requests.next; at != &e->requests;) {
         struct request *r = (struct request *)at;
         at = at->next;

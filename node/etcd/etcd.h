@@ -1,5 +1,6 @@
 /*
- * etcd - transactions on an etcd cluster: one connection, to whichever of its servers answers.
+ * etcd - transactions on an etcd cluster: one connection, to whichever of its servers answers,
+ * and in time to the one that leads.
  *
  * A request is sent until it has an answer: again after an error, and to the next server when a
  * connection breaks or nothing comes. So it may happen more than once, and must say when it may.

@@ -42,6 +42,23 @@ peer start_member --etcd "$etcd_urls"
 expect_exit 0 flyrpc list --json
 expect_json 'map(.id) | sort == ($ids | split(" ") | sort)' --arg ids "$vm $second $third"
 
+step "in time it speaks to the server that leads"
+figure() { curl -s "$1/metrics" | awk -v name="$2" '$1 ~ name { sum += $2 } END { print sum + 0 }'; }
+order=()
+for url in "${etcd_client[@]}"; do
+    if [ "$(figure "$url" '^etcd_server_is_leader$')" -eq 1 ]; then order+=("$url"); else order=("$url" "${order[@]}"); fi
+done
+transactions() { figure "${order[2]}" '^grpc_server_handled_total.*"Txn"'; }
+stop_node a
+before=$(transactions)
+etcd_urls=${order[0]},${order[1]},${order[2]}
+peer start_member --etcd "$etcd_urls"
+leader_asked() {
+    for _ in {1..50}; do expect_exit 0 launch --key first; done
+    [ "$(transactions)" -gt "$before" ]
+}
+wait_for 120 "the leader to be asked" leader_asked
+
 step "without a majority nothing is said that may be wrong; with one again it goes on"
 etcd_kill 0 1
 expect_exit 75 launch --key fourth --timeout 3s
