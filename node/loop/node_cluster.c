@@ -11,7 +11,7 @@
 
 #include "gossip/packet.h"
 #include "node/links/answer.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 

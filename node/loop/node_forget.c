@@ -1,4 +1,4 @@
-#include "node/node_forget.h"
+#include "node/loop/node_forget.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/folder/renewal.h"
 #include "node/links/answer.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"

@@ -11,17 +11,16 @@
 
 #include "node/front/front_failover.h"
 #include "node/links/answer.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
 enum {
-    EACH = 2,                  /* standbys of a slice */
-    SOFTWARE_SEATING = 9 << 8, /* nodes from 0.9.0 on know of their own etcd */
-    STEP_MS = 400,             /* the second one waits for the first */
-    SILENT_MS = 1100,          /* a heartbeat of its events is missing */
-    AGAIN_MS = 10000,          /* who lives, though it seems gone from here, is not fought */
-    MOVE_MS = 5000,            /* for a move that a person asked for */
+    EACH = 2,         /* standbys of a slice */
+    STEP_MS = 400,    /* the second one waits for the first */
+    SILENT_MS = 1100, /* a heartbeat of its events is missing */
+    AGAIN_MS = 10000, /* who lives, though it seems gone from here, is not fought */
+    MOVE_MS = 5000,   /* for a move that a person asked for */
 };
 
 static uint64_t score(const struct node_id *id, uint32_t tag)
@@ -50,66 +49,6 @@ static uint32_t rank(const struct node *n, uint32_t tag)
                   score(&m->credential.id, tag) < own;
     }
     return before;
-}
-
-/* --- the nodes' own etcd --- */
-
-static bool leads_root(void *user)
-{
-    const struct node *n = user;
-
-    return router_owner(n->router, n->identity.record.root_tag) != NULL;
-}
-
-static void read_again(void *user)
-{
-    struct node *n = user;
-
-    if (n->host != NULL) {
-        host_read_again(n->host);
-    }
-    for (size_t i = 0; i < STANDBYS_MAX; i++) {
-        if (n->standbys[i].host != NULL && !n->standbys[i].closing) {
-            host_read_again(n->standbys[i].host);
-        }
-    }
-}
-
-static bool all_know(void *user)
-{
-    const struct node *n = user;
-
-    return front_older_than(n->front, SOFTWARE_SEATING) == NULL;
-}
-
-static void on_ring(void *user)
-{
-    struct node *n = user;
-
-    if (!atomic_exchange(&n->execs_rung, true)) {
-        (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_EXECS, NULL);
-    }
-}
-
-enum fly_status node_make_seating(struct node *n, struct fly_error *error)
-{
-    const struct seating_config config = {.loop = &n->loop,
-                                          .state = n->config->state,
-                                          .members =
-                                              (uint32_t)strtoul(n->config->members, NULL, 10),
-                                          .node = n->identity.credential.id,
-                                          .tag = n->tag,
-                                          .root_tag = n->identity.record.root_tag,
-                                          .directory = &n->directory,
-                                          .links = n->links,
-                                          .host = &n->host,
-                                          .leads_root = leads_root,
-                                          .read_again = read_again,
-                                          .all_know = all_know,
-                                          .ring = on_ring,
-                                          .user = n};
-
-    return seating_create(&n->seating, &config, &n->etcd, error);
 }
 
 /* --- the host's hooks --- */
@@ -178,7 +117,7 @@ static void on_closed(void *user)
     router_attach(n->router, s->tag, NULL);
     *s = (struct standby){.tag = 0};
     n->standby_count--;
-    FLY_CHECK(uv_timer_start(&n->timer, n->timer.timer_cb, 0, 0) == 0); /* it may wait for this */
+    node_turn_in(n, 0); /* it may wait for this */
 }
 
 static void leave(struct standby *s)

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "node/host/ticket.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/wire/vmid.h"

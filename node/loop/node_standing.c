@@ -12,7 +12,7 @@
 #include "node/front/front_parts.h"
 #include "node/host/ticket.h"
 #include "node/links/slice_wire.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -4,7 +4,7 @@
  */
 #include "node/front/front_failover.h"
 #include "node/host/ticket.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/log.h"
 #include "proto/wire/failover.h"
 

@@ -1,9 +1,6 @@
 /*
- * node_parts - the insides of a node: node.c (the loop and its phases), node_post.c (pollers'
- * threads), node_open.c (what is made before the loop runs), node_cluster.c (other nodes),
- * node_agent.c (what runs on this machine), node_launch.c (what is to run there), node_standing.c
- * (whether the slice here may speak), node_standby.c (slices whose nodes are gone) and
- * node_builtin.c (what the RPC layer answers).
+ * node_parts - the insides of a node, which the files node_*.c share. What each of them offers to
+ * the others stands at the end, under its name.
  */
 #ifndef FLY_NODE_NODE_PARTS_H
 #define FLY_NODE_NODE_PARTS_H
@@ -38,11 +35,12 @@
 #include "node/links/mailbox.h"
 #include "node/links/router.h"
 #include "node/links/streams.h"
+#include "node/loop/node_dash.h"
+#include "node/loop/node_forget.h"
 #include "node/names/ingress.h"
-#include "node/node_dash.h"
-#include "node/node_forget.h"
 #include "node/slice/standing.h"
 #include "node/tunnel/tunnel.h"
+#include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/door/door.h"
 #include "proto/feed/feed.h"
@@ -245,6 +243,27 @@ static inline int64_t node_into_round_ms(struct owner_now now, int64_t period_ms
     return (now.wall_ms + EARLY_MS) % period_ms - EARLY_MS;
 }
 
+/* The next turn comes after so long at the latest. */
+static inline void node_turn_in(struct node *n, uint64_t ms)
+{
+    FLY_CHECK(uv_timer_start(&n->timer, n->timer.timer_cb, ms, 0) == 0);
+}
+
+/* node_loop.c */
+void node_open_loop(struct node *n);
+void node_run_loop(struct node *n); /* to its end */
+void node_pass_time(struct node *n, struct owner_now now);
+
+/* node_mail.c. True: there is more, or has come meanwhile: no letter will wake the loop for it. */
+bool node_take_mail(struct node *n, struct owner_now now);
+
+/* node_stop.c, in the order of phases. */
+void node_begin_drain(struct node *n);
+void node_begin_close(struct node *n);
+void node_let_go_of_logs(struct node *n);
+void node_let_go(struct node *n);
+void node_free(struct node *n);
+
 /* node_open.c: each step needs the ones before it. */
 /* Once the roles are known, before anything listens. */
 void node_share_descriptors(struct node *n);
@@ -353,9 +372,10 @@ void node_standing_forgotten(struct node *n, const char *who);
 void node_standing_loss(struct node *n, const struct owner_answer *answer, struct owner_now now);
 void node_serve_seen(struct node *n, struct rpc_call *call);
 
-/* node_standby.c. The nodes' own etcd, before the slice is opened. */
+/* node_seating.c. Before the slice is opened. */
 enum fly_status node_make_seating(struct node *n, struct fly_error *error);
-/* Every half second, and whenever members changed. */
+
+/* node_standby.c. Every half second, and whenever members changed. */
 void node_standby_look(struct node *n, int64_t now_ms);
 front_lead node_standby_lead;
 /* Of how many slices. */

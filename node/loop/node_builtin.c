@@ -9,7 +9,7 @@
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/work.rpc.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 
 /* Of a service only its name and its description count here: the loop answers its calls. */

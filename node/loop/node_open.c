@@ -11,7 +11,7 @@
 
 #include "dash/dash.h"
 #include "node/inventory/bring.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"

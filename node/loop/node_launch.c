@@ -7,7 +7,7 @@
 
 #include "fly/v1/slice.pb-c.h"
 #include "node/images/fetch.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/wire/failover.h"

@@ -8,7 +8,7 @@
 
 #include "node/links/answer.h"
 #include "node/links/peer.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

@@ -1,4 +1,4 @@
-#include "node/node_dash.h"
+#include "node/loop/node_dash.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "dash/dash.h"
 #include "node/folder/sessions.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

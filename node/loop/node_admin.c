@@ -10,7 +10,7 @@
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/links/answer.h"
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"

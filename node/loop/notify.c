@@ -4,7 +4,7 @@
  */
 #include <stdio.h>
 
-#include "node/node_parts.h"
+#include "node/loop/node_parts.h"
 #include "proto/base/program.h"
 
 enum state {

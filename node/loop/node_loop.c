@@ -1,0 +1,255 @@
+/* node_loop - a turn: every part does what is due, and the node moves on from phase to phase. */
+#include <malloc.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/join/founding.h"
+#include "node/loop/node_parts.h"
+#include "proto/base/check.h"
+#include "proto/base/log.h"
+#include "proto/rpc/batch.h"
+
+static void serving(struct node *n)
+{
+    n->phase = SERVING;
+    fly_log_info("node.serving", F_STR("rpc", rpc_server_url(n->server, 0)),
+                 F_STR("http", n->dash != NULL ? node_dash_url(n) : "off"), F_STR("node", n->name),
+                 F_STR("cluster", n->identity.record.id));
+    if (n->run == NULL && strcmp(n->config->log_format, "text") == 0) {
+        founding_say_dev(n->config->state, rpc_server_url(n->server, 0),
+                         n->dash != NULL ? node_dash_url(n) : NULL);
+    }
+}
+
+/* In dev the door opens when there is something behind it; in a cluster others must get in before,
+ * to be told that it is not yet. */
+static void begin_serving(struct node *n)
+{
+    struct fly_error error;
+
+    if (n->server == NULL && node_listen(n, &error) != FLY_OK) {
+        fly_log_error("rpc.refused", F_STR("error", error.text));
+        n->exit_code = 1;
+        node_begin_drain(n);
+        return;
+    }
+    serving(n);
+}
+
+static void step_inventory(struct node *n, struct owner_now now)
+{
+    if (n->reconcile.active && reconcile_step(&n->reconcile, now)) {
+        n->reconcile.active = false;
+        fly_log_info("inventory.applied", F_U64("added", n->reconcile.added),
+                     F_U64("resized", n->reconcile.resized), F_U64("removed", n->reconcile.removed),
+                     F_U64("refused", n->reconcile.refused));
+        n->inventory_applied = true;
+    }
+}
+
+static void step_phase(struct node *n, struct owner_now now)
+{
+    bool may_speak = node_standing_turn(n, now);
+
+    if (n->run == NULL) {
+        front_open(n->front); /* `dev` is all the cluster there is */
+    }
+    if (may_speak && !n->inventory_applied && !n->reconcile.active && host_owner(n->host) != NULL) {
+        reconcile_begin(&n->reconcile, &n->inventory, n->host);
+        n->reconcile.keep_cordons = true;
+    }
+    if (may_speak) {
+        step_inventory(n, now);
+    }
+    node_agent_turn(n, may_speak);
+    node_programs_turn(n, now);
+    if (n->phase == STARTING && (n->tag != 0 ? n->inventory_applied : atomic_load(&n->settled))) {
+        begin_serving(n);
+    }
+    if (atomic_load(&n->twin) && n->phase < DRAINING) {
+        fly_log_error("node.twin",
+                      F_STR("error", "another process with this state folder's identity "
+                                     "is alive: the folder was copied"));
+        n->exit_code = 1;
+        node_begin_drain(n);
+    }
+    if (n->phase == DRAINING && (front_idle(n->front) || now.boot_ms >= n->drain_until_ms) &&
+        !seating_leaving(n->seating, now.boot_ms)) {
+        node_begin_close(n);
+    }
+    bool serves = n->phase == SERVING &&
+                  (n->tag == 0 || n->yields_ms != 0 || (may_speak && host_serving(n->host)));
+    atomic_store(&n->serving, serves);
+    if (n->phase < DRAINING) {
+        node_builtin_health(n, serves);
+    }
+    notify_node(n, serves);
+}
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void arm_timer(struct node *n, struct owner_now now, bool soon)
+{
+    int64_t due_ms = earlier(front_deadline(n->front), node_cluster_deadline(n));
+
+    due_ms = earlier(due_ms, node_standing_deadline(n));
+    due_ms = earlier(due_ms, node_standby_deadline(n, now.boot_ms));
+    due_ms = earlier(due_ms, node_programs_deadline(n));
+    due_ms = earlier(due_ms, node_dash_deadline(n));
+    due_ms = earlier(due_ms, registry_deadline(n->registry));
+    due_ms = earlier(due_ms, ingress_deadline(n->ingress));
+    if (n->host != NULL) {
+        due_ms = earlier(due_ms, host_deadline(n->host));
+    }
+    if (n->phase == DRAINING) {
+        due_ms = earlier(due_ms, now.boot_ms < n->drain_until_ms && n->seating == NULL
+                                     ? n->drain_until_ms
+                                     : now.boot_ms + LEAVE_LOOK_MS);
+    }
+    if (soon) {
+        due_ms = now.boot_ms;
+    }
+    if (due_ms == INT64_MAX) {
+        (void)uv_timer_stop(&n->timer);
+        return;
+    }
+    uint64_t delay = due_ms > now.boot_ms ? (uint64_t)(due_ms - now.boot_ms) : 0;
+    node_turn_in(n, delay);
+}
+
+static void host_step(struct node *n, struct owner_now now)
+{
+    if (n->host != NULL) {
+        host_turn(n->host, now);
+    }
+    node_standby_turn(n, now);
+}
+
+/* What a flood of connections leaves in the heap are holes between what stays: they go back to the
+ * kernel when some have gone, at most every TRIM_MS. About a millisecond. */
+static void trim_heap(struct node *n, int64_t now_ms)
+{
+    if (n->server == NULL || now_ms < n->trim_ms) {
+        return;
+    }
+    n->trim_ms = now_ms + TRIM_MS;
+    uint64_t accepted = rpc_server_counters(n->server).accepted;
+    if (accepted - n->trim_accepted >= TRIM_CONNECTIONS) {
+        n->trim_accepted = accepted;
+        (void)malloc_trim(0);
+    }
+}
+
+void node_pass_time(struct node *n, struct owner_now now)
+{
+    directory_pass_time(&n->directory, now.boot_ms, now.wall_ms);
+    atomic_store(&n->clock_ms, n->directory.clock_ms);
+}
+
+static void turn(struct node *n)
+{
+    struct owner_now now = host_now();
+
+    if (n->phase == CLOSED) {
+        node_let_go(n);
+    }
+    if (n->phase == CLOSING && now.boot_ms >= n->close_until_ms) {
+        fly_log_error("node.abandoned",
+                      F_STR("reason", "the log does not close: its disk owes an answer"));
+        _exit(1); /* everything acknowledged is on the disk; nothing here can wait any longer */
+    }
+    if (n->phase == CLOSING) {
+        const uint64_t left_ms = (uint64_t)(n->close_until_ms - now.boot_ms);
+        node_turn_in(n, left_ms);
+        node_let_go_of_logs(n);
+    }
+    if (n->phase >= CLOSING) {
+        return;
+    }
+    trim_heap(n, now.boot_ms);
+    node_pass_time(n, now);
+    rpc_batch_begin();
+    host_step(n, now);
+    bool more = node_take_mail(n, now);
+    node_cluster_turn(n, now);
+    registry_tick(n->registry, now.boot_ms);
+    ingress_tick(n->ingress, now.boot_ms);
+    node_dash_turn(n, now);
+    front_turn(n->front, now);
+    step_phase(n, now);
+    if (n->phase < CLOSING) {
+        host_step(n, now);
+        front_turn(n->front, now);
+        arm_timer(n, now, more);
+    }
+    rpc_batch_end();
+}
+
+static void on_check(uv_check_t *check)
+{
+    turn(check->data);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    turn(timer->data);
+}
+
+static void on_woken(uv_async_t *wake)
+{
+    (void)wake; /* the turn follows in this iteration's check phase */
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+    struct node *n = handle->data;
+
+    n->interrupted = number == SIGINT;
+    node_begin_drain(n);
+}
+
+static void watch_signals(struct node *n)
+{
+    static const int numbers[] = {SIGTERM, SIGINT};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(numbers); i++) {
+        FLY_CHECK(uv_signal_init(&n->loop, &n->signals[i]) == 0);
+        n->signals[i].data = n;
+        FLY_CHECK(uv_signal_start(&n->signals[i], on_signal, numbers[i]) == 0);
+    }
+}
+
+void node_open_loop(struct node *n)
+{
+    const struct mailbox_config mailbox = {.lane_max = {[MAIL_CONTROL] = CONTROL_LANE_MAX,
+                                                        [MAIL_FINISH] = FINISH_LANE_MAX,
+                                                        [MAIL_START] = START_LANE_MAX,
+                                                        [MAIL_STREAM] = STREAM_LANE_MAX},
+                                           .loop = &n->loop,
+                                           .woken = on_woken,
+                                           .user = n};
+
+    FLY_CHECK(uv_loop_init(&n->loop) == 0);
+    mailbox_init(&n->mailbox, &mailbox);
+    FLY_CHECK(uv_check_init(&n->loop, &n->check) == 0);
+    n->check.data = n;
+    FLY_CHECK(uv_check_start(&n->check, on_check) == 0);
+    FLY_CHECK(uv_timer_init(&n->loop, &n->timer) == 0);
+    n->timer.data = n;
+    FLY_CHECK(uv_timer_start(&n->timer, on_timer, 0, 0) == 0);
+    watch_signals(n);
+}
+
+void node_run_loop(struct node *n)
+{
+    (void)uv_run(&n->loop, UV_RUN_DEFAULT);
+    mailbox_fini(&n->mailbox);
+    if (uv_loop_close(&n->loop) != 0) {
+        fly_log_warn("node.handles_left",
+                     F_STR("cause", "a log that did not open is still closing"));
+    }
+}

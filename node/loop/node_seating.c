@@ -1,0 +1,64 @@
+/* node_seating - what the nodes' own etcd (node/council) needs to know of this node. */
+#include <stdlib.h>
+
+#include "node/loop/node_parts.h"
+
+enum { SOFTWARE_SEATING = 9 << 8 }; /* nodes from 0.9.0 on know of their own etcd */
+
+static bool leads_root(void *user)
+{
+    const struct node *n = user;
+
+    return router_owner(n->router, n->identity.record.root_tag) != NULL;
+}
+
+static void read_again(void *user)
+{
+    struct node *n = user;
+
+    if (n->host != NULL) {
+        host_read_again(n->host);
+    }
+    for (size_t i = 0; i < STANDBYS_MAX; i++) {
+        if (n->standbys[i].host != NULL && !n->standbys[i].closing) {
+            host_read_again(n->standbys[i].host);
+        }
+    }
+}
+
+static bool all_know(void *user)
+{
+    const struct node *n = user;
+
+    return front_older_than(n->front, SOFTWARE_SEATING) == NULL;
+}
+
+static void on_ring(void *user)
+{
+    struct node *n = user;
+
+    if (!atomic_exchange(&n->execs_rung, true)) {
+        (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_EXECS, NULL);
+    }
+}
+
+enum fly_status node_make_seating(struct node *n, struct fly_error *error)
+{
+    const struct seating_config config = {.loop = &n->loop,
+                                          .state = n->config->state,
+                                          .members =
+                                              (uint32_t)strtoul(n->config->members, NULL, 10),
+                                          .node = n->identity.credential.id,
+                                          .tag = n->tag,
+                                          .root_tag = n->identity.record.root_tag,
+                                          .directory = &n->directory,
+                                          .links = n->links,
+                                          .host = &n->host,
+                                          .leads_root = leads_root,
+                                          .read_again = read_again,
+                                          .all_know = all_know,
+                                          .ring = on_ring,
+                                          .user = n};
+
+    return seating_create(&n->seating, &config, &n->etcd, error);
+}
