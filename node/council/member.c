@@ -26,9 +26,9 @@ enum {
     PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
     PAUSE_MAX_MS = 10000,
     END_MS = 3000,     /* for it to end when it is told to */
-    GOOD_MS = 30000,   /* pauses begin anew */
-    FAILS = 4,         /* ends in a row, each of a process that … */
-    STARTED_MS = 3000, /* … did not run for so long */
+    GOOD_MS = 30000,   /* pauses begin anew, and so does the count of ends */
+    FAILS = 4,         /* ends in a row, until a process outlives the last one … */
+    STARTED_MS = 3000, /* … by so much */
     FILE_MAX = ROSTER_TEXT_SIZE + 128,
     LOG_MAX = 4 << 20,
 };
@@ -51,6 +51,7 @@ struct member {
     int64_t began_ms;
     uint64_t pause_ms;
     unsigned ends;        /* early ones, in a row */
+    int64_t lived_ms;     /* of the last process */
     uint32_t election_ms; /* of the next process */
     uint32_t running_election_ms;
     bool founds_slowly; /* it has led from the beginning, with a slow disk */
@@ -171,7 +172,8 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     struct member *m = process->data;
 
     if (!m->closing && m->seat != 0) {
-        m->ends = (int64_t)uv_now(m->config.loop) - m->began_ms < STARTED_MS ? m->ends + 1 : 0;
+        m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
+        m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
         fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
                      F_STR("log", m->dir));
     }
@@ -190,12 +192,13 @@ static int open_log(const struct member *m)
 }
 
 /* What other seats have left goes first: they are none any more. A member ends with its node, and
- * at once: one that took its time would remove the sockets of the next. */
+ * at once: one that took its time would remove the sockets of the next. It would take
+ * ETCD_NAME for an order, and http_proxy for its way to the others. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "shift\n"
-    "[ $# -eq 0 ] || exec setpriv --pdeathsig KILL \"$@\"\n";
+    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" setpriv --pdeathsig KILL \"$@\"\n";
 
 static int run(struct member *m, int log)
 {
@@ -311,7 +314,7 @@ uint32_t member_seat(const struct member *m)
 bool member_fails(const struct member *m)
 {
     return m->ends >= FAILS &&
-           (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < STARTED_MS);
+           (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < m->lived_ms + STARTED_MS);
 }
 
 bool member_founded(const struct member *m)
@@ -410,7 +413,7 @@ enum fly_status member_settled(struct member *m, struct fly_error *error)
     char members[ROSTER_TEXT_SIZE];
 
     (void)fly_copy_string(members, sizeof members, m->members);
-    return write_seat(m, m->seat, members, JOINS, error);
+    return m->way == JOINS ? FLY_OK : write_seat(m, m->seat, members, JOINS, error);
 }
 
 static enum fly_status read_seat(struct member *m, struct fly_error *error)

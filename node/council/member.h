@@ -55,6 +55,7 @@ enum fly_status member_sit(struct member *m, uint32_t seat, const char *members,
  * data. Until member_settled it may begin so again. */
 enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error *error);
 bool member_rescued(const struct member *m);
+/* Its etcd answers: from now on a start without data founds none. */
 enum fly_status member_settled(struct member *m, struct fly_error *error);
 /* Finds out anew how slow the disk is, in some seconds. */
 void member_measure(struct member *m);

@@ -8,7 +8,10 @@
 #include "node/links/answer.h"
 #include "proto/base/check.h"
 
-enum { TELL_MS = 2000 /* until all have heard what a node says of itself */ };
+enum {
+    TELL_MS = 2000,      /* until all have heard what a node says of itself */
+    INSTALLED_MS = 5000, /* between two looks for an etcd that was missing */
+};
 
 /* --- connections --- */
 
@@ -138,15 +141,13 @@ static void hear(struct seating *s)
     }
 }
 
+/* A member of an older era is cut off, but keeps its data until the chair unseats it: a rescue may
+ * fail, and then this is the copy to go on from. */
 static void know_members(struct seating *s)
 {
     const struct directory *d = s->config.directory;
     const uint32_t era = seats_era(d);
-    struct fly_error error;
 
-    if (member_seat(s->member) != 0 && council_era(member_seat(s->member)) < era) {
-        (void)member_sit(s->member, 0, "", false, &error); /* the cluster began anew */
-    }
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         if (!m->self) {
@@ -162,6 +163,10 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
 
     if (s->member == NULL) {
         return;
+    }
+    if (!s->may_sit && s->config.members > 0 && now_ms >= s->sought_ms + INSTALLED_MS) {
+        s->sought_ms = now_ms;
+        s->may_sit = member_possible();
     }
     know_members(s);
     pace_turn(s, now_ms);

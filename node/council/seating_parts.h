@@ -22,6 +22,7 @@ struct seating {
     struct wires *wires;
     int64_t began_ms;
     bool may_sit;
+    int64_t sought_ms;   /* the program was looked for then */
     int64_t unfit_ms;    /* its disk took no seat: it asks for none until then */
     bool together;       /* logs belong there: decided here, or heard */
     int64_t together_ms; /* since then; 0: they do not */

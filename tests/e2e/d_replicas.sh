@@ -6,10 +6,20 @@
 
 own_etcd
 
-step "three peers and an edge"
+step "three peers and an edge; etcd is installed later, and does not mind their environment"
+mkdir "$tmp/bin"
+for name in sh env rm setpriv; do
+    ln -s "$(command -v "$name")" "$tmp/bin"
+done
+printf '#!/bin/sh\nPATH=%s ETCD_NAME=mine http_proxy=http://127.0.0.1:9 exec %s "$@"\n' "$tmp/bin" \
+    "$(command -v flynode)" >"$tmp/bin/flynode"
+chmod +x "$tmp/bin/flynode"
+PATH=$tmp/bin:$PATH
 three_peers
 expect_exit 0 flyrpc members
 expect_text "$out" "Each node keeps its slice alone"
+expect_text "$out" "Three nodes with etcd"
+ln -s "$program" "$tmp/bin/etcd"
 
 step "launches go on while their logs move"
 launches() {
@@ -26,6 +36,7 @@ sleep 2
 touch "$tmp/enough"
 wait "$steady"
 [ ! -e "$tmp/failed" ] || fail "launches failed: $(head -n 5 "$tmp/failed" "$tmp/not-launched")"
+expect_text "$tmp/p1/state/etcd/seat" existing # or it would found another one, should its data be lost
 vms=$(wc -l <"$tmp/launched")
 expect_exit 0 flyrpc list --json
 expect_json "length == $vms"

@@ -45,3 +45,5 @@ node_leads() { flyrpc slice list --json 2>/dev/null </dev/null | jq -e 'any(.[];
 wait_for 30 "p1 to lead its slice" node_leads
 expect_exit 0 launch --key key-3
 expect_json '.replayed'
+new_copy() { [[ "$(awk '$1 == "seat" { print $2 }' "$tmp/p1/state/etcd/seat")" == 2?????? ]]; }
+wait_for 60 "p1 to have a copy of the new era" new_copy
