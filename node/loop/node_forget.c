@@ -155,11 +155,17 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
         refuse(call, FLY_NOT_FOUND, "this node knows no such slice", "`flyrpc slice list`");
         return 0;
     }
-    bool here = tag == n->tag && atomic_load(&n->serving);
-    if (here || (owner != NULL && !owner->self && directory_serves(owner))) {
+    const struct gossip_member *host = directory_host(&n->directory, tag);
+    if (tag == n->tag ? atomic_load(&n->serving) : host != NULL && directory_serves(host)) {
         refuse(call, FLY_FAILED_PRECONDITION,
                "the slice is not lost: its owner lives and serves it",
                "destroy its VMs and stop its node first");
+        return 0;
+    }
+    if (tag == n->identity.record.root_tag && owner != NULL && directory_serves(owner)) {
+        refuse(call, FLY_FAILED_PRECONDITION,
+               "the slice is not lost: another peer leads it, and the cluster's settings are in it",
+               "leave it there");
         return 0;
     }
     return tag;

@@ -74,6 +74,16 @@ expect_exit 1 launch --key "$key"
 expect_json '.id == $vm and .state == "destroyed"' --arg vm "$vm"
 peer start_member 2
 wait_for 20 "p2 to lead $slice" leads p2 "$slice"
-for p in 1 2 3; do
+
+step "a slice whose node will not return is forgotten, though another leads it"
+expect_exit 1 flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}"
+expect_text "$err" "its owner lives"
+expect_exit 0 flyrpc slice move "$slice" p3
+stop_node p2
+forgotten() { flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}" >"$out" 2>"$err" </dev/null; }
+wait_for 20 "it to be forgotten" forgotten
+gone() { flyrpc list --json >"$out" 2>"$err" </dev/null && jq -e --arg s "$slice" 'all(.[]; .slice != $s)' "$out" >/dev/null; }
+wait_for 20 "the others' VMs alone to be listed" gone
+for p in 1 3; do
     stop_node "p$p"
 done
