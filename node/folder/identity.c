@@ -398,10 +398,12 @@ static enum fly_status keep_fresh(struct identity *id, int64_t now_ms, struct fl
 {
     const struct credential *c = &id->credential;
     bool half_over = now_ms > c->issued_ms + (c->expires_ms - c->issued_ms) / 2;
+    /* a clock that was far ahead once has left a certificate that nobody takes yet */
+    bool early = now_ms < c->issued_ms - 86400000 && now_ms >= id->record.created_ms;
     char when[FLY_TIME_TEXT_SIZE];
     char roles[NODE_ROLES_TEXT_SIZE];
 
-    if (half_over && id->has_admission && now_ms < id->admission.record.expires_ms) {
+    if ((half_over || early) && id->has_admission && now_ms < id->admission.record.expires_ms) {
         return identity_renew(id, now_ms, error);
     }
     if (now_ms >= c->expires_ms) {

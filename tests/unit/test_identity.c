@@ -614,6 +614,7 @@ static void test_renewal(void **state)
         {IDENTITY_YEAR_MS / 2 + 86400000, true},
         {3 * IDENTITY_YEAR_MS, true},
         {4 * IDENTITY_YEAR_MS, true},
+        {86400000, true}, /* the clock was ahead, and is set right */
     };
     const struct place *place = *state;
     struct fly_error error;
