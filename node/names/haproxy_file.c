@@ -22,6 +22,8 @@ static const char general[] =
     "  fd-hard-limit 20000\n"
     "  noreuseport\n" /* or two of them would share an address */
     "  hard-stop-after 1h\n"
+    "  tune.bufsize 32768\n" /* a head must fit: cookies and tokens get large */
+    "  tune.http.maxhdr 256\n"
     "  ssl-default-bind-curves X25519:P-256\n"
     "  nbthread %u\n"
     "defaults all\n"
@@ -67,6 +69,7 @@ static const char names_rules[] =
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
     "  http-request del-header forwarded\n"
+    "  http-request set-header x-real-ip %%[src]\n"
     "  option forwardfor\n"
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
     "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n"
@@ -78,6 +81,7 @@ static const char names_rules[] =
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
     "  http-request return status 404 content-type text/html lf-file 404.html\n"
     "defaults copies from all\n"
+    "  timeout server 1h\n" /* exports take their time, and streams of events rest */
     "  retry-on conn-failure empty-response\n"
     "  http-send-name-header x-flylight-copy\n"
     "  http-error status 502 content-type text/html file 503.html\n"
@@ -99,7 +103,7 @@ static const char not_found[] =
 
 static const char not_healthy[] =
     PAGE("The program does not answer",
-         "<p>There is a VM with this name, and its program is not healthy now. "
+         "<p>There is a VM with this name, and no answer came from its program. "
          "<code>flyrpc status NAME</code> and <code>flyrpc logs NAME</code> say more.</p>");
 
 static FILE *begin(int dir, const char *name)

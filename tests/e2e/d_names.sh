@@ -36,6 +36,9 @@ by_tls() {
 }
 wait_for 30 "TLS" by_tls
 expect_text "$out" "x-forwarded-for: 127.0.0.1"
+expect_exit 0 curl -sf -m 20 -H "Host: shop.localhost" -H "X-Real-IP: 10.9.9.9" \
+    -H "Cookie: a=$(printf '%020000d' 0)" "http://$at/headers"
+expect_text "$out" "x-real-ip: 127.0.0.1"
 ! curl -sk -m 5 "https://127.0.0.1:$hosts/" >"$out" 2>"$err" || fail "it took somebody without a certificate"
 
 step "names as people and browsers write them"
