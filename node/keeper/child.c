@@ -94,7 +94,9 @@ static _Noreturn void become(const struct child_way *way, pid_t keeper)
     }
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    limit_files();
+    if (!way->many_files) {
+        limit_files();
+    }
     if (getppid() != keeper) {
         _exit(CHILD_NOT_RUN); /* it was killed meanwhile */
     }

@@ -21,13 +21,14 @@ static size_t first_of(const struct vm *vm, const char *name)
     return i;
 }
 
+/* Programs listen on localhost or on $HOSTNAME, and the keeper dials 127.0.0.1. */
 void link_hosts(const struct vm *vm, char out[static LINK_HOSTS_SIZE])
 {
     size_t count = json_array_size(vm->links);
-    int size = snprintf(out, LINK_HOSTS_SIZE, "127.0.0.1 localhost\n::1 localhost\n");
+    int size = snprintf(out, LINK_HOSTS_SIZE, "127.0.0.1 localhost\n::1 ip6-localhost\n");
 
     if (first_of(vm, vm->name) == count) {
-        size += snprintf(out + size, LINK_HOSTS_SIZE - (size_t)size, "127.0.1.1 %s\n", vm->name);
+        size += snprintf(out + size, LINK_HOSTS_SIZE - (size_t)size, "127.0.0.1 %s\n", vm->name);
     }
     for (size_t i = 0; i < count; i++) {
         if (first_of(vm, name_at(vm, i)) == i) {

@@ -211,7 +211,8 @@ static bool start_slirp(struct run *run)
     if (pipe2(ready, O_CLOEXEC) != 0 || pipe2(end, O_CLOEXEC) != 0) {
         return false;
     }
-    const struct child_way way = {.argv = argv, .fds = {0, 0, 0, ready[1], end[0]}};
+    const struct child_way way = {
+        .argv = argv, .fds = {0, 0, 0, ready[1], end[0]}, .many_files = true};
     bool ok = loop_watch(run->loop, &run->ready, ready[0], EPOLLIN) &&
               child_start(run->children, &run->slirp, &way);
     (void)close(ready[1]);

@@ -77,7 +77,7 @@ expect_text "$err" "cannot create /srv/odd: Permission denied"
 
 step "its name is the VM's, and what it wrote stays when it or its keeper is killed"
 in_vm cat /etc/hosts /etc/hostname /etc/resolv.conf
-expect_text "$out" "127.0.1.1 $id"
+expect_text "$out" "127.0.0.1 $id"
 stays() {
     settles '.state == "started"'
     in_vm sh -c 'cat /var/lib/db/data/word /srv/changed; ls /srv'
@@ -207,6 +207,6 @@ fails_with "/etc of its image cannot be written to" "{image: {layers: [\"$layers
 mkdir -p "$layers/0$tmp/outside"
 start_vm "{restart: \"no\", image: {layers: [\"$layers/0\", \"$layers/out\"]}, command: [\"cat\", \"$tmp/outside/hosts\"]}"
 settles '.state == "stopped"'
-expect_log "out 127.0.1.1 $id"
+expect_log "out 127.0.0.1 $id"
 end_keeper
 expect_equal "$(cat "$tmp/outside/hosts")" host "the host's file"

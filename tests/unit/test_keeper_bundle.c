@@ -299,7 +299,7 @@ static void test_links(void **state)
                            &vm, &error),
                      FLY_OK);
     link_hosts(&vm, hosts);
-    assert_string_equal(hosts, "127.0.0.1 localhost\n::1 localhost\n127.0.1.1 a1\n"
+    assert_string_equal(hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n127.0.0.1 a1\n"
                                "127.0.2.1 db\n127.0.2.2 api\n");
     assert_int_equal(link_find(&vm, 0x7f000201, 5432), 0);
     assert_int_equal(link_find(&vm, 0x7f000202, 80), 1);
@@ -310,7 +310,7 @@ static void test_links(void **state)
 
     assert_int_equal(parse(",\"links\":[{\"name\":\"a1\",\"port\":1}]", &vm, &error), FLY_OK);
     link_hosts(&vm, hosts);
-    assert_string_equal(hosts, "127.0.0.1 localhost\n::1 localhost\n127.0.2.1 a1\n");
+    assert_string_equal(hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n127.0.2.1 a1\n");
     vm_free(&vm);
 }
 
