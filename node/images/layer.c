@@ -20,7 +20,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <locale.h>
 #include <openssl/evp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -388,9 +387,8 @@ int main(int argc, char **argv)
     if (argc != 2 || !fly_hex_decode(argv[1], strlen(argv[1]), digest, sizeof digest)) {
         give_up(EXIT_USAGE, "usage: flylayer SHA256 <ARCHIVE, in an empty folder");
     }
-    /* Names are bytes, and stay them. Words stay in English: their translations would be looked for
-     * among the layer's own files. */
-    (void)setlocale(LC_CTYPE, "C.UTF-8");
+    /* No locale is set: in one of UTF-8 libarchive composes the accents of names, and translations
+     * would be looked for among the layer's own files. */
     (void)umask(022);
     open_archives(&layer);
     if (!confine() || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) { /* the next agent begins anew */

@@ -121,6 +121,17 @@ expect_equal "$code" 0 "exit code"
 expect_equal "$(cat "$tmp/root/link")" old "the file behind a link"
 [ -e "$tmp/root/caf"$'\xe9\xff' ] || fail "its name is another one"
 
+step "accents stay composed or not, as they came"
+archive accents <<'END'
+add("Mu\u0308ller", data=b"mac")
+add("M\u00fcller", data=b"linux")
+add("soft", SYMTYPE, linkname="Mu\u0308ller")
+add("hard", LNKTYPE, linkname="M\u00fcller")
+END
+unpack accents
+expect_equal "$code" 0 "exit code"
+expect_equal "$(cd "$tmp/root" && cat $'Mu\xcc\x88ller' soft $'M\xc3\xbcller' hard)" macmaclinuxlinux "the files"
+
 step "nothing gets out of the folder"
 echo mine >"$tmp/outside"
 archive out <<END
