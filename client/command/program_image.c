@@ -2,6 +2,7 @@
  * program_image - the program of an image: what its maker says, with what its user says over it, as
  * `docker run` has it.
  */
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,6 +76,39 @@ static void take_port(struct program *program, const struct command *command)
     }
 }
 
+/* flyinit reads the variable. */
+static void take_stop_signal(struct program *program, const struct command *command)
+{
+    static char variable[32];
+    const char *wish = program->image.stop_signal;
+    long number = wish[0] != '\0' ? strtol(wish, NULL, 10) : SIGTERM;
+    struct fly_error error = {0};
+
+    for (int i = 1; i <= SIGSYS; i++) {
+        number = strcmp(wish + (strncmp(wish, "SIG", 3) == 0 ? 3 : 0), sigabbrev_np(i)) == 0
+                     ? i
+                     : number;
+    }
+    (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%ld", number);
+    if (number != SIGTERM &&
+        (number <= 0 || !variables_take_image(&program->variables, variable, &error))) {
+        command_say(command, "the image wants %.32s as its sign to stop, and gets SIGTERM", wish);
+    }
+}
+
+/* Docker would keep these by itself. */
+static void tell_volumes(const struct program *program, const struct command *command)
+{
+    json_t *wanted = json_object_get(json_object_get(program->image.config, "config"), "Volumes");
+    const char *path = json_object_iter_key(json_object_iter(wanted));
+
+    if (path != NULL && program->volumes.count == 0) {
+        command_say(command,
+                    "what the image keeps in %.80s goes with the VM: --volume NAME:%.80s keeps it",
+                    path, path);
+    }
+}
+
 static Fly__V1__Image *describe(const struct image *image)
 {
     static Fly__V1__Image message;
@@ -127,11 +161,8 @@ void program_take_image(struct program *program, struct command *command)
     take_command(program, command);
     take_variables(program, command);
     take_port(program, command);
-    if (image->stop_signal[0] != '\0' && strcmp(image->stop_signal, "SIGTERM") != 0 &&
-        strcmp(image->stop_signal, "15") != 0) {
-        command_say(command, "the image wants %.32s as its sign to stop, and gets SIGTERM",
-                    image->stop_signal);
-    }
+    take_stop_signal(program, command);
+    tell_volumes(program, command);
     program->arch = image->arch;
     program->workload.image = describe(image);
 }

@@ -130,6 +130,8 @@ int main(int argc, char **argv)
     (void)sigprocmask(SIG_BLOCK, &all, &before); /* what comes from now on is heard below */
     wait_until_let_go();
     end_with_keeper();
+    const char *wish = getenv("FLYLIGHT_STOP_SIGNAL");
+    const long stop = wish != NULL ? strtol(wish, NULL, 10) : 0;
     pid_t program = start(argv + 1, user, &before);
     for (;;) {
         if (sigwait(&all, &signal) != 0) {
@@ -139,7 +141,9 @@ int main(int argc, char **argv)
             reap(program, asked);
         } else {
             asked = asked || signal == SIGTERM;
-            (void)kill(-program, signal);
+            /* a program with a signal of its own tells its children itself */
+            const bool own = signal == SIGTERM && stop > 0 && stop < NSIG;
+            (void)kill(own ? program : -program, own ? (int)stop : signal);
         }
     }
 }

@@ -201,6 +201,15 @@ expect_exit 0 kill "$(cat "$vm/lock")"
 nothing_left
 expect_log "out stored"
 
+step "one that wants another signal gets that"
+printf 'FLYLIGHT_STOP_SIGNAL=3\0' >"$tmp/env"
+start_vm "{env_file: \"$tmp/env\""', command: ["sleep", "1000"]}'
+settles '.state == "started"'
+has_two_processes
+ctl '{"do":"stop"}'
+settles '.state == "stopped" and .signal == 3'
+end_keeper
+
 # the same without the limits that CI's kernel has only in cgroup v1
 if [ -d /sys/fs/cgroup/unified ]; then
     step "cgroup v2, and a kernel that cannot limit"

@@ -33,7 +33,7 @@ static const char config_plain[] =
     "\"ExposedPorts\":{\"8080/tcp\":{},\"53/udp\":{},\"443\":{}},\"Env\":[\"PATH=/"
     "bin\",\"A=image\","
     "\"PORT=1\",\"FLY_VM=x\"],\"Entrypoint\":[\"/bin/app\",\"-v\"],\"Cmd\":[\"serve\"],"
-    "\"WorkingDir\":\"/srv\",\"StopSignal\":\"SIGQUIT\"}}";
+    "\"Volumes\":{\"/db\":{}},\"WorkingDir\":\"/srv\",\"StopSignal\":\"SIGQUIT\"}}";
 
 static char image_folder[64]; /* where all of them are */
 

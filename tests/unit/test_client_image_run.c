@@ -268,20 +268,25 @@ static void test_merge(void **state)
         const char *described;
     } cases[] = {
         {"", "2 ports, of which the VM shows 443",
-         "/bin/app -v serve PATH=/bin A=image port 443 user 1000:50 in /srv"},
-        {"--port 8080 -- other \"a b\"", "wants SIGQUIT",
-         "/bin/app -v other a b PATH=/bin A=image port 8080 user 1000:50 in /srv"},
-        {"--entrypoint sh", "runs       sh", "sh PATH=/bin A=image port 443 user 1000:50 in /srv"},
+         "/bin/app -v serve PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in "
+         "/srv"},
+        {"--port 8080 -- other \"a b\"", "keeps in /db goes with the VM",
+         "/bin/app -v other a b PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 8080 user 1000:50 in "
+         "/srv"},
+        {"--entrypoint sh", "runs       sh",
+         "sh PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv"},
         {"--entrypoint sh -- -c id", "runs       sh -c id",
-         "sh -c id PATH=/bin A=image port 443 user 1000:50 in /srv"},
+         "sh -c id PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv"},
         {"--entrypoint \"\" -- id", "runs       id",
-         "id PATH=/bin A=image port 443 user 1000:50 in /srv"},
+         "id PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv"},
         {"--env A=mine --env B=2", "runs",
-         "/bin/app -v serve A=mine B=2 PATH=/bin port 443 user 1000:50 in /srv"},
+         "/bin/app -v serve A=mine B=2 PATH=/bin FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in "
+         "/srv"},
         {"--env-file site/words", "runs",
-         "/bin/app -v serve A=file PATH=/bin port 443 user 1000:50 in /srv"},
+         "/bin/app -v serve A=file PATH=/bin FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv"},
         {"--dir site", "runs",
-         "/bin/app -v serve PATH=/bin A=image port 443 user 1000:50 in /srv with /app"},
+         "/bin/app -v serve PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv "
+         "with /app"},
     };
     static struct edge edge;
 
