@@ -68,6 +68,20 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
     return status == FLY_NOT_FOUND ? FLY_OK : status;
 }
 
+/* The page of a bundler such as Vite names sources, which no browser runs. */
+static bool is_unbuilt(const struct app *app, const char *folder)
+{
+    char *page = calloc(1, APP_FILE_MAX);
+    struct fly_error ignored;
+
+    FLY_CHECK(page != NULL);
+    const bool unbuilt = app->build_npm[0] != '\0' && app->site[0] == '\0' &&
+                         app_read(folder, "index.html", page, &ignored) == FLY_OK &&
+                         strstr(page, "src=\"/src/") != NULL;
+    free(page);
+    return unbuilt;
+}
+
 /* Kraken's file, with what it did for each language. */
 static enum fly_status find_shipwreck(struct app *app, const char *folder, struct fly_error *error)
 {
@@ -110,6 +124,11 @@ static enum fly_status find_dockerfile(struct app *app, const char *folder)
     app->kind = APP_BUILD;
     (void)snprintf(app->why, sizeof app->why, "Dockerfile");
     (void)snprintf(app->build, sizeof app->build, "Dockerfile");
+    if (app_has(folder, "Procfile")) {
+        FLY_CHECK(json_array_append_new(app->notes,
+                                        json_string("Procfile: it is not read beside a Dockerfile; "
+                                                    "release_command of a fly.toml is")) == 0);
+    }
     return FLY_OK;
 }
 
@@ -157,6 +176,14 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "%.64s wants the folder %.200s, which is not in the app's", app->why,
                              app->site);
+    }
+    if (status == FLY_OK && app->kind == APP_SITE && is_unbuilt(app, folder)) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "index.html is not built yet: npm run build, then flyrpc deploy dist --name NAME");
+    }
+    if (app->kind == APP_SITE) { /* its files are served as they are */
+        app->npm[0] = app->build_npm[0] = app->pip[0] = '\0';
     }
     return status == FLY_OK && app->kind == APP_UNKNOWN ? say_nothing_found(folder, error) : status;
 }

@@ -192,8 +192,10 @@ static void take_vm(const struct app_file *file)
         app->memory_bytes = memory != 0 ? memory : memory_mb;
         app->cores = app_take_number(vm, "cpus", CORES_MAX);
         if (app_take_text(vm, "size", size, sizeof size) && app->cores == 0) {
-            const char *cores = strstr(size, "-cpu-"); /* "shared-cpu-2x" */
-            app->cores = cores != NULL ? (uint32_t)strtoul(cores + 5, NULL, 10) : 0;
+            const char *last = strrchr(size, '-'); /* "shared-cpu-2x", "performance-2x" */
+            char *end = NULL;
+            const unsigned long cores = strtoul(last != NULL ? last + 1 : "", &end, 10);
+            app->cores = *end == 'x' && cores <= CORES_MAX ? (uint32_t)cores : 0;
         }
         note_rest(file, vm);
     }
@@ -240,12 +242,23 @@ static void take_mounts(const struct app_file *file)
     json_decref(mounts);
 }
 
+/* The process that the service names; NULL: none. */
+static const char *served(const struct app_file *file, const json_t *processes)
+{
+    json_t *service = json_object_get(file->toml.root, "http_service");
+
+    service = service != NULL ? service : first(json_object_get(file->toml.root, "services"));
+    const char *name = json_string_value(first(json_object_get(service, "processes")));
+    return name != NULL && json_object_get(processes, name) != NULL ? name : NULL;
+}
+
 /* The one with requests; another only if it is alone. */
 static void take_processes(const struct app_file *file)
 {
     struct app *app = file->app;
     json_t *processes = app_take(file->toml.root, "processes");
-    const char *chosen = json_object_get(processes, "web") != NULL   ? "web"
+    const char *chosen = served(file, processes) != NULL             ? served(file, processes)
+                         : json_object_get(processes, "web") != NULL ? "web"
                          : json_object_get(processes, "app") != NULL ? "app"
                                                                      : NULL;
     const char *name = NULL;

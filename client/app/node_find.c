@@ -27,6 +27,9 @@ static void take_package(struct app *app, const char *folder, const json_t *pack
 {
     const json_t *scripts = json_object_get(package, "scripts");
     const char *start = json_string_value(json_object_get(scripts, "start"));
+    const char *prestart = json_string_value(json_object_get(scripts, "prestart"));
+    const char *before = prestart != NULL ? prestart : "";
+    const char *then = before[0] != '\0' ? " && " : "";
     const char *entry = json_string_value(json_object_get(package, "main"));
     const bool builds = json_is_string(json_object_get(scripts, "build"));
     const bool locked = app_has(folder, "package-lock.json");
@@ -37,13 +40,13 @@ static void take_package(struct app *app, const char *folder, const json_t *pack
         (void)snprintf(app->build_npm, sizeof app->build_npm, "%s", builds ? "npm run build" : "");
     }
     if (start != NULL && runs_start(app->start)) {
-        (void)snprintf(app->start, sizeof app->start, "%s", start);
+        (void)snprintf(app->start, sizeof app->start, "%s%s%s", before, then, start);
     }
     if (app->kind != APP_UNKNOWN) {
         return;
     }
     if (start != NULL && start[0] != '\0') {
-        app_start(app, "package.json: scripts.start", "%s", start);
+        app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
     } else if (entry != NULL && app_has(folder, entry)) {
         app_start(app, "package.json: main", "node %s", entry);
     }

@@ -105,6 +105,14 @@ static enum fly_status find_packages(struct app *app, const char *folder, char *
     }
     const json_t *project = json_object_get(toml.root, "project");
     status = put_dependencies(app, json_object_get(project, "dependencies"), error);
+    if (json_object_get(json_object_get(json_object_get(toml.root, "tool"), "poetry"),
+                        "dependencies") != NULL &&
+        app->pip[0] == '\0') {
+        FLY_CHECK(json_array_append_new(
+                      app->notes, json_string("pyproject.toml: Poetry's dependencies are not "
+                                              "installed: poetry export -o requirements.txt")) ==
+                  0);
+    }
     toml_fini(&toml);
     return status;
 }

@@ -15,7 +15,8 @@ static const char once[] = "d=/data/flylight; if [ \"$(cat $d/vm 2>/dev/null)\" 
  * of the program. */
 static const char around[] =
     "command -v python >/dev/null || ln -sf /usr/bin/python3 $d/bin/python; "
-    "export HOME=/data PYTHONPATH=$d/app/" APP_PYTHON_PACKAGES " PYTHONUNBUFFERED=1 "
+    "export HOME=/data PYTHONPATH=\"$d/app/" APP_PYTHON_PACKAGES
+    "${PYTHONPATH:+:$PYTHONPATH}\" PYTHONUNBUFFERED=1 "
     "NODE_ENV=\"${NODE_ENV:-production}\" "
     "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES "/bin:$PATH:$d/bin\"; "
     "[ $# -eq 0 ] || exec \"$@\"; ";

@@ -76,7 +76,8 @@ static void make_key(const struct deploy_plan *plan, char out[static 2 * KEY_SIZ
         (void)crypto_generichash_update(&state, (const uint8_t *)told[i], strlen(told[i]) + 1);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(manifests); i++) {
-        (void)app_read(plan->source.path, manifests[i], text, &ignored);
+        const enum fly_status status = app_read(plan->source.path, manifests[i], text, &ignored);
+        own = own || (status != FLY_OK && status != FLY_NOT_FOUND); /* too large to be looked at */
         (void)crypto_generichash_update(&state, (const uint8_t *)text, strlen(text) + 1);
         own = own || (strstr(manifests[i], "lock") == NULL && names_own_files(text));
     }

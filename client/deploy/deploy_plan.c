@@ -276,7 +276,8 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
     }
     deploy_cron_take(command, plan->input.name, app, &program->variables);
     if (app->kind == APP_BUILD) {
-        program->image_from = deploy_source_build(plan->source.path, app->build, plan->input.name);
+        program->image_from =
+            deploy_source_build(plan->source.path, app->build, plan->input.name, plan->input.arch);
     } else if (app->kind == APP_IMAGE) {
         program->image_from = app->image;
     } else {

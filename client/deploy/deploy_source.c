@@ -18,6 +18,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/program.h"
 #include "proto/base/text.h"
 
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, NO_PROGRAM = 127, CLONE_MEMORY = 512000000 };
@@ -122,6 +123,9 @@ static const char *clone_repository(const char *word, bool here, const char *bra
     }
     if (code != 0) {
         command_usage("git cannot clone %.200s", word);
+    }
+    if (app_has(to, ".gitmodules")) { /* they may name any repository that the user can read */
+        fly_program_say("its submodules are left out: to have them, deploy a clone of your own");
     }
     return to;
 }
@@ -319,20 +323,25 @@ bool deploy_source_head(const char *repository, const char *branch, char *out, s
     return out[0] != '\0';
 }
 
-const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name)
+const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name,
+                                const char *arch)
 {
     char *image = scratch_path("image.tar");
     char file[PATH_SIZE];
     char archive[PATH_SIZE + 16];
     char tag[FLY_NAME_SIZE + 32];
+    char platform[64];
+    const char *const last[] = {arch != NULL ? platform : folder, arch != NULL ? folder : NULL};
     const char *const buildah[] = {"buildah",  "bud",    "--isolation", "chroot", "--layers",
                                    "--format", "docker", "--file",      file,     "--tag",
-                                   tag,        folder,   NULL};
+                                   tag,        last[0],  last[1],       NULL};
     const char *const push[] = {"buildah", "push", "--quiet", tag, archive, NULL};
-    const char *const docker[] = {"docker", "build", "--file", file, "--tag", tag, folder, NULL};
+    const char *const docker[] = {"docker", "build", "--file", file, "--tag",
+                                  tag,      last[0], last[1],  NULL};
     const char *const save[] = {"docker", "save", "--output", image, tag, NULL};
 
     (void)snprintf(file, sizeof file, "%s/%s", folder, dockerfile);
+    (void)snprintf(platform, sizeof platform, "--platform=linux/%s", arch != NULL ? arch : "");
     (void)snprintf(archive, sizeof archive, "docker-archive:%s", image);
     (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", name);
     int code = run(buildah);

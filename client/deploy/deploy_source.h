@@ -37,6 +37,7 @@ void deploy_source_tell(const struct deploy_source *source,
 /* Builds a folder's Dockerfile with what this machine has for that, under a name of its own, so
  * that a second build finds the steps of the first. The image's file, which goes with the process;
  * calls command_usage if it cannot be built. */
-const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name);
+const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name,
+                                const char *arch);
 
 #endif

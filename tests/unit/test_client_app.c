@@ -122,6 +122,19 @@ static void test_found(void **state)
          "program 'python3 -m uvicorn main:x --host 0.0.0.0 --port $PORT' by main.py pip"},
         {{{"app.py", "print(1)"}}, "program 'python3 app.py' by app.py"},
         {{{"Dockerfile", "FROM x"}, {"app.py", ""}}, "build 'Dockerfile' by Dockerfile"},
+        {{{"Dockerfile", "FROM x"}, {"Procfile", "release: ./m"}},
+         "build 'Dockerfile' by Dockerfile\nProcfile: it is not read beside a Dockerfile; "
+         "release_command of a fly.toml is"},
+        {{{"package.json", "{\"scripts\": {\"prestart\": \"./m\", \"start\": \"node a.js\"}}"}},
+         "program './m && node a.js' by package.json: scripts.start"},
+        {{{"package.json", "{\"scripts\": {\"build\": \"vite build\"}}"},
+          {"index.html", "<script type=\"module\" src=\"/src/main.ts\">"}},
+         "index.html is not built yet: npm run build, then flyrpc deploy dist --name NAME"},
+        {{{"package.json", "{\"scripts\": {\"build\": \"tailwind\"}}"}, {"index.html", "hi"}},
+         "site '' by index.html"},
+        {{{"pyproject.toml", "[tool.poetry.dependencies]\nflask = '3'"}, {"app.py", ""}},
+         "program 'python3 app.py' by app.py\npyproject.toml: Poetry's dependencies are not "
+         "installed: poetry export -o requirements.txt"},
     };
     char got[ROOM];
 
@@ -171,6 +184,10 @@ static void test_manifests(void **state)
          "a "
          "destination, such as source = \"data\" and destination = \"/data\": this one does not "
          "count"},
+        {{{"fly.toml", "[processes]\njobs = './j'\nserver = './s'\n[http_service]\nprocesses = "
+                       "['server']\n[[vm]]\nsize = 'performance-2x'\n"}},
+         "program './s' by fly.toml: processes.server cores=2\nfly.toml:2: only server is started: "
+         "deploy jobs under a name of its own, with its command behind --"},
         {{{"fly.toml", "a = \n"}}, "fly.toml:1: the value is missing"},
         {{{"shipwreck.toml", "\n[app]\nname=\"goat\"\nversion=\"1\"\nauthor=\"me\"\n[config]\n"
                              "lang=\"python3\"\ntest=\"\"\nrun=\"python3 ./m.py\"\nport=9000\n"
