@@ -1,7 +1,7 @@
 # Alerts for Prometheus about Flylight's nodes, which tell /metrics at --status ADDR:PORT:
 #
 #   rule_files: [alerts.yml]
-#   scrape_configs: [{job_name: flylight, static_configs: [{targets: ["10.0.0.1:7406", "10.0.0.2:7406"]}]}]
+#   scrape_configs: [{job_name: flylight, static_configs: [{targets: ["10.0.0.1:7407", "10.0.0.2:7407"]}]}]
 #
 # tests/e2e/d_alerts.sh asks a Prometheus that watches real nodes for each of these expressions.
 groups:

@@ -404,7 +404,7 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
         (!config_address_parse(c->status, 0, &watched) || watched.port == 0)) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
                                "status '%.64s' is not off or ADDR:PORT with a numeric address of "
-                               "this host, such as 127.0.0.1:7406",
+                               "this host, such as 127.0.0.1:7407",
                                c->status);
     }
     if (status == FLY_OK && c->revocation[0] != '\0' && !out->strict) {

@@ -24,7 +24,7 @@ enum {
 
 struct status_page;
 
-/* `address`: "127.0.0.1:7406". UNAVAILABLE: it is taken, and similar. `server`: whose counters are
+/* `address`: "127.0.0.1:7407". UNAVAILABLE: it is taken, and similar. `server`: whose counters are
  * told; it outlives the page. */
 enum fly_status status_page_create(struct status_page **out, const char *address,
                                    struct rpc_server *server, struct fly_error *error);
