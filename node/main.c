@@ -13,6 +13,7 @@
 #include "node/join/founding.h"
 #include "node/node.h"
 #include "proto/base/check.h"
+#include "proto/base/help.h"
 #include "proto/base/program.h"
 
 enum { EXIT_USAGE = 64, OPTION_FIRST = 0x100 };
@@ -42,39 +43,46 @@ struct settings_args {
 
 #define SETTING_HOST_CORES(DEFAULT)                                                                \
     SETTING("host-cores", OPTION_FIRST + 32, "N",                                                  \
-            "of it, offered at least; programs share those that there are [" DEFAULT "]")
+            "cores that --host offers at least; programs share those that there are [" DEFAULT     \
+            "]")
 
 #define SETTING_AGENT                                                                              \
     SETTING("runtime", OPTION_FIRST + 23, "PATH",                                                  \
             "OCI runtime of what runs in VMs [crun], or off"),                                     \
-        SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO", "VMs' ports on it [20000-29999]")
+        SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO",                                          \
+                "ports of this host that VMs get [20000-29999]")
 
 #define SETTING_SLICE                                                                              \
-    SETTING("slice-memory", OPTION_FIRST + 31, "SIZE", "for the slice's VMs and keys [512MB]")
+    SETTING("slice-memory", OPTION_FIRST + 31, "SIZE",                                             \
+            "memory for the records of VMs and keys [512MB]")
 
 #define SETTING_NNG                                                                                \
     SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC for nng's REQ sockets [7405], or off")
 
 #define SETTING_NAMES                                                                              \
     SETTING("names", OPTION_FIRST + 26, "ADDR", "VMs by name, http [127.0.0.1:7480], or off"),     \
-        SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "and https [off]"),                        \
+        SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "VMs by name, https [off]"),               \
         SETTING("names-hosts", OPTION_FIRST + 30, "ADDR",                                          \
                 "other nodes reach VMs here, over TLS [7406; off on loopback]"),                   \
         SETTING("domain", OPTION_FIRST + 28, "D",                                                  \
                 "NAME.D beside NAME.localhost; may be repeated"),                                  \
         SETTING("domain-cert", OPTION_FIRST + 29, "FILE",                                          \
-                "its certificate and key, PEM [as RPC's]")
+                "certificate and key of --domain, PEM [as RPC's]")
 
 #define SETTING_HTTP                                                                               \
     SETTING("http", OPTION_FIRST + 40, "ADDR", "dashboard, address and port [7403], or off"),      \
-        SETTING("http-cert", OPTION_FIRST + 41, "FILE", "its certificate, PEM [as RPC's]"),        \
-        SETTING("http-key", OPTION_FIRST + 42, "FILE", "its certificate's key, PEM"),              \
-        SETTING("http-insecure", OPTION_FIRST + 43, NULL, "off loopback too it may be http"),      \
-        SETTING("ui-dir", OPTION_FIRST + 44, "DIR", "serve the pages from here [those inside]"),   \
-        SETTING("launches-per-minute", OPTION_FIRST + 45, "N", "by it, of one address [30]"),      \
-        SETTING("vms-max", OPTION_FIRST + 46, "N", "that it brings the cluster to [0: any]"),      \
+        SETTING("http-cert", OPTION_FIRST + 41, "FILE",                                            \
+                "the dashboard's certificate, PEM [as RPC's]"),                                    \
+        SETTING("http-key", OPTION_FIRST + 42, "FILE", "the key of --http-cert, PEM"),             \
+        SETTING("http-insecure", OPTION_FIRST + 43, NULL,                                          \
+                "the dashboard may be http off loopback too"),                                     \
+        SETTING("ui-dir", OPTION_FIRST + 44, "DIR", "the dashboard's pages [those built in]"),     \
+        SETTING("launches-per-minute", OPTION_FIRST + 45, "N",                                     \
+                "launches by the dashboard, of one address [30]"),                                 \
+        SETTING("vms-max", OPTION_FIRST + 46, "N",                                                 \
+                "the dashboard launches only below so many VMs [0: any]"),                         \
         SETTING("autospawn", OPTION_FIRST + 47, "A,B", "start VMs here while visitors are there"), \
-        SETTING("autospawn-token-file", OPTION_FIRST + 48, "FILE", "the token that does so")
+        SETTING("autospawn-token-file", OPTION_FIRST + 48, "FILE", "the token of --autospawn")
 
 static error_t parse_setting(int key, char *value, struct argp_state *state)
 {
@@ -97,12 +105,12 @@ static error_t parse_setting(int key, char *value, struct argp_state *state)
 }
 
 static void parse_settings(int argc, char **argv, struct node_config *config,
-                           const struct argp_option *options, const char *doc)
+                           const struct argp_option *options, struct fly_help help, const char *doc)
 {
     const struct argp argp = {.options = options, .parser = parse_setting, .doc = doc};
     struct settings_args args = {.config = config, .options = options};
 
-    (void)argp_parse(&argp, argc, argv, 0, NULL, &args);
+    (void)fly_help_parse(&argp, help, argc, argv, &args);
 }
 
 #define PRECEDENCE                                                                                 \
@@ -157,6 +165,7 @@ static int run_dev(int argc, char **argv)
         die(&error);
     }
     parse_settings(argc, argv, &config, options,
+                   (struct fly_help){.usual = " state machines rpc http names "},
                    "Runs peer, edge and dash in one process, on loopback, with its state in one "
                    "folder.\v" PRECEDENCE);
     take_plain_rpc(&config);
@@ -175,29 +184,34 @@ static int run_run(int argc, char **argv)
         SETTING("name", OPTION_FIRST + 11, "N", "this node's name [as it was admitted]"),
         SETTING("region", OPTION_FIRST + 12, "R", "where this node stands [as init or join kept]"),
         SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC, address and port [127.0.0.1:7401]"),
-        SETTING("gossip", OPTION_FIRST + 13, "ADDR", "gossip, UDP [that address, port 7400]"),
-        SETTING("pub", OPTION_FIRST + 14, "ADDR", "event stream [that address, port 7402]"),
+        SETTING("gossip", OPTION_FIRST + 13, "ADDR",
+                "gossip, UDP [the address of --rpc, port 7400]"),
+        SETTING("pub", OPTION_FIRST + 14, "ADDR", "event stream [the address of --rpc, port 7402]"),
         SETTING_NNG,
         SETTING_NAMES,
         SETTING("advertise", OPTION_FIRST + 15, "ADDR", "others reach this node here"),
         SETTING("join", OPTION_FIRST + 16, "ADDR", "gossip address of a member; may be repeated"),
         SETTING("machines", 'm', "FILE", "machines that this peer brings, CSV"),
-        SETTING("share", OPTION_FIRST + 17, "K/N", "only the K-th of N equal parts of them"),
-        SETTING("regions", OPTION_FIRST + 18, "A,B", "only those in these regions"),
+        SETTING("share", OPTION_FIRST + 17, "K/N", "only the K-th of N equal parts of --machines"),
+        SETTING("regions", OPTION_FIRST + 18, "A,B", "of --machines, only those in these regions"),
         SETTING("host", OPTION_FIRST + 19, NULL, "bring the machine that this node runs on"),
         SETTING("host-reserve", OPTION_FIRST + 20, "CORES/MEMORY",
-                "of it, kept back [a tenth, at least 1 core and 1 GB]"),
+                "what --host keeps back [a tenth, at least 1 core and 1 GB]"),
         SETTING_HOST_CORES("as it has"),
         SETTING_SLICE,
         SETTING("members", OPTION_FIRST + 37, "0|3|5", "nodes that keep copies of all logs [3]"),
-        SETTING("etcd", OPTION_FIRST + 33, "URL,URL", "keep the slice's log there [in the folder]"),
-        SETTING("etcd-ca", OPTION_FIRST + 34, "FILE", "who signed its certificates [the system's]"),
-        SETTING("etcd-cert", OPTION_FIRST + 35, "FILE", "this node's certificate for it, PEM"),
-        SETTING("etcd-key", OPTION_FIRST + 36, "FILE", "its key, PEM"),
+        SETTING("etcd", OPTION_FIRST + 33, "URL,URL",
+                "keep the slice's log in an etcd of yours [that of --members]"),
+        SETTING("etcd-ca", OPTION_FIRST + 34, "FILE",
+                "who signed the certificates of --etcd [the system's]"),
+        SETTING("etcd-cert", OPTION_FIRST + 35, "FILE", "this node's certificate for --etcd, PEM"),
+        SETTING("etcd-key", OPTION_FIRST + 36, "FILE", "the key of --etcd-cert, PEM"),
         SETTING_AGENT,
         SETTING("flush-interval", OPTION_FIRST + 21, "TIME", "events are sent so often [50ms]"),
-        SETTING("reads-per-second", OPTION_FIRST + 52, "N", "that one person may ask [0: any]"),
-        SETTING("changes-per-second", OPTION_FIRST + 53, "N", "that one person may make [0: any]"),
+        SETTING("reads-per-second", OPTION_FIRST + 52, "N",
+                "reads that one person may make [0: any]"),
+        SETTING("changes-per-second", OPTION_FIRST + 53, "N",
+                "changes that one person may make [0: any]"),
         SETTING("log-requests", OPTION_FIRST + 51, NULL, "a log line for each request"),
         SETTING("status", OPTION_FIRST + 50, "ADDR:PORT",
                 "/livez, /readyz and /metrics here [off]"),
@@ -216,6 +230,7 @@ static int run_run(int argc, char **argv)
         die(&error);
     }
     parse_settings(argc, argv, &config, options,
+                   (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
                    "Runs a node of a cluster that was made with `flynode init` and joined with "
                    "`flynode join`.\v" PRECEDENCE);
     if (config_check_run(&config, &run, &error) != FLY_OK) {
@@ -275,7 +290,8 @@ static int run_check(int argc, char **argv)
     };
     struct check_args args = {.state = NULL};
 
-    (void)argp_parse(&argp, argc, argv, 0, NULL, &args);
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--state /var/lib/flylight"}, argc,
+                         argv, &args);
     return check_run(args.state, args.json);
 }
 
@@ -303,7 +319,7 @@ static const struct {
 
 static int usage(FILE *out)
 {
-    (void)fprintf(out, "Usage: flynode COMMAND [OPTION...]\n\n");
+    (void)fprintf(out, "Example: flynode dev\n\nUsage: flynode COMMAND [OPTION...]\n\n");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
         (void)fprintf(out, "  %-11s %s\n", commands[i].name, commands[i].help);
     }
@@ -323,7 +339,7 @@ int main(int argc, char **argv)
         argv[1] = argv[2];
         argv[2] = help;
     }
-    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
+    if (strncmp(argv[1], "--help", 6) == 0 || strcmp(argv[1], "-h") == 0 ||
         strcmp(argv[1], "help") == 0) {
         return usage(stdout);
     }

@@ -26,6 +26,8 @@ struct command_spec {
     const char *name;     /* "flyrpc launch" */
     const char *args_doc; /* "VM", NULL: no arguments */
     const char *doc;      /* what it does, then \v, then the rest */
+    const char *example;  /* as in proto/base/help.h; NULL: that of its command_entry */
+    const char *usual;    /* likewise */
     int words_min;        /* arguments that are not options */
     int words_max;
     bool local;                        /* talks to no edge: no --addr, --token, --timeout */
@@ -235,8 +237,9 @@ command_main command_version;
 /* A table of subcommands: finds argv[1] and runs it; --help lists them, `help NAME` is NAME's. */
 struct command_entry {
     const char *name;
-    command_main *run;
-    const char *help; /* NULL: another name of one that is listed */
+    command_main *run;   /* NULL: a heading */
+    const char *help;    /* NULL: another name of one that is listed */
+    const char *example; /* what follows its name; NULL: nothing */
 };
 int command_dispatch(const char *name, const char *doc, const struct command_entry *entries,
                      size_t count, int argc, char **argv);

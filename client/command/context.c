@@ -144,9 +144,9 @@ static int drop(int argc, char **argv)
 int command_context(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Where you signed in"},
-        {"use", use, "Use another one from now on"},
-        {"remove", drop, "Forget one with its token"},
+        {"list", list, "Where you signed in", NULL},
+        {"use", use, "Use another one from now on", "alpha"},
+        {"remove", drop, "Forget one with its token", "alpha"},
     };
 
     return command_dispatch("flyrpc context", "The clusters that you signed in to.", commands,

@@ -10,7 +10,7 @@ int command_destroy(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc destroy",
         .args_doc = "VM",
-        .doc = "Destroys a VM for good, by its id or a beginning of it that no other has.\v"
+        .doc = "Destroys a VM for good, by its name, its id or a beginning of that.\v"
                "Doing it again is no error. 75: the answer was lost, run it again.",
         .words_min = 1,
         .words_max = 1,

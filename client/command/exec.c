@@ -321,8 +321,7 @@ int command_exec(int argc, char **argv)
         .name = "flyrpc exec",
         .args_doc = "VM [-- PROGRAM [ARGUMENT...]]",
         .doc = "Runs one more program in a VM, beside its own; without one, a shell.\v"
-               "Input, output and exit code are the program's, byte for byte, such as\n"
-               "    tar c . | flyrpc exec VM -- tar x -C /data\n"
+               "Input, output and exit code are the program's, byte for byte. "
                "On a terminal it gets a terminal too. It is ended when the connection breaks. "
                "With --json its exit code stands on stderr at the end. The token needs the scope "
                "exec.",

@@ -16,7 +16,8 @@ enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
     {"type", KEY_TYPE, "TYPE", 0, "Only of this type, such as vm_destroyed; may be given again", 0},
-    {"by", KEY_BY, "NAME", 0, "Only what this person asked for", 0},
+    {"subject", KEY_BY, "NAME", 0, "Only what this person asked for", 0},
+    {"by", KEY_BY, NULL, OPTION_ALIAS, NULL, 0},
     {"since", KEY_SINCE, "TIME", 0, "Only of the last so long, such as 10m, 24h or 7d", 0},
     {"limit", KEY_LIMIT, "N", 0, "At most so many (50; with --since all)", 0},
     {0},

@@ -73,7 +73,7 @@ static void take_create(int key, const char *value, void *user)
     case KEY_LIFE:
         if (!fly_duration_parse(value, &input->life_ms) || input->life_ms < 1000 ||
             input->life_ms > LIFE_MAX_MS) {
-            command_usage("--life: '%.40s' is not a time from 1s to 30d, such as 10m or 1h", value);
+            command_usage("--ttl: '%.40s' is not a time from 1s to 30d, such as 10m or 1h", value);
         }
         break;
     default:
@@ -126,7 +126,8 @@ static int create(int argc, char **argv)
     static const struct argp_option options[] = {
         {"roles", KEY_ROLES, "LIST", 0,
          "What its bearer may be, out of peer,edge,dash,admit (peer,edge)", 0},
-        {"life", KEY_LIFE, "TIME", 0, "How long it is good, such as 10m, 1h, 7d (1h)", 0},
+        {"ttl", KEY_LIFE, "TIME", 0, "How long it is valid, such as 10m, 1h, 7d (1h)", 0},
+        {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
         {"uses", KEY_USES, "N", 0, "How many nodes may join with it, up to 64 (1)", 0},
         {0},
     };
@@ -282,9 +283,9 @@ static int revoke(int argc, char **argv)
 int command_join_token(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"create", create, "Make a token for a new node"},
-        {"list", list, "Tokens by id: good for what, used how often"},
-        {"revoke", revoke, "End a token"},
+        {"create", create, "Make a token for a new node", "--roles peer --ttl 10m"},
+        {"list", list, "Tokens by id: good for what, used how often", NULL},
+        {"revoke", revoke, "End a token", "3fa1"},
     };
 
     return command_dispatch("flyrpc join-token", "Tokens with which nodes join the cluster.",

@@ -21,10 +21,7 @@
 #include "proto/base/time.h"
 
 static const char doc[] =
-    "Launches a VM in a region and answers when it is durably allocated.\v"
-    "Runs a program in it, if one stands behind --, such as\n"
-    "flyrpc launch --region SIN --memory 1 --cores 1 --port 80 -- python3 -m http.server 80\n"
-    "Serves a folder of yours with --dir ./site, and runs an image with --image ./app.tar.\n\n"
+    "Launches a VM, durably and once, and runs in it what stands behind --.\v"
     "Exits 0 only with a VM; 2 when nothing has room; 75 when the outcome is not known or trying "
     "again may help, and then prints the command to run again.";
 
@@ -253,6 +250,7 @@ int command_launch(int argc, char **argv)
         .name = "flyrpc launch",
         .args_doc = "[-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
+        .usual = " region memory cores name count image port env wait ",
         .options = launch_options,
         .take = launch_take,
         .user = &input,

@@ -28,32 +28,26 @@ enum {
 };
 
 const struct argp_option launch_options[] = {
-    {"region", KEY_REGION, "CODE", 0,
-     "Region, such as SIN; or several, of which the first with room gets the VM: SIN,NRT,any", 0},
+    {"region", KEY_REGION, "CODE", 0, "SIN; or the first with room of SIN,NRT,any", 0},
     {"vm-region", KEY_REGION, NULL, OPTION_ALIAS, NULL, 0},
     {"memory", KEY_MEMORY, "SIZE", 0, "Memory: 6 is 6 GB; also 512MB, 4GiB", 0},
     {"vm-memory", KEY_VM_MEMORY, NULL, OPTION_ALIAS, NULL, 0},
     {"cores", KEY_CORES, "N", 0, "Cores", 0},
     {"vm-cores", KEY_CORES, NULL, OPTION_ALIAS, NULL, 0},
     {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never makes a second VM", 0},
-    {"name", KEY_NAME, "NAME", 0, "Name of the VM (a-z, 0-9, -); made up without it", 0},
+    {"name", KEY_NAME, "NAME", 0, "What it is called and reached by: a-z, 0-9, -", 0},
     {"spread", KEY_SPREAD, NULL, 0, "Take a machine with the most free cores of the region", 0},
     {"binpack", KEY_BINPACK, NULL, 0,
      "Fill machines that are in use, so that others stay empty for large VMs", 0},
-    {"count", KEY_COUNT, "N", 0,
-     "Launch so many VMs, all or none, at most 1000. Programs spread over the hosts, and share a "
-     "--name",
-     0},
+    {"count", KEY_COUNT, "N", 0, "So many VMs, all or none, at most 1000", 0},
     {"partial", KEY_PARTIAL, NULL, 0, "Of --count, take as many as there is room for", 0},
     {"label", KEY_LABEL, "WORD", 0,
      "Give the VM this label, by which --not-with and list --label find it. Again for more", 0},
     {"not-with", KEY_NOT_WITH, "WORD", 0,
      "Take no machine that has a VM of yours with this label. Again for more", 0},
-    {"port", PROGRAM_PORT, "PORT", 0, "Where the program listens; it finds it in $PORT", 1},
+    {"port", PROGRAM_PORT, "PORT", 0, "Where the program listens; it is told in $PORT", 1},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
-     "Run an image: a file of 'docker save', an OCI layout, or a name such as nginx:1.27. What "
-     "stands behind -- takes the place of its command (CMD)",
-     1},
+     "Run a file of 'docker save', an OCI layout, or a name such as nginx:1.27", 1},
     {"entrypoint", PROGRAM_ENTRYPOINT, "PROGRAM", 0,
      "Run this program of the image, and not what it begins with itself (ENTRYPOINT)", 1},
     {"dir", PROGRAM_DIR, "FOLDER", 0,
@@ -61,8 +55,7 @@ const struct argp_option launch_options[] = {
      "a "
      "web site, on port 8080 or --port",
      1},
-    {"env", PROGRAM_ENV, "NAME[=VALUE]", 0,
-     "Give the program this variable; without a value, with yours. Again for more", 1},
+    {"env", PROGRAM_ENV, "NAME[=VALUE]", 0, "A variable; NAME alone: yours. Again for more", 1},
     {"env-file", PROGRAM_ENV_FILE, "FILE", 0,
      "Give it the variables of a file with lines NAME=VALUE; --env wins", 1},
     {"health", PROGRAM_HEALTH, "CHECK", 0,
@@ -90,10 +83,7 @@ const struct argp_option launch_options[] = {
     {"useless", PROGRAM_USELESS, NULL, 0,
      "Run the useless machine: it greets its visitors, counts down and switches itself off", 1},
     {"arch", KEY_ARCH, "ARCH", 0, "Run the program on a host of this kind, such as arm64", 1},
-    {"wait", KEY_WAIT, NULL, 0,
-     "Answer when the program has started; if it fails, show its last lines. Needs the scope read "
-     "too",
-     1},
+    {"wait", KEY_WAIT, NULL, 0, "Wait until the program has started, or failed", 1},
     {0},
 };
 

@@ -29,7 +29,8 @@ static const struct argp_option invite_options[] = {
      "What for, with commas: regions,launch,run,exec,read,destroy,watch,admin (all that you may, "
      "but admin)",
      0},
-    {"life", KEY_LIFE, "TIME", 0, "How long the invite is good, at most 23h (23h)", 0},
+    {"ttl", KEY_LIFE, "TIME", 0, "How long the invite is valid, at most 23h (23h)", 0},
+    {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
     {"session", KEY_SESSION, "TIME", 0,
      "How long who signs in stays so without using flyrpc, such as 7d (30d)", 0},
     {0},
@@ -49,7 +50,7 @@ static void take_invite(int key, const char *value, void *user)
         input->scopes = command_scopes(value);
     } else if (key == KEY_LIFE && (!fly_duration_parse(value, &input->life_ms) ||
                                    input->life_ms < 1000 || input->life_ms > INVITE_LIFE_MAX_MS)) {
-        command_usage("--life: '%.40s' is not a time from 1s to 23h", value);
+        command_usage("--ttl: '%.40s' is not a time from 1s to 23h", value);
     } else if (key == KEY_SESSION && (!fly_duration_parse(value, &input->session_ms) ||
                                       input->session_ms < INVITE_SESSION_MIN_MS ||
                                       input->session_ms > INVITE_SESSION_MAX_MS)) {

@@ -130,6 +130,7 @@ int command_members_forget(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc members forget",
+        .example = "beta",
         .args_doc = "NAME",
         .doc = "Forgets a node that is dead or has left, so that another machine, or the same one "
                "installed anew, can join under its name.\v"

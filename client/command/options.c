@@ -15,6 +15,7 @@
 #include "client/lib/text.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/base/help.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
 #include "proto/wire/trace.h"
@@ -38,13 +39,13 @@ static const struct argp_option edge_options[] = {
 static const struct argp_option print_options[] = {
     {"json", KEY_JSON, NULL, 0, "Print JSON", 91},
     {NULL, 'j', NULL, OPTION_HIDDEN, NULL, 91},
-    {NULL, 'h', NULL, OPTION_HIDDEN, NULL, 91},
     {0},
 };
 
 /* What command_usage needs when something is wrong before a struct command is whole. */
 static const char *usage_name = "flyrpc";
 static bool usage_json;
+static const char *usage_example; /* of the entry that led here */
 
 struct parse {
     const struct command_spec *spec;
@@ -127,9 +128,6 @@ static error_t parse_print(int key, char *arg, struct argp_state *state)
     case KEY_JSON:
     case 'j':
         command->json = true;
-        return 0;
-    case 'h':
-        argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -248,16 +246,17 @@ static bool check_long(const struct known *known, const char *word)
 static int check_options(const struct command_spec *spec, int argc, char **argv)
 {
     static const struct argp_option builtin[] = {
-        {.name = "help"}, {.name = "usage"}, {.name = "version"}, {0}};
+        {.name = "help", .arg = "all", .flags = OPTION_ARG_OPTIONAL},
+        {.name = "usage"},
+        {.name = "version"},
+        {0}};
     struct known known = {.letters = "jh?V"};
     int i = 1;
 
     know(&known, spec->options);
     know(&known, spec->local ? NULL : edge_options);
     know(&known, print_options);
-    for (size_t k = 0; builtin[k].name != NULL; k++) {
-        known.names[known.count++] = builtin[k].name;
-    }
+    know(&known, builtin);
     for (int k = 1; k < argc && !(spec->program && strcmp(argv[k], "--") == 0); k++) {
         usage_json = usage_json || strcmp(argv[k], "--json") == 0 || strcmp(argv[k], "-j") == 0;
     }
@@ -295,10 +294,12 @@ static void parse_line(struct command *command, const struct command_spec *spec,
         .doc = spec->doc,
         .children = children,
     };
+    const struct fly_help help = {spec->example != NULL ? spec->example : usage_example,
+                                  spec->usual};
 
     argv[0] = (char *)(uintptr_t)spec->name;
     argp_err_exit_status = EXIT_USAGE;
-    if (argp_parse(&argp, argc, argv, 0, NULL, &parse) != 0) {
+    if (fly_help_parse(&argp, help, argc, argv, &parse) != 0) {
         command_usage("the command line is not understood");
     }
 }
@@ -403,19 +404,32 @@ void command_region_list(const char *value, char out[static COMMAND_REGIONS_SIZE
 static bool wants_help(const char *word)
 {
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "-?") == 0 ||
-           strcmp(word, "help") == 0;
+           strcmp(word, "help") == 0 || strcmp(word, "--help=all") == 0;
 }
 
+/* Under headings there is room only for names. */
 static void put_help(const char *name, const char *doc, const struct command_entry *entries,
-                     size_t count)
+                     size_t count, bool all)
 {
-    (void)printf("Usage: %s COMMAND [OPTION...]\n%s\n\nCommands:\n", name, doc);
-    for (size_t i = 0; i < count; i++) {
-        if (entries[i].help != NULL) {
-            (void)printf("  %-11s %s\n", entries[i].name, entries[i].help);
+    const bool headed = entries[0].run == NULL;
+    char first[64];
+
+    (void)snprintf(first, sizeof first, "%s %s", name, entries[headed].name);
+    if (!all) {
+        fly_help_example(first, entries[headed].example, false);
+    }
+    (void)printf("Usage: %s COMMAND [OPTION...]\n%s\n%s", name, doc, headed ? "" : "\nCommands:\n");
+    for (const struct command_entry *e = entries; e < entries + count; e++) {
+        if (e->run == NULL) {
+            (void)printf(all ? "\n%s\n" : "\n  %-13s", e->name);
+        } else if (e->help != NULL && headed && !all) {
+            (void)printf(" %s", e->name);
+        } else if (e->help != NULL) {
+            (void)printf("  %-11s %s\n", e->name, e->help);
         }
     }
-    (void)printf("\n'%s COMMAND --help' says more about each.\n", name);
+    (void)printf("%s\n'%s COMMAND --help' says more about each.\n",
+                 headed && !all ? "\n\n--help=all says in a line what each does." : "", name);
 }
 
 /* The command that is meant by what other tools call it, or by a typo; NULL: none. */
@@ -441,6 +455,7 @@ int command_dispatch(const char *name, const char *doc, const struct command_ent
 {
     static char help[] = "--help";
     const char *names[64];
+    size_t known = 0;
 
     usage_name = name;
     FLY_CHECK(count <= FLY_ARRAY_COUNT(names));
@@ -452,19 +467,21 @@ int command_dispatch(const char *name, const char *doc, const struct command_ent
         argv[argc - 1] = help;
     }
     if (argc >= 2 && wants_help(argv[1])) {
-        put_help(name, doc, entries, count);
+        put_help(name, doc, entries, count, strcmp(argv[1], "--help=all") == 0);
         return EXIT_DONE;
     }
     if (argc < 2) {
         command_usage("which command? '%s --help' lists them", name);
     }
     for (size_t i = 0; i < count; i++) {
-        names[i] = entries[i].name;
-        if (strcmp(argv[1], entries[i].name) == 0) {
+        names[known] = entries[i].name;
+        known += entries[i].run != NULL;
+        if (entries[i].run != NULL && strcmp(argv[1], entries[i].name) == 0) {
+            usage_example = entries[i].example;
             return entries[i].run(argc - 1, argv + 1);
         }
     }
-    const char *near = likeliest(argv[1], names, count);
+    const char *near = likeliest(argv[1], names, known);
     if (near != NULL) {
         command_usage("there is no command '%.40s'; did you mean '%s'?", argv[1], near);
     }

@@ -220,6 +220,7 @@ int command_place_vm(int argc, char **argv)
             "fit; changes nothing.\v"
             "FITS: so many have room now, each on one machine. The owner decides when a launch "
             "comes. Exits 2 when none fits, or fewer than --count: flyrpc why tells the reasons.",
+        .usual = " region memory cores count ",
         .options = launch_options,
         .take = launch_take,
         .user = &input,
@@ -381,6 +382,7 @@ int command_why(int argc, char **argv)
             "--json has every machine. What a host lacks of a program, such as its image, only a "
             "launch finds out.",
         .words_max = 1,
+        .usual = " region memory cores count ",
         .options = launch_options,
         .take = launch_take,
         .user = &input,

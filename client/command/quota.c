@@ -172,7 +172,7 @@ static int set(int argc, char **argv)
                   (struct command_spec){
                       .name = "flyrpc quota set",
                       .doc = "Limits what a person may have in the whole cluster.\v"
-                             "Example: flyrpc quota set ada --vms 10 --memory 64GB\n"
+
                              "What is not given has no limit. VMs that are there stay. Needs a "
                              "token with scope admin.",
                       .options = options,
@@ -191,9 +191,9 @@ static int take_away(int argc, char **argv)
 int command_quota(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Quotas, and what is in use of them"},
-        {"set", set, "Limit a person's VMs, cores and memory"},
-        {"remove", take_away, "Take the limits away"},
+        {"list", list, "Quotas, and what is in use of them", NULL},
+        {"set", set, "Limit a person's VMs, cores and memory", "ada --vms 10 --memory 64GB"},
+        {"remove", take_away, "Take the limits away", "ada"},
     };
 
     if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {

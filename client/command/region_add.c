@@ -50,7 +50,7 @@ static int add(int argc, char **argv)
         .name = "flyrpc region add",
         .args_doc = "CODE NAME",
         .doc = "Tells all nodes of a site of your own.\v"
-               "Example: flyrpc region add CELLAR Cellar --at 52.52,13.40\n"
+
                "Again, or of a region that is known, it replaces what was said. Needs a token with "
                "scope admin.",
         .words_min = 2,
@@ -88,8 +88,9 @@ static int add(int argc, char **argv)
 int command_region_change(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"add", add, "A site of your own, or other words about one"},
-        {"list", command_regions, "Regions with their machines and what is free"},
+        {"add", add, "A site of your own, or other words about one",
+         "CELLAR Cellar --at 52.52,13.40"},
+        {"list", command_regions, "Regions with their machines and what is free", NULL},
     };
 
     return command_dispatch("flyrpc region", "Regions.", commands, FLY_ARRAY_COUNT(commands), argc,

@@ -15,8 +15,9 @@
 enum { KEY_FILTER = 1, KEY_SORT, KEY_ALL };
 
 static const struct argp_option options[] = {
-    {"filter", KEY_FILTER, "STATUS", 0, "Only operational, degraded, maintenance or offline ones",
+    {"status", KEY_FILTER, "STATUS", 0, "Only operational, degraded, maintenance or offline ones",
      0},
+    {"filter", KEY_FILTER, NULL, OPTION_ALIAS, NULL, 0},
     {"sort", KEY_SORT, "BY", 0, "By code (as without it), location, status or free cores", 0},
     {"all", KEY_ALL, NULL, 0, "Those without machines too; --json has them anyway", 0},
     {0},
@@ -51,7 +52,7 @@ static void take(int key, const char *value, void *user)
             return;
         }
     }
-    command_usage("--filter: '%.40s' is not one of operational, degraded, maintenance, offline",
+    command_usage("--status: '%.40s' is not one of operational, degraded, maintenance, offline",
                   value);
 }
 

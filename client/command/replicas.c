@@ -63,8 +63,9 @@ static int list(int argc, char **argv)
         .name = "flyrpc replicas",
         .doc =
             "Shows which nodes keep copies of all slices, and what may die.\v"
-            "`flyrpc replicas local` takes each slice back to its own node alone, `flyrpc replicas "
-            "together` undoes that. Needs a token with scope read.",
+            "'flyrpc replicas local' takes each slice back to its own node alone, and 'together' "
+            "undoes that. 'rescue' goes on from one copy when most are lost. Needs a token with "
+            "scope read.",
     };
     Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
     struct rpc_reply reply = {0};

@@ -302,9 +302,9 @@ static int forget(int argc, char **argv)
 int command_slice(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Slices, their owners and what is free"},
-        {"move", move, "Have another peer lead a slice"},
-        {"forget", forget, "Declare a slice lost for good"},
+        {"list", list, "Slices, their owners and what is free", NULL},
+        {"move", move, "Have another peer lead a slice", "8e0a9e beta"},
+        {"forget", forget, "Declare a slice lost for good", "8e0a9e"},
     };
 
     return command_dispatch("flyrpc slice", "Slices: machines under one authority.", commands,

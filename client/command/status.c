@@ -56,12 +56,11 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
 
 int command_status(int argc, char **argv)
 {
-    return command_about_vm(
-        argc, argv,
-        &(struct command_about){
-            .name = "flyrpc status",
-            .doc = "Shows one VM, by its id or a beginning of it that no other has.",
-        });
+    return command_about_vm(argc, argv,
+                            &(struct command_about){
+                                .name = "flyrpc status",
+                                .doc = "Shows one VM, by its name, its id or a beginning of that.",
+                            });
 }
 
 int command_stop(int argc, char **argv)

@@ -22,8 +22,9 @@ static const struct argp_option create_options[] = {
     {"scope", KEY_SCOPE, "LIST", 0,
      "What for, with commas: regions,launch,run,exec,read,destroy,watch,admin", 0},
     {"ttl", KEY_TTL, "TIME", 0, "How long it is valid, such as 30m, 1h, 7d (1h)", 0},
-    {"sub", KEY_SUB, "NAME", 0,
+    {"subject", KEY_SUB, "NAME", 0,
      "Whose it is (a-z, 0-9, -) (your own; with --state " SUBJECT_DEFAULT ")", 0},
+    {"sub", KEY_SUB, NULL, OPTION_ALIAS, NULL, 0},
     {0},
 };
 
@@ -238,7 +239,7 @@ static int narrow(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc token narrow",
         .doc = "Prints a token that may less than yours, without asking any node.\v"
-               "Example: flyrpc token narrow --scope launch,read --region SIN --ttl 1h\n"
+
                "Yours cannot be had from it. It ends when yours does, by time or by revocation.",
         .options = narrow_options,
         .take = take_create,
@@ -337,11 +338,12 @@ static int inspect(int argc, char **argv)
 int command_token(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"create", create, "Make a token"},
-        {"narrow", narrow, "Pass on a part of yours, without any node"},
-        {"list", token_list, "Tokens that were made, and those that were revoked"},
-        {"revoke", token_revoke, "End a token, or all of a person"},
-        {"inspect", inspect, "Show what a token says"},
+        {"create", create, "Make a token", "--subject ci --scope launch,read --ttl 90d"},
+        {"narrow", narrow, "Pass on a part of yours, without any node",
+         "--scope launch,read --region SIN"},
+        {"list", token_list, "Tokens that were made, and those that were revoked", NULL},
+        {"revoke", token_revoke, "End a token, or all of a person", "--subject ada"},
+        {"inspect", inspect, "Show what a token says", "$FLYRPC_TOKEN"},
     };
 
     return command_dispatch("flyrpc token", "Access tokens.", commands, FLY_ARRAY_COUNT(commands),

@@ -24,7 +24,7 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
 
     if (subject == NULL) {
         if (!token_claims_peek(command->settings.token, &own)) {
-            command_usage("--sub is missing: nobody is signed in here");
+            command_usage("--subject is missing: nobody is signed in here");
         }
         subject = own.subject;
     }

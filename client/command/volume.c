@@ -283,7 +283,8 @@ static int run(int argc, char **argv, size_t which)
 {
     static const struct argp_option options[] = {
         {"machine", KEY_MACHINE, "NAME", 0, "The host that has it, if several do", 0},
-        {"user", KEY_USER, "NAME", 0, "Whose it is; needs the scope admin", 0},
+        {"subject", KEY_USER, "NAME", 0, "Whose it is; needs the scope admin", 0},
+        {"user", KEY_USER, NULL, OPTION_ALIAS, NULL, 0},
         {0},
     };
     struct target target = {.machine = "", .user = ""};
@@ -344,11 +345,11 @@ static int remove_it(int argc, char **argv)
 int command_volume(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Volumes, the VMs that have them, and their snapshots"},
-        {"ls", list, NULL},
-        {"snapshot", snapshot, "Keep a copy of one as it is now"},
-        {"restore", restore, "Put one back to a snapshot"},
-        {"remove", remove_it, "Remove a snapshot, or a volume for good"},
+        {"list", list, "Volumes, the VMs that have them, and their snapshots", NULL},
+        {"ls", list, NULL, NULL},
+        {"snapshot", snapshot, "Keep a copy of one as it is now", "pg"},
+        {"restore", restore, "Put one back to a snapshot", "pg"},
+        {"remove", remove_it, "Remove a snapshot, or a volume for good", "pg 1"},
     };
 
     return command_dispatch("flyrpc volume", "Volumes: disks of hosts that outlive their VMs.",

@@ -139,6 +139,7 @@ static int destroy(int argc, char **argv)
     static struct deploy_copies copies;
     const struct command_spec spec = {
         .name = "flyrpc apps destroy",
+        .example = "shop",
         .args_doc = "NAME",
         .doc = "Destroys all copies of an app for good.",
         .words_min = 1,

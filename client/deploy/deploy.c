@@ -38,11 +38,10 @@ enum {
 };
 
 static const char doc[] =
-    "Starts what is in a folder as an app, or puts its new release in place of the old one.\v"
+    "Starts a folder as an app, or puts its new release in place of the old one.\v"
     "Without an argument it takes the folder where you are. How the program starts is found in its "
-    "files: --plan shows what, and changes nothing. What stands behind -- starts it otherwise.\n\n"
-    "The old release ends when the new one answers. If that fails, nothing has changed, and the "
-    "last lines of its log are shown.";
+    "files, unless it stands behind --. The old release ends when the new one answers; if that "
+    "fails, nothing has changed.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",   "region", "memory", "cores", "count",
@@ -103,9 +102,8 @@ static void take(int key, const char *value, void *user)
 static const struct argp_option *options(void)
 {
     static const struct argp_option own[] = {
-        {"plan", KEY_PLAN, NULL, 0, "Show what would be started, and why; start nothing", 0},
-        {"secret", KEY_SECRET, "NAME[=VALUE]", 0,
-         "A variable that later releases have too: 'flyrpc secrets' changes it", 0},
+        {"plan", KEY_PLAN, NULL, 0, "Only show what would be started, and why", 0},
+        {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "A variable that later releases have too", 0},
         {"detach", KEY_DETACH, NULL, 0, "Leave it to the background once it is known what starts",
          0},
         {"failover", KEY_FAILOVER, "TIME|off", 0,
@@ -283,6 +281,7 @@ int command_deploy(int argc, char **argv)
         .name = "flyrpc deploy",
         .args_doc = "[FOLDER|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
+        .usual = " plan name memory count port secret ",
         .words_max = 1,
         .options = options(),
         .take = take,

@@ -116,10 +116,10 @@ static int unset(int argc, char **argv)
 int command_secrets(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Their names"},
-        {"ls", list, NULL},
-        {"set", set, "Set some"},
-        {"unset", unset, "Take some away"},
+        {"list", list, "Their names", "shop"},
+        {"ls", list, NULL, NULL},
+        {"set", set, "Set some", "shop API_KEY=abc"},
+        {"unset", unset, "Take some away", "shop API_KEY"},
     };
 
     return command_dispatch("flyrpc secrets", "Variables that all releases of an app have.",

@@ -23,7 +23,7 @@ enum {
     KEEPALIVE_MS = 3000,   /* a stopped edge is left after twice that */
 };
 
-/* The name in every node's certificate: mbedTLS 2.28 looks at no address there. */
+/* The name in every node's certificate. */
 #define TLS_SERVER_NAME "flylight"
 
 /* Written by the signal handler; one per process, as signals are. -1: not made yet. */

@@ -11,11 +11,12 @@
 int command_rpc(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", command_rpc_list, "Services, or the methods of one"},
-        {"describe", command_rpc_describe, "A service, method, message or enum"},
-        {"call", command_rpc_call, "Call a method with JSON"},
-        {"metrics", command_rpc_metrics, "The server's own counters"},
-        {"health", command_rpc_health, "Whether the server, or one service, serves"},
+        {"list", command_rpc_list, "Services, or the methods of one", NULL},
+        {"describe", command_rpc_describe, "A service, method, message or enum",
+         "fly.v1.Edge/Launch"},
+        {"call", command_rpc_call, "Call a method with JSON", "fly.v1.Edge/Regions"},
+        {"metrics", command_rpc_metrics, "The server's own counters", NULL},
+        {"health", command_rpc_health, "Whether the server, or one service, serves", NULL},
     };
 
     return command_dispatch("flyrpc rpc", "Any method of any server that offers reflection.",

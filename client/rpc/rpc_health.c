@@ -13,7 +13,8 @@ enum { KEY_WATCH = 1, SLICE_OF_TIME_MS = 200 };
 typedef Fly__V1__HealthCheckResponse__ServingStatus Status;
 
 static const struct argp_option options[] = {
-    {"watch", KEY_WATCH, NULL, 0, "Go on: print each change", 0},
+    {"follow", KEY_WATCH, NULL, 0, "Go on: print each change", 0},
+    {"watch", KEY_WATCH, NULL, OPTION_ALIAS, NULL, 0},
     {0},
 };
 
@@ -130,7 +131,7 @@ int command_rpc_health(int argc, char **argv)
         .name = "flyrpc rpc health",
         .args_doc = "[SERVICE]",
         .doc = "Says whether a server, or one service of it, serves: 0 if so.\v"
-               "Needs no token. With --watch it goes on until it is interrupted (130) or the "
+               "Needs no token. With --follow it goes on until it is interrupted (130) or the "
                "server is gone.",
         .words_max = 1,
         .options = options,

@@ -135,18 +135,21 @@ static int work_result(int argc, char **argv)
 int command_work(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"put", work_put, "Put a job into a queue; its data is read from standard input"},
-        {"cron", work_cron, "Put jobs at the times of a crontab; list these plans"},
-        {"run", work_run, "Be a worker: run a program for each job of a queue"},
-        {"status", work_status, "How a job stands"},
-        {"result", work_result, "What it gave"},
-        {"list", work_list, "Jobs"},
-        {"dead", work_dead, "Jobs that failed, with their last error"},
-        {"retry", work_retry, "Let a failed job wait again"},
-        {"cancel", work_cancel, "Cancel a job that has not ended"},
-        {"workers", work_workers, "Who works, on what, since when"},
-        {"stats", work_stats, "Queues: how many jobs wait, work, worked, failed"},
-        {"set", work_set, "Attempts, lease, and how long results of a queue are kept"},
+        {"put", work_put, "Put a job into a queue; its data is read from standard input",
+         "mail --data hello"},
+        {"cron", work_cron, "Put jobs at the times of a crontab; list these plans",
+         "mail nightly '0 3 * * *'"},
+        {"run", work_run, "Be a worker: run a program for each job of a queue", "mail -- ./send"},
+        {"status", work_status, "How a job stands", "JOB"},
+        {"result", work_result, "What it gave", "JOB --wait 1m"},
+        {"list", work_list, "Jobs", "mail"},
+        {"dead", work_dead, "Jobs that failed, with their last error", "mail"},
+        {"retry", work_retry, "Let a failed job wait again", "JOB"},
+        {"cancel", work_cancel, "Cancel a job that has not ended", "JOB"},
+        {"workers", work_workers, "Who works, on what, since when", NULL},
+        {"stats", work_stats, "Queues: how many jobs wait, work, worked, failed", NULL},
+        {"set", work_set, "Attempts, lease, and how long results of a queue are kept",
+         "mail --attempts 3"},
     };
 
     return command_dispatch("flyrpc work", "Queues of jobs, and the workers that do them.",

@@ -1,7 +1,7 @@
 /*
  * peers_file - the file `peers` of the state folder: read at the start, written beside the loop.
  *
- * A disk may take seconds for a sync, and nothing but libraft uses libuv's thread pool (DESIGN 8):
+ * A disk may take seconds for a sync, and libraft needs libuv's thread pool (DESIGN 8):
  * so one small thread of its own takes the latest text and writes it, beside, synced, renamed. The
  * loop only makes the text, at most once a second, and never waits: what changes while a write is
  * under way goes with the next one, and a failed write is tried again. A crash loses the last

@@ -16,6 +16,7 @@
 #include "node/host/moved.h"
 #include "node/slice/segment_check.h"
 #include "proto/base/check.h"
+#include "proto/base/help.h"
 #include "proto/base/program.h"
 #include "proto/wire/key.h"
 
@@ -258,7 +259,8 @@ int accept_loss_run(int argc, char **argv)
     struct folder folder;
     struct fly_error error;
 
-    (void)argp_parse(&argp, argc, argv, 0, NULL, &args);
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--state /var/lib/flylight"}, argc,
+                         argv, &args);
     if (folder_open(args.state, &folder, &error) != FLY_OK) {
         return complain(&error);
     }

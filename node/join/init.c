@@ -14,6 +14,7 @@
 #include "node/join/founding_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/help.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 
@@ -58,8 +59,9 @@ static const struct argp_option options[] = {
     {"rpc", OPTION_RPC, "ADDR:PORT", 0, "where it will take RPC [the advertised address, 7401]", 0},
     {"roles-for-join", OPTION_ROLES, "LIST", 0,
      "roles that the first join token gives: peer, edge, dash, admit [peer,edge]", 0},
-    {"uses", OPTION_USES, "N", 0, "nodes that may join with it [16]", 0},
-    {"ttl", OPTION_TTL, "TIME", 0, "how long it is valid, such as 30m, 1h, 7d [1h]", 0},
+    {"uses", OPTION_USES, "N", 0, "nodes that may join with the first join token [16]", 0},
+    {"ttl", OPTION_TTL, "TIME", 0, "how long the first join token is valid, such as 30m, 7d [1h]",
+     0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
     {"host", OPTION_HOST, NULL, 0, "bring this machine to the cluster: VMs are placed on it", 0},
     {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
@@ -291,7 +293,10 @@ int init_run(int argc, char **argv)
     int64_t now_ms = fly_clock_wall_ms();
 
     FLY_CHECK(node_roles_parse(roles_default, &args.join_roles));
-    (void)argp_parse(&argp, argc, argv, 0, NULL, &args);
+    (void)fly_help_parse(&argp,
+                         (struct fly_help){.example = "--host --region SIN --advertise 10.0.0.1",
+                                           .usual = " host region advertise name state "},
+                         argc, argv, &args);
     enum fly_status status = founding_begin(args.state, args.no_start, &args.service, &error);
     if (status == FLY_OK) {
         status = identity_found(args.state, &args.settings, now_ms, &identity, &error);

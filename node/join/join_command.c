@@ -11,6 +11,7 @@
 #include "node/join/founding.h"
 #include "node/join/founding_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/help.h"
 #include "proto/base/program.h"
 
 enum { OPTION_ROLES = 0x100, OPTION_TIMEOUT, OPTION_JSON, OPTION_NO_START, OPTION_HOST };
@@ -180,7 +181,8 @@ int join_run(int argc, char **argv)
     struct fly_error error = {.text = ""};
     char next[FOUNDING_NEXT_SIZE];
 
-    (void)argp_parse(&argp, argc, argv, 0, NULL, &args);
+    (void)fly_help_parse(&argp, (struct fly_help){.example = "--host --region SIN fly-join-1.…"},
+                         argc, argv, &args);
     if (args.settings.name[0] == '\0') {
         settings_default_name(args.settings.name);
     }

@@ -7,13 +7,25 @@ expect_exit 0 flyrpc --help
 for word in regions launch list status destroy cancel watch members dash slice join-token token version; do
     expect_text "$out" "$word"
 done
-for command in regions launch list status destroy cancel watch members dash version "token create" \
-    "token inspect" "slice list" "slice forget" "slice move" "join-token create" "join-token list" \
-    "join-token revoke"; do
-    # shellcheck disable=SC2086
-    expect_exit 0 flyrpc $command --help
-    expect_text "$out" usage
-done
+helps() { # helps COMMAND... - it and all below it
+    local word
+    expect_exit 0 "$@" --help
+    expect_text <(head -n 1 "$out") "Example: $*"
+    [ "$(wc -l <"$out")" -le 30 ] && [ "$(wc -L <"$out")" -le 80 ] || fail "the help of $* fits no screen"
+    if [ "$1" = flyrpc ] && ! grep -q '^Usage: .* COMMAND ' "$out"; then
+        word=$(sed -n '1{s/^Example: //; s/ <.*//; s/$FLYRPC_TOKEN/x/; p}' "$out")
+        (cd "$tmp" && FLYRPC_EDGE=127.0.0.1:$port eval "timeout 0.3 $word") >"$out" 2>"$err" </dev/null
+        ! grep -E 'there is no (option|command)|argument too many|needs a value' "$err" || fail "$word is no example"
+        return
+    fi
+    expect_exit 0 "$@" --help=all
+    for word in $(awk '/^  [a-z][a-z-]* +[A-Za-z]/ && $1 != "version" { print $1 }' "$out"); do
+        [ "${2:-}$word" = regionlist ] || helps "$@" "$word"
+    done
+}
+free_port
+helps flyrpc
+helps flynode
 expect_exit 0 flynode --help
 expect_exit 0 flynode dev --help
 for word in --state --machines --regions-file --rpc --http; do
