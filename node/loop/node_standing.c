@@ -179,7 +179,10 @@ static void seen_answered(void *user, uint64_t context, struct rpc_reply *reply)
                                            .incarnation = r->incarnation,
                                            .seq = r->seq,
                                            .forgotten = r->forgotten};
-        standing_answer(&n->standing, context, &seen, own_seq(n), now_ms);
+        /* A log in etcd is no old copy. Others may have seen more of it all the same: a standby
+         * has written on, and this owner is yet to learn that it was replaced. */
+        const uint64_t end = host_shares(n->host) ? seen.seq : own_seq(n);
+        standing_answer(&n->standing, context, &seen, end, now_ms);
         note_loss(n);
     } else {
         standing_failed(&n->standing, context, now_ms);
