@@ -47,6 +47,7 @@ coproc load { exec fly_chaos --addr "tcp://127.0.0.1:${node_port[a]}" --tokens "
 load_pid=$!
 # bash forgets its own two when the load ends
 exec {load_out}<&"${load[0]}" {load_in}>&"${load[1]}"
+wait_for "$ready_s" "the load to begin" test -e "$tmp/h/history.$((clients - 1))"
 
 for ((f = 0; f < faults; f++)); do
     step "round $f of $faults: a fault while launches are under way"
