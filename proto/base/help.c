@@ -45,12 +45,13 @@ static void sort_options(struct asked *a, const struct argp_option *o, bool own)
 static _Noreturn void put_help(struct asked *a, char *name)
 {
     char doc[2 * TEXT_SIZE];
-    const struct argp argp = {.options = a->told, .args_doc = a->argp->args_doc, .doc = doc};
+    struct argp argp = {.args_doc = a->argp->args_doc, .doc = doc};
 
     sort_options(a, a->argp->options, true);
     for (const struct argp_child *c = a->argp->children; c != NULL && c->argp != NULL; c++) {
         sort_options(a, c->argp->options, false);
     }
+    argp.options = a->told_count > 0 ? a->told : NULL; /* glibc leaks with an empty list */
     (void)snprintf(doc, sizeof doc, "%s%s%s%s", a->argp->doc,
                    a->named[0] == '\0'                  ? ""
                    : strchr(a->argp->doc, '\v') != NULL ? "\n"
