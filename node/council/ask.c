@@ -26,6 +26,9 @@ void ask_give_up(struct seating *s, int64_t now_ms)
 {
     if (s->asks != SEATING_IDLE && now_ms >= s->asks_until_ms) {
         etcd_drop(s->etcd, s);
+        if (!s->leaves) { /* while logs are at home nobody else finds a member silent */
+            etcd_move_on(s->etcd);
+        }
         done(s, 0);
     }
 }
@@ -63,6 +66,8 @@ static void on_listed(void *user, enum fly_status status, const char *text, stru
             s->strange_ms = host_now().boot_ms;
         }
         s->listed_ms = host_now().boot_ms;
+    } else {
+        etcd_move_on(s->etcd); /* a learner lists nobody, and is promoted only by who has a list */
     }
     done(s, status == FLY_OK ? 0 : SEATING_STEP_MS);
 }

@@ -45,7 +45,7 @@ struct etcd {
     int64_t slow_ms;   /* what its disks may take */
     uint64_t answers;  /* since the server was asked whether it leads */
     unsigned misses;   /* servers in a row that did not */
-    bool seeking;      /* the connection is closed for that */
+    bool seeking;      /* the connection is closed for the sake of another server */
     char trouble[TROUBLE_SIZE];
     bool closing;
     void (*closed)(void *user);
@@ -247,6 +247,14 @@ static void again_soon(struct etcd *e)
     }
 }
 
+void etcd_move_on(struct etcd *e)
+{
+    if (e->h2 != NULL) {
+        e->seeking = true;
+        h2_close(e->h2, "another server is asked");
+    }
+}
+
 static void on_status(void *user, enum fly_status status, const char *text, struct fly_bytes reply)
 {
     struct etcd *e = user;
@@ -258,11 +266,11 @@ static void on_status(void *user, enum fly_status status, const char *text, stru
     if (r == NULL) {
         return;
     }
-    e->seeking = r->header != NULL && r->leader != 0 && r->leader != r->header->member_id;
-    e->misses = e->seeking ? e->misses + 1 : 0;
+    const bool follows = r->header != NULL && r->leader != 0 && r->leader != r->header->member_id;
     etcdserverpb__status_response__free_unpacked(r, NULL);
-    if (e->seeking) {
-        h2_close(e->h2, "it does not lead");
+    e->misses = follows ? e->misses + 1 : 0;
+    if (follows) {
+        etcd_move_on(e);
     }
 }
 

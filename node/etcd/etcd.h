@@ -49,6 +49,8 @@ void etcd_call(struct etcd *e, const char *path, struct fly_bytes request, etcd_
                void *user);
 /* Nobody waits for the answers of this user any more. */
 void etcd_drop(struct etcd *e, const void *user);
+/* This server is of no use: what follows is asked of the next one. */
+void etcd_move_on(struct etcd *e);
 /* This answer is late: it is asked for once more, and if the server is silent, of the next one. */
 void etcd_doubt(struct etcd *e, const void *user, uint64_t id);
 /* Its disks are slow: it may be silent for so much longer. */

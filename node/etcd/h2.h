@@ -24,7 +24,7 @@ struct h2_address {
 struct h2_hooks {
     /* Calls may be made. */
     void (*opened)(void *user);
-    /* The end of a call, with the server's status. May make calls; may not close. */
+    /* The end of a call, with the server's status. May make calls, and close. */
     void (*answered)(void *user, uint64_t id, enum fly_status status, const char *text,
                      struct fly_bytes reply);
     /* Nothing more comes; calls without an answer have none. Memory is freed after it. */

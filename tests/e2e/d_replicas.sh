@@ -53,8 +53,13 @@ wait_for 60 "their logs to be at home" shared 0
 expect_exit 0 launch
 told_home() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e 'all(.slices[]; .together | not)' >/dev/null; }
 wait_for 20 "everybody to know" told_home
+
+step "the member that p1 asks falls silent while no log needs it: another one is asked"
+pkill -STOP -P "${node_pid[p1]}" -x etcd || fail "p1 has no member"
+sleep 10 # until p1 wants a new list of members
 expect_exit 0 flyrpc replicas together --addr "tcp://127.0.0.1:${node_port[p1]}"
 wait_for 60 "their logs to be together" shared 3
+pkill -CONT -P "${node_pid[p1]}" -x etcd
 expect_exit 0 launch
 vms=$((vms + 2))
 
