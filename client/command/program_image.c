@@ -100,12 +100,23 @@ static void take_stop_signal(struct program *program, const struct command *comm
 static void tell_volumes(const struct program *program, const struct command *command)
 {
     json_t *wanted = json_object_get(json_object_get(program->image.config, "config"), "Volumes");
-    const char *path = json_object_iter_key(json_object_iter(wanted));
+    const char *path = NULL;
+    json_t *nothing = NULL;
 
-    if (path != NULL && program->volumes.count == 0) {
-        command_say(command,
-                    "what the image keeps in %.80s goes with the VM: --volume NAME:%.80s keeps it",
-                    path, path);
+    json_object_foreach(wanted, path, nothing)
+    {
+        bool kept = false;
+        for (size_t i = 0; i < program->volumes.count; i++) {
+            const size_t size = strlen(program->volumes.paths[i]);
+            kept = kept || (strncmp(path, program->volumes.paths[i], size) == 0 &&
+                            (path[size] == '\0' || path[size] == '/'));
+        }
+        if (!kept) {
+            command_say(
+                command,
+                "what the image keeps in %.80s goes with the VM: --volume NAME:%.80s keeps it",
+                path, path);
+        }
     }
 }
 

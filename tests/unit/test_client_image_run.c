@@ -273,6 +273,9 @@ static void test_merge(void **state)
         {"--port 8080 -- other \"a b\"", "keeps in /db goes with the VM",
          "/bin/app -v other a b PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 8080 user 1000:50 in "
          "/srv"},
+        {"--volume other:/d", "keeps in /db goes with the VM",
+         "/bin/app -v serve PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in "
+         "/srv"},
         {"--entrypoint sh", "runs       sh",
          "sh PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in /srv"},
         {"--entrypoint sh -- -c id", "runs       sh -c id",
