@@ -68,15 +68,16 @@ etcd_try() {
 
 # process_mark PID - a text that no later process with the same number has; fails when it is gone
 process_mark() {
-    local stat
-    stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 1
+    local stat='' boot=boot
+    { read -r -d '' stat <"/proc/$1/stat"; } 2>/dev/null || [ -n "$stat" ] || return 1
     stat=${stat##*) } # the name before it may hold spaces and brackets
     set -- "$1" $stat
     # a zombie is gone once its other threads are: until then they hold its files and locks
     if [ "$2" = Z ]; then
         [ "$(find "/proc/$1/task" -mindepth 1 -maxdepth 1 2>/dev/null | wc -l)" -gt 1 ] || return 1
     fi
-    printf '%s %s %s\n' "$1" "${21}" "$(cat /proc/sys/kernel/random/boot_id 2>/dev/null || echo boot)"
+    { read -r boot </proc/sys/kernel/random/boot_id; } 2>/dev/null || true
+    printf '%s %s %s\n' "$1" "${21}" "$boot"
 }
 
 # process_of FILE - the pid that FILE names, if exactly that process still runs
