@@ -16,12 +16,12 @@ shared() {
 
 healed() {
     local node
+    ask replicas --json && grep -qF '"Any one node may die."' "$out" && shared "${#peers[@]}" || return
     voters=()
     for node in "${peers[@]}"; do
         ! member_votes "$(node_state "$node")" || voters+=("$node")
     done
-    [ "${#voters[@]}" -eq 3 ] && shared "${#peers[@]}" && ask replicas --json &&
-        jq -e '.summary == "Any one node may die."' "$out" >/dev/null
+    [ "${#voters[@]}" -eq 3 ]
 }
 
 # Each peer gets a small disk of its own, and a backup of its folder is made: that has no member's data.
@@ -48,7 +48,7 @@ members_end() {
     step "there are three copies again; then logs go home, for the auditor"
     wait_for 90 "three copies" healed
     settle local
-    wait_for 60 "their logs to be at home" shared 0
+    wait_for 90 "their logs to be at home" shared 0 # a folder that was full is tried again after a minute
 }
 
 settle() { # settle local|together - by who decides, the first node
@@ -58,7 +58,8 @@ settle() { # settle local|together - by who decides, the first node
 
 fault_home() { # on the way back one disk may be full
     local state=
-    [ "$place" = loopback ] || [ $((RANDOM % 2)) -eq 0 ] || state=$(node_state "$(pick "${peers[@]:1}")")
+    pick node "${peers[@]:1}"
+    [ "$place" = loopback ] || [ $((RANDOM % 2)) -eq 0 ] || state=$(node_state "$node")
     settle local
     some_time 0 "$longest"
     [ -z "$state" ] || fill_disk "$state"
@@ -67,14 +68,14 @@ fault_home() { # on the way back one disk may be full
 }
 
 fault_restart() {
-    node=$(pick "${peers[@]}")
+    pick node "${peers[@]}"
     node_stop "$node"
     some_time 0 15
     node_start "$node"
 }
 
 fault_oneway() {
-    node=$(pick "${peers[@]}")
+    pick node "${peers[@]}"
     local direction=$((RANDOM % 2))
     for other in "${everyone[@]}"; do
         if [ "$direction" -eq 0 ]; then netns_cut_from "$node" "$other"; else netns_cut_from "$other" "$node"; fi
@@ -85,7 +86,8 @@ fault_oneway() {
 
 fault_full() {
     local state
-    state=$(node_state "$(pick "${peers[@]}")")
+    pick node "${peers[@]}"
+    state=$(node_state "$node")
     fill_disk "$state"
     some_time 10 "$longest"
     rm "$state"/filler*
@@ -95,7 +97,7 @@ fault_full() {
 fault_lost() {
     local state member
     wait_for 90 "three copies" healed
-    node=$(pick "${voters[@]}" "${peers[@]}")
+    pick node "${voters[@]}" "${peers[@]}"
     state=$(node_state "$node")
     member=$(pgrep -P "$(node_process "$node")" -x etcd)
     node_kill "$node"
@@ -114,7 +116,7 @@ fault_move() {
     local slice
     moved() { ask slice move "$slice" "$1"; }
     wait_for 90 "their logs to be together" shared "${#peers[@]}"
-    node=$(pick "${peers[@]}")
+    pick node "${peers[@]}"
     other=$((1 + (node + RANDOM % (${#peers[@]} - 1)) % ${#peers[@]}))
     slice=$(ls "$(node_state "$node")/slices")
     wait_for 30 "slice $slice to be led by node $other" moved "$(name_of "$other")"

@@ -66,8 +66,9 @@ if [ "$place" = netns ] && possible; then
     export FLY_NETNS_MACHINES=$tmp/machines.csv
     begin() { netns_up "${#everyone[@]}"; }
     node_folder() { echo "$FLY_NETNS_DIR/$1"; }
-    at() { on lan "$@"; }
-    become() { exec "$root/deploy/netns" exec lan "$@"; }
+    at() { (become timeout -k 5 "$call_s" "$@"); }
+    # shellcheck disable=SC1091
+    become() { . "$FLY_NETNS_DIR/env" && exec nsenter --net="/run/netns/${FLY_NETNS_PREFIX}lan" "$@"; }
     node_log() { echo "$FLY_NETNS_DIR/$1/log"; }
     node_there() { netns_pid "$1" >/dev/null; }
     node_process() { netns_pid "$1"; }
@@ -139,9 +140,8 @@ fi
 
 # --- faults ---
 
-pick() { # pick WORDS... - one of them
-    echo "${*:$((1 + RANDOM % $#)):1}"
-}
+# pick VARIABLE WORDS... - one of them. Not printed: a subshell has a RANDOM of its own, which no seed repeats.
+pick() { printf -v "$1" %s "${*:$((2 + RANDOM % ($# - 1))):1}"; }
 
 # A short while in tenths of a second.
 some_time() { # some_time FROM TO
@@ -152,7 +152,7 @@ some_time() { # some_time FROM TO
 alive_for_edge() { # alive_for_edge EDGE - whether that edge sees all
     at flyrpc members --addr "$(edge_list | command cut -d, -f "$1")" --json --timeout 3s \
         >"$out" 2>"$err" </dev/null &&
-        jq -e 'map(select(.state == "alive")) | length == $n' --argjson n "${#everyone[@]}" "$out" >/dev/null
+        [ "$(grep -c '"state":"alive"' "$out")" -eq "${#everyone[@]}" ]
 }
 
 all_alive() { alive_for_edge 1 && alive_for_edge 2; }
@@ -162,26 +162,26 @@ fault() {
     local node other point
     case "$1" in
     kill)
-        node=$(pick "${everyone[@]}")
+        pick node "${everyone[@]}"
         node_kill "$node"
         some_time 0 15
         node_start "$node"
         ;;
     stop)
-        node=$(pick "${everyone[@]}")
+        pick node "${everyone[@]}"
         node_freeze "$node"
         some_time 10 "$longest"
         node_thaw "$node"
         ;;
     cut)
-        node=$(pick "${peers[@]}")
-        other=$(pick "${edges[@]}" "$((1 + node % ${#peers[@]}))")
+        pick node "${peers[@]}"
+        pick other "${edges[@]}" "$((1 + node % ${#peers[@]}))"
         cut "$node" "$other"
         some_time 10 "$longest"
         heal
         ;;
     isolate)
-        node=$(pick "${everyone[@]}")
+        pick node "${everyone[@]}"
         netns_isolate "$node"
         some_time 10 "$longest"
         heal
@@ -230,18 +230,18 @@ hit() { [ "$(hits)" -gt "$hits_before" ]; }
 # arm - one node is started again so that it is killed or stops between the calls of a launch
 arm() {
     local point
-    point=$(pick edge-after-open edge-after-open edge-after-hold edge-after-bind edge-after-commit \
-        owner-before-append owner-before-append owner-after-append owner-after-append)
-    [ "$each" -ge 100 ] || point=$(pick owner-before-append owner-after-append)
-    armed_action=$(pick kill kill stop)
+    pick point edge-after-open edge-after-open edge-after-hold edge-after-bind edge-after-commit \
+        owner-before-append owner-before-append owner-after-append owner-after-append
+    [ "$each" -ge 100 ] || pick point owner-before-append owner-after-append
+    pick armed_action kill kill stop
     case "$point" in
     # an edge comes there only where home has no room: rarer than the rest
     edge-*) n=$((1 + RANDOM % 4)) ;;
     *) n=$((1 + RANDOM % (each < 100 ? 6 : 40))) ;;
     esac
     case "$point" in
-    edge-*) armed=$(pick "${edges[@]}") ;;
-    *) armed=$(pick "${peers[@]}") ;;
+    edge-*) pick armed "${edges[@]}" ;;
+    *) pick armed "${peers[@]}" ;;
     esac
     armed_point="$point=$armed_action:$n"
     node_kill "$armed"
@@ -302,7 +302,7 @@ each=$((launches / (faults + 1)))
 release "$each"
 answer
 for ((f = 0; f < faults; f++)); do
-    kind=$(pick "${kinds[@]}")
+    pick kind "${kinds[@]}"
     # a tenth of them at the least hits between two calls, and some do not hit
     [ $((between * 9)) -gt "$f" ] || kind=between
     round "$kind" "$each"
