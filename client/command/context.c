@@ -54,7 +54,7 @@ static int list(int argc, char **argv)
     json_t *array = json_array();
     struct command command;
 
-    FLY_CHECK(table != NULL && array != NULL);
+    FLY_CHECK(array != NULL);
     command_begin(&command, &spec, argc, argv);
     context_current(current);
     size_t count = context_names(names);

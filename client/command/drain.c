@@ -326,7 +326,7 @@ int command_drain(int argc, char **argv)
                        .machine = command.words[0],
                        .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
                        .array = json_array()};
-    FLY_CHECK(machines != NULL && d.array != NULL && d.table != NULL);
+    FLY_CHECK(machines != NULL && d.array != NULL);
     int code = cordon_ask(&command, command.words[0], true, machines);
     code = code == EXIT_DONE ? find_slice(&d, command.words[0]) : code;
     code = code == EXIT_DONE ? move_all(&d) : code;

@@ -130,7 +130,7 @@ int command_history(int argc, char **argv)
     bool whole = true;
     int code = EXIT_DONE;
 
-    FLY_CHECK(table != NULL && array != NULL);
+    FLY_CHECK(array != NULL);
     command_begin(&command, &spec, argc, argv);
     input.limit = input.limit != 0 ? input.limit : input.since_ms != 0 ? LIMIT_MAX : LIMIT_DEFAULT;
     request.vm =

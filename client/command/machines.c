@@ -98,7 +98,6 @@ static void put_table(const struct machine_list *shown)
                                                   {"HOST", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_hosts(shown));
 
-    FLY_CHECK(table != NULL);
     machine_list_sort(shown->machines, shown->count);
     for (size_t i = 0; i < shown->count; i++) {
         const Fly__V1__Machine *m = shown->machines[i];

@@ -128,7 +128,6 @@ static void put_table(Fly__V1__Member *const *members, size_t count, bool wide)
     struct table *table = table_create(columns, wide ? COLUMNS_MAX : COLUMNS_MAX - 2);
     bool self = false;
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < count; i++) {
         add_row(table, members[i]);
         self = self || members[i]->self;

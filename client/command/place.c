@@ -167,7 +167,6 @@ static void put_place(const struct ask *ask, const struct groups *regions, size_
     char names[RPC_TEXT_SIZE] = "";
     size_t size = 0;
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < regions->count; i++) {
         const struct group *g = &regions->all[i];
         char machines[24];
@@ -306,7 +305,6 @@ static void put_machines(struct ask *ask, const Fly__V1__Vm *vm)
                                                   {"WHY NOT", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     machine_list_sort(ask->list.machines, ask->list.count);
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
@@ -328,7 +326,6 @@ static void put_groups(const struct ask *ask)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     struct groups groups = {0};
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < ask->list.count; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
         add(&groups, m, &ask->spec, placing_lacks(m, &ask->spec));

@@ -62,7 +62,7 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     json_t *array = json_array();
 
-    FLY_CHECK(table != NULL && array != NULL);
+    FLY_CHECK(array != NULL);
     if (all->n_quotas > 0) {
         qsort(all->quotas, all->n_quotas, sizeof(Fly__V1__Quota *), by_subject);
     }

@@ -17,7 +17,6 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char line[RPC_TEXT_SIZE];
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < reply->n_replicas; i++) {
         const Fly__V1__Replica *r = reply->replicas[i];
         FLY_CHECK(table_add(table, (const char *const[]){r->node, r->up ? "all" : "silent"}));

@@ -81,7 +81,6 @@ static void put_table(Fly__V1__SliceInfo *const *slices, size_t count)
         {"MACHINES", true}, {"CORES FREE/TOTAL", true}, {"MEMORY FREE/TOTAL", true}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < count; i++) {
         add_row(table, slices[i]);
     }

@@ -165,7 +165,6 @@ static int look(struct input *input)
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     int code = EXIT_DONE;
 
-    FLY_CHECK(table != NULL);
     bool shown =
         input->vm[0] == '\0' ? show_all(input, table, &code) : show_given(input, table, &code);
     if (shown && !input->command.json) {

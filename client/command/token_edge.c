@@ -98,7 +98,7 @@ int token_list(int argc, char **argv)
     struct command command;
     int code = EXIT_DONE;
 
-    FLY_CHECK(table != NULL && array != NULL);
+    FLY_CHECK(array != NULL);
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_edge_tokens, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__TokensReply *all = (const Fly__V1__TokensReply *)reply.message;

@@ -53,7 +53,6 @@ static void put_table(const Fly__V1__VolumesReply *reply)
         {"VM", false},     {"USER", false}, {"SNAPSHOTS", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < reply->n_volumes; i++) {
         const Fly__V1__HostVolume *v = reply->volumes[i];
         char size[FLY_TIME_TEXT_SIZE];

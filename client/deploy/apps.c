@@ -91,7 +91,6 @@ static void put_table(const struct found *found)
     char release[16];
     char copies[32];
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < found->count;) {
         const struct app_row row = next_row(found, i);
         (void)snprintf(release, sizeof release, "%u", row.first->release.number);
@@ -219,7 +218,6 @@ int command_ps(int argc, char **argv)
     struct listed listed = {.table = table_create(columns, FLY_ARRAY_COUNT(columns))};
     char missing[DEPLOY_SLICE_SIZE];
 
-    FLY_CHECK(listed.table != NULL);
     command_begin(&command, &spec, argc, argv);
     listed.json = command.json;
     listed.app = command_plain(command.words[0]);

@@ -18,7 +18,6 @@ static void put_table(const struct deploy_releases *of)
     char copies[16];
     char time[FLY_TIME_TEXT_SIZE];
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < of->count; i++) {
         const struct deploy_release *one = &of->list[i];
         (void)snprintf(number, sizeof number, "%u", one->number);

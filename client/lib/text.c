@@ -188,12 +188,11 @@ struct table *table_create(const struct table_column *columns, size_t count)
     struct table *table = calloc(1, sizeof *table);
 
     FLY_CHECK(count >= 1 && count <= TABLE_COLUMNS_MAX);
-    if (table != NULL) {
-        table->column_count = count;
-        for (size_t i = 0; i < count; i++) {
-            table->columns[i] = columns[i];
-            table->widths[i] = text_width(columns[i].title);
-        }
+    FLY_CHECK(table != NULL);
+    table->column_count = count;
+    for (size_t i = 0; i < count; i++) {
+        table->columns[i] = columns[i];
+        table->widths[i] = text_width(columns[i].title);
     }
     return table;
 }

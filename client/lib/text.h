@@ -42,7 +42,7 @@ struct table_column {
 
 struct table;
 
-/* At most TABLE_COLUMNS_MAX columns, borrowed. NULL when memory is out. */
+/* At most TABLE_COLUMNS_MAX columns, borrowed. Never NULL. */
 struct table *table_create(const struct table_column *columns, size_t count);
 /* One text for each column, copied and cleaned; NULL or "" shows as <none>. False: no memory. */
 bool table_add(struct table *table, const char *const *cells);

@@ -13,7 +13,6 @@ static void put_plans(const struct command *command, const Fly__V1__WorkReply *t
         {"ID", false}, {"QUEUE", false}, {"PLAN", false}, {"TIMES", false}, {"NEXT", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < told->n_jobs; i++) {
         const Fly__V1__WorkJob *plan = told->jobs[i];
         char next[FLY_TIME_TEXT_SIZE];

@@ -57,7 +57,6 @@ static void put_jobs(const struct command *command, const Fly__V1__WorkReply *to
         {"ATTEMPTS", true}, {"WORKER", false}, {"ERROR", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < told->n_jobs; i++) {
         const Fly__V1__WorkJob *job = told->jobs[i];
         char since[COMMAND_AGE_TEXT];
@@ -148,7 +147,6 @@ static void put_queues(const struct command *command, const Fly__V1__WorkReply *
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     (void)command;
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < told->n_queues; i++) {
         const Fly__V1__WorkQueue *q = told->queues[i];
         const uint32_t counts[] = {q->pending, q->accepted, q->working,
@@ -192,7 +190,6 @@ static void put_workers(const struct command *command, const Fly__V1__WorkReply 
                                                   {"FOR", true},     {"DONE", true}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
-    FLY_CHECK(table != NULL);
     for (size_t i = 0; i < told->n_workers; i++) {
         const Fly__V1__WorkWorker *w = told->workers[i];
         const bool works = w->job[0] != '\0';
