@@ -134,12 +134,6 @@ static void apply(void *user, const struct event *event)
     take_event(a->s, a->st, event, (struct fly_bytes){.size = 0});
 }
 
-/* Watchers need every event: a STATE message only tells this reader that there are some. */
-static struct follow_sink sink_of(struct applying *a)
-{
-    return (struct follow_sink){.event = apply, .user = a};
-}
-
 void streams_host(struct streams *s, uint32_t tag, uint64_t incarnation, uint64_t last,
                   int64_t founded_ms)
 {
@@ -291,7 +285,7 @@ void streams_receive(struct streams *s, uint64_t source, struct fly_bytes data, 
         return;
     }
     struct applying a = {.s = s, .st = st};
-    const struct follow_sink sink = sink_of(&a);
+    const struct follow_sink sink = {.event = apply, .user = &a};
     follow_receive(&st->follow, &message, now_ms, &sink);
 }
 
@@ -343,7 +337,7 @@ static void replay_done(void *user, uint64_t context, struct rpc_reply *reply)
         follow_failed(&st->follow, st->question, s->now_ms);
     } else {
         struct applying a = {.s = s, .st = st};
-        const struct follow_sink sink = sink_of(&a);
+        const struct follow_sink sink = {.event = apply, .user = &a};
         follow_replayed(&st->follow, st->question, r->incarnation, r->below, r->last,
                         page ? &events : NULL, s->now_ms, &sink);
     }

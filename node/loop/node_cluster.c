@@ -538,13 +538,15 @@ static struct fly_bytes body_of(void *user, uint64_t seq)
     return retain_at(&st->retain, seq);
 }
 
+static void send_out(void *publisher, struct fly_bytes message)
+{
+    feed_publish(publisher, message);
+}
+
 static void publish(struct node *n, uint32_t tag, struct outlet *o, struct owner_now now)
 {
     const int64_t now_ms = now.boot_ms;
     struct stream *st = streams_find(n->streams, tag);
-    uint64_t from = 0;
-    uint64_t to = 0;
-    enum flush_kind kind = FLUSH_NOTHING;
 
     if (st == NULL || !st->local) {
         o->resets = 0;
@@ -555,24 +557,10 @@ static void publish(struct node *n, uint32_t tag, struct outlet *o, struct owner
         flush_init(&o->flush, n->run->flush_interval_ms, st->retain.last, now_ms);
     }
     flush_note(&o->flush, st->retain.last);
-    while ((kind = flush_next(&o->flush, now_ms, &from, &to)) != FLUSH_NOTHING) {
-        const struct flush_source source = {
-            .slice = st->tag, .incarnation = st->incarnation, .body = body_of, .user = st};
-        uint8_t *out = n->feed_message;
-        size_t size = 0;
-        if (kind == FLUSH_HEARTBEAT) {
-            flush_hasten(&o->flush, node_into_round_ms(now, FLUSH_HEARTBEAT_MS));
-            size = event_heartbeat_encode(st->tag, st->incarnation, to, out);
-            feed_publish(n->publisher, (struct fly_bytes){.data = out, .size = size});
-            continue;
-        }
-        for (uint64_t end = 0; from <= to; from = end + 1) {
-            size = flush_message(&source, from, to, out, FLUSH_MESSAGE_BYTES, &end);
-            if (size == 0) {
-                break; /* more in one turn than is kept: readers see the gap */
-            }
-            feed_publish(n->publisher, (struct fly_bytes){.data = out, .size = size});
-        }
+    const struct flush_source source = {
+        .slice = st->tag, .incarnation = st->incarnation, .body = body_of, .user = st};
+    if (flush_run(&o->flush, &source, now_ms, n->feed_message, send_out, n->publisher)) {
+        flush_hasten(&o->flush, node_into_round_ms(now, FLUSH_HEARTBEAT_MS));
     }
 }
 

@@ -6,7 +6,7 @@
  * and the node fills them by RPC (DESIGN 6). What may be hung up on, and when it is dialled again,
  * is judged by proto/wire/pulse.h: a publisher speaks at least once a second.
  *
- *   message    sealed (proto/wire/seal.h, SEAL_FEED) EVENTS, STATE or HEARTBEAT
+ *   message    sealed (proto/wire/seal.h, SEAL_FEED) EVENTS or HEARTBEAT
  *
  * The wire is SP over TCP (sp.h), as nng speaks it. publisher.c has nng's PUB, and front.h the wire
  * before it; subscriber.c is the other end. Addresses are numeric and go to the kernel as they are:

@@ -30,17 +30,6 @@ enum {
     FIELD_BY = 21,
 };
 
-enum {
-    MACHINE_NAME = 1,
-    MACHINE_REGION = 2,
-    MACHINE_CORES = 3,
-    MACHINE_MEMORY = 4,
-    MACHINE_CORES_FREE = 5,
-    MACHINE_MEMORY_FREE = 6,
-    MACHINE_CORDONED = 7,
-    MACHINE_REMOVED = 8,
-};
-
 /* --- writing: msgpack-c into the caller's bytes --- */
 
 static int pack_into(void *context, const char *data, size_t size)
@@ -167,34 +156,6 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     return w.size;
 }
 
-size_t event_machine_encode(const struct event_machine *machine,
-                            uint8_t out[static EVENT_BODY_BYTES_MAX])
-{
-    const struct text_field texts[] = {
-        {MACHINE_NAME, machine->name, sizeof machine->name},
-        {MACHINE_REGION, machine->region, sizeof machine->region},
-    };
-    const struct number_field numbers[] = {
-        {MACHINE_CORES, machine->cores},
-        {MACHINE_MEMORY, machine->memory_bytes},
-        {MACHINE_CORES_FREE, machine->cores_free},
-        {MACHINE_MEMORY_FREE, machine->memory_free_bytes},
-        {MACHINE_CORDONED, machine->cordoned},
-        {MACHINE_REMOVED, machine->removed},
-    };
-    struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
-    msgpack_packer packer;
-
-    FLY_CHECK(machine->name[0] != '\0');
-    event_pack_head(&packer, &w,
-                    count_texts(texts, FLY_ARRAY_COUNT(texts)) +
-                        count_numbers(numbers, FLY_ARRAY_COUNT(numbers)));
-    pack_texts(&packer, texts, FLY_ARRAY_COUNT(texts));
-    pack_numbers(&packer, numbers, FLY_ARRAY_COUNT(numbers));
-    FLY_CHECK(!w.failed);
-    return w.size;
-}
-
 /* --- reading --- */
 
 unsigned event_get_key(struct fly_reader *r, int64_t *last)
@@ -300,56 +261,6 @@ void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, 
     r->failed = r->failed || event.seq == 0 || event.type == 0;
     if (!r->failed) {
         *out = event;
-    }
-}
-
-static void get_machine_field(struct fly_reader *r, unsigned key, struct event_machine *machine)
-{
-    switch (key) {
-    case MACHINE_NAME:
-        mp_get_text(r, machine->name, sizeof machine->name);
-        break;
-    case MACHINE_REGION:
-        mp_get_text(r, machine->region, sizeof machine->region);
-        break;
-    case MACHINE_CORES:
-        machine->cores = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
-        break;
-    case MACHINE_MEMORY:
-        machine->memory_bytes = mp_get_uint(r);
-        break;
-    case MACHINE_CORES_FREE:
-        machine->cores_free = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
-        break;
-    case MACHINE_MEMORY_FREE:
-        machine->memory_free_bytes = mp_get_uint(r);
-        break;
-    case MACHINE_CORDONED:
-        machine->cordoned = mp_get_uint_max(r, 1) != 0;
-        break;
-    case MACHINE_REMOVED:
-        machine->removed = mp_get_uint_max(r, 1) != 0;
-        break;
-    default:
-        mp_skip(r);
-    }
-}
-
-void event_get_machine(struct fly_reader *r, struct event_machine *out)
-{
-    struct event_machine machine = {0};
-    size_t pairs = mp_get_map(r);
-    int64_t last = -1;
-
-    for (size_t i = 0; i < pairs && !r->failed; i++) {
-        unsigned key = event_get_key(r, &last);
-        if (!r->failed) {
-            get_machine_field(r, key, &machine);
-        }
-    }
-    r->failed = r->failed || machine.name[0] == '\0';
-    if (!r->failed) {
-        *out = machine;
     }
 }
 

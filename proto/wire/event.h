@@ -1,6 +1,5 @@
 /*
- * event - the wire form of a slice's numbered events: one event, a range of them, the states they
- * lead to, a heartbeat.
+ * event - the wire form of a slice's numbered events: one event, a range of them, a heartbeat.
  *
  * msgpack maps with small integer keys in strictly ascending order; a field that is zero or empty
  * is left out; a reader skips keys it does not know, so the form can grow. An event's body carries
@@ -11,15 +10,8 @@
  *               9 memory_bytes, 10 state, 11 machine_cores_free, 12 machine_memory_free_bytes,
  *               13 port, 14 exit_code, 15 signal, 16 reason, 17 restarts, 18 healthy, 19 turn,
  *               20 want, 21 by}
- *   machine    {1 name, 2 region, 3 cores, 4 memory_bytes, 5 cores_free, 6 memory_free_bytes,
- *               7 cordoned, 8 removed}
  *   EVENTS     {0: 1, 1 slice, 2 incarnation, 3 from, 4 to, 5 [body, ...]}   to - from + 1 bodies
- *   STATE      {0: 2, 1 slice, 2 incarnation, 3 from, 4 to, 5 [machine, ...]}
  *   HEARTBEAT  {0: 3, 1 slice, 2 incarnation, 4 to}
- *
- * STATE stands for the events from..to where one tick holds very many: each machine that they
- * changed, once, as it is after `to`. A catalog needs no more; a watcher needs the events and asks
- * for a replay.
  *
  * Reading allocates nothing, follows no nesting below a fixed depth and believes no count that the
  * remaining bytes cannot hold. Source: github.com/msgpack/msgpack spec.md; DESIGN 6. Pure.
@@ -36,12 +28,11 @@
 #include "proto/wire/placement.h"
 
 enum {
-    EVENT_NAME_SIZE = 64,            /* with the NUL */
-    EVENT_REGION_SIZE = 16,          /* with the NUL */
-    EVENT_BODY_BYTES_MAX = 320,      /* no encoded body is larger */
-    EVENT_HEAD_BYTES_MAX = 48,       /* head of EVENTS or STATE, or a whole HEARTBEAT */
-    EVENT_RANGE_MAX = 65536,         /* events or machines in one message */
-    EVENT_STATE_RANGE_MAX = 1 << 20, /* events that one STATE stands for */
+    EVENT_NAME_SIZE = 64,       /* with the NUL */
+    EVENT_REGION_SIZE = 16,     /* with the NUL */
+    EVENT_BODY_BYTES_MAX = 320, /* no encoded body is larger */
+    EVENT_HEAD_BYTES_MAX = 48,  /* head of EVENTS, or a whole HEARTBEAT */
+    EVENT_RANGE_MAX = 65536,    /* events in one message */
     EVENT_MESSAGE_BYTES_MAX = 1 << 20,
 };
 
@@ -94,32 +85,11 @@ enum fly_status event_decode(const void *data, size_t size, uint32_t slice, uint
 size_t event_head_encode(uint32_t slice, uint64_t incarnation, uint64_t from, uint64_t to,
                          uint8_t out[static EVENT_HEAD_BYTES_MAX]);
 
-/* One machine as it is now; removed: it is gone, and only its name counts. */
-struct event_machine {
-    char name[EVENT_NAME_SIZE];
-    char region[EVENT_REGION_SIZE];
-    uint32_t cores;
-    uint32_t cores_free;
-    uint64_t memory_bytes;
-    uint64_t memory_free_bytes;
-    bool cordoned;
-    bool removed;
-};
-
-/* Encodes one machine; returns its size in bytes. Own mistakes as event_encode: no name, text. */
-size_t event_machine_encode(const struct event_machine *machine,
-                            uint8_t out[static EVENT_BODY_BYTES_MAX]);
-
-/* The head of a STATE message for from..to (at most EVENT_STATE_RANGE_MAX events); `count` machines
- * (1..EVENT_RANGE_MAX) follow it without anything between. Returns its size. */
-size_t event_state_head_encode(uint32_t slice, uint64_t incarnation, uint64_t from, uint64_t to,
-                               uint32_t count, uint8_t out[static EVENT_HEAD_BYTES_MAX]);
-
 /* A whole HEARTBEAT: the slice's last seq is `to` (0: none yet). Returns its size. */
 size_t event_heartbeat_encode(uint32_t slice, uint64_t incarnation, uint64_t to,
                               uint8_t out[static EVENT_HEAD_BYTES_MAX]);
 
-enum event_form { EVENT_FORM_EVENTS = 1, EVENT_FORM_STATE = 2, EVENT_FORM_HEARTBEAT = 3 };
+enum event_form { EVENT_FORM_EVENTS = 1, EVENT_FORM_HEARTBEAT = 3 };
 
 /* A decoded message; borrows the bytes it was decoded from. */
 struct event_message {
@@ -128,18 +98,16 @@ struct event_message {
     uint64_t incarnation;
     uint64_t from; /* 0 in a heartbeat */
     uint64_t to;
-    struct fly_reader bodies; /* private to event_message_next and _next_machine */
-    uint64_t left;            /* bodies or machines */
+    struct fly_reader bodies; /* private to event_message_next */
+    uint64_t left;            /* bodies */
 };
 
-/* Accepts a message whole, every body and machine looked at and each seq in place, or not at all:
+/* Accepts a message whole, every body looked at and each seq in place, or not at all:
  * then *out is as it was. INVALID_ARGUMENT; UNIMPLEMENTED for a form of a newer node. */
 enum fly_status event_message_decode(const void *data, size_t size, struct event_message *out,
                                      struct fly_error *error);
 
 /* The next event of an accepted message, in order; false at the end and in other forms. */
 bool event_message_next(struct event_message *message, struct event *out);
-/* The next machine of an accepted STATE; false at the end and in other forms. */
-bool event_message_next_machine(struct event_message *message, struct event_machine *out);
 
 #endif

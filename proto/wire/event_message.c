@@ -1,5 +1,4 @@
-/* event_message - ranges of events, the states they lead to, and heartbeats: what stands around
- * bodies. */
+/* event_message - ranges of events, and heartbeats: what stands around bodies. */
 #include "proto/base/check.h"
 #include "proto/wire/event.h"
 #include "proto/wire/event_parts.h"
@@ -14,38 +13,23 @@ enum {
     KEY_EVENTS = 5,
 };
 
-static size_t range_head(enum event_form form, uint32_t slice, uint64_t incarnation, uint64_t from,
-                         uint64_t to, size_t count, uint8_t *out)
+size_t event_head_encode(uint32_t slice, uint64_t incarnation, uint64_t from, uint64_t to,
+                         uint8_t out[static EVENT_HEAD_BYTES_MAX])
 {
     struct fly_writer w = fly_writer_over(out, EVENT_HEAD_BYTES_MAX);
     msgpack_packer packer;
 
-    FLY_CHECK(slice <= FLY_TAG_MAX && from >= 1 && from <= to);
+    FLY_CHECK(slice <= FLY_TAG_MAX && from >= 1 && from <= to && to - from < EVENT_RANGE_MAX);
     event_pack_head(&packer, &w, 6);
-    event_pack_pair(&packer, KEY_FORM, form);
+    event_pack_pair(&packer, KEY_FORM, EVENT_FORM_EVENTS);
     event_pack_pair(&packer, KEY_SLICE, slice);
     event_pack_pair(&packer, KEY_INCARNATION, incarnation);
     event_pack_pair(&packer, KEY_FROM, from);
     event_pack_pair(&packer, KEY_TO, to);
     (void)msgpack_pack_unsigned_int(&packer, KEY_EVENTS);
-    (void)msgpack_pack_array(&packer, count);
+    (void)msgpack_pack_array(&packer, (size_t)(to - from + 1));
     FLY_CHECK(!w.failed);
     return w.size;
-}
-
-size_t event_head_encode(uint32_t slice, uint64_t incarnation, uint64_t from, uint64_t to,
-                         uint8_t out[static EVENT_HEAD_BYTES_MAX])
-{
-    FLY_CHECK(to - from < EVENT_RANGE_MAX);
-    return range_head(EVENT_FORM_EVENTS, slice, incarnation, from, to, (size_t)(to - from + 1),
-                      out);
-}
-
-size_t event_state_head_encode(uint32_t slice, uint64_t incarnation, uint64_t from, uint64_t to,
-                               uint32_t count, uint8_t out[static EVENT_HEAD_BYTES_MAX])
-{
-    FLY_CHECK(to - from < EVENT_STATE_RANGE_MAX && count >= 1 && count <= EVENT_RANGE_MAX);
-    return range_head(EVENT_FORM_STATE, slice, incarnation, from, to, count, out);
 }
 
 size_t event_heartbeat_encode(uint32_t slice, uint64_t incarnation, uint64_t to,
@@ -64,30 +48,22 @@ size_t event_heartbeat_encode(uint32_t slice, uint64_t incarnation, uint64_t to,
     return w.size;
 }
 
-/* Passes the array: bodies, which must be from..to without a gap, or machines. */
+/* Passes the array: bodies, which must be from..to without a gap. */
 static void get_items(struct fly_reader *r, struct event_message *message)
 {
     size_t count = mp_get_array(r);
-    uint64_t range = message->to - message->from; /* less one */
-    struct event_machine machine = {0};
     struct event event = {0};
 
     if (message->from == 0 || message->to < message->from || count == 0 ||
-        (message->form == EVENT_FORM_STATE
-             ? range >= EVENT_STATE_RANGE_MAX || count > EVENT_RANGE_MAX
-             : range != count - 1)) {
+        message->to - message->from != count - 1) {
         r->failed = true;
         return;
     }
     message->bodies = *r;
     message->left = count;
     for (size_t i = 0; i < count && !r->failed; i++) {
-        if (message->form == EVENT_FORM_STATE) {
-            event_get_machine(r, &machine);
-        } else {
-            event_get_body(r, message->slice, message->incarnation, &event);
-            r->failed = r->failed || event.seq != message->from + i;
-        }
+        event_get_body(r, message->slice, message->incarnation, &event);
+        r->failed = r->failed || event.seq != message->from + i;
     }
 }
 
@@ -109,7 +85,7 @@ enum fly_status event_message_decode(const void *data, size_t size, struct event
         switch (key) {
         case KEY_FORM: {
             uint64_t form = mp_get_uint(&r);
-            if (!r.failed && (form < EVENT_FORM_EVENTS || form > EVENT_FORM_HEARTBEAT)) {
+            if (!r.failed && form != EVENT_FORM_EVENTS && form != EVENT_FORM_HEARTBEAT) {
                 return fly_error_set(error, FLY_UNIMPLEMENTED, "event message: form %llu is newer",
                                      (unsigned long long)form);
             }
@@ -154,17 +130,6 @@ bool event_message_next(struct event_message *message, struct event *out)
     }
     event_get_body(&message->bodies, message->slice, message->incarnation, out);
     FLY_CHECK(!message->bodies.failed); /* the decode looked at every body */
-    message->left--;
-    return true;
-}
-
-bool event_message_next_machine(struct event_message *message, struct event_machine *out)
-{
-    if (message->left == 0 || message->form != EVENT_FORM_STATE) {
-        return false;
-    }
-    event_get_machine(&message->bodies, out);
-    FLY_CHECK(!message->bodies.failed);
     message->left--;
     return true;
 }

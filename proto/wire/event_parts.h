@@ -1,4 +1,4 @@
-/* event_parts - the maps of events, for event.c (bodies and machines) and event_message.c. */
+/* event_parts - the maps of events, for event.c (bodies) and event_message.c. */
 #ifndef FLY_WIRE_EVENT_PARTS_H
 #define FLY_WIRE_EVENT_PARTS_H
 
@@ -19,6 +19,5 @@ void event_pack_pair(msgpack_packer *packer, unsigned key, uint64_t value);
 unsigned event_get_key(struct fly_reader *r, int64_t *last);
 /* What is malformed fails the reader and leaves *out as it was. */
 void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, struct event *out);
-void event_get_machine(struct fly_reader *r, struct event_machine *out);
 
 #endif

@@ -74,18 +74,11 @@ static void apply(struct follow *f, const struct event_message *message,
                   const struct follow_sink *sink)
 {
     struct event_message rest = *message;
-    struct event_machine machine;
     struct event event;
 
-    if (message->form == EVENT_FORM_STATE) {
-        while (event_message_next_machine(&rest, &machine)) {
-            sink->machine(sink->user, message, &machine);
-        }
-    } else {
-        while (event_message_next(&rest, &event)) {
-            if (event.seq >= f->next) {
-                sink->event(sink->user, &event);
-            }
+    while (event_message_next(&rest, &event)) {
+        if (event.seq >= f->next) {
+            sink->event(sink->user, &event);
         }
     }
     f->counters.applied += message->to + 1 - f->next;
@@ -93,13 +86,9 @@ static void apply(struct follow *f, const struct event_message *message,
     f->known = larger(f->known, message->to);
 }
 
-static bool fits(const struct follow *f, const struct event_message *message,
-                 const struct follow_sink *sink)
+static bool fits(const struct follow *f, const struct event_message *message)
 {
-    bool carries = message->form == EVENT_FORM_EVENTS ||
-                   (message->form == EVENT_FORM_STATE && sink->machine != NULL);
-
-    return carries && message->from <= f->next && message->to >= f->next;
+    return message->form == EVENT_FORM_EVENTS && message->from <= f->next && message->to >= f->next;
 }
 
 void follow_receive(struct follow *f, const struct event_message *message, int64_t now_ms,
@@ -120,7 +109,7 @@ void follow_receive(struct follow *f, const struct event_message *message, int64
         f->known = larger(f->known, message->to); /* the snapshot may be older than this */
         return;
     }
-    if (fits(f, message, sink)) {
+    if (fits(f, message)) {
         apply(f, message, sink);
     } else if (message->to >= f->next) {
         f->known = larger(f->known, message->to);
@@ -191,7 +180,7 @@ static bool take_page(struct follow *f, uint64_t incarnation, const struct event
         f->counters.ignored++;
         return false;
     }
-    if (!fits(f, events, sink)) {
+    if (!fits(f, events)) {
         return false;
     }
     apply(f, events, sink);

@@ -4,7 +4,6 @@
  *   EVENTS from ≤ next ≤ to     apply what is new        HEARTBEAT to ≥ next   gap
  *   EVENTS from > next          gap                      to + 1 == next        in step
  *   gap                         ask for a replay from `next`, one question at a time
- *   STATE                       as EVENTS for a reader that takes states, as HEARTBEAT for others
  *
  * What lies beyond a gap is not kept (the replay brings it). `below` retention: a snapshot with its
  * seq, after which the stream goes on. An event is delivered once and in order (I5); nothing but a
@@ -55,14 +54,11 @@ enum follow_want {
 /* Who takes what is new. */
 struct follow_sink {
     void (*event)(void *user, const struct event *event);
-    /* One machine as it is at message->to. NULL: this reader needs every event. */
-    void (*machine)(void *user, const struct event_message *message,
-                    const struct event_machine *machine);
     void *user;
 };
 
 struct follow_counters {
-    uint64_t applied;   /* events; a STATE counts as its whole range */
+    uint64_t applied;   /* events */
     uint64_t duplicate; /* messages that held nothing new */
     uint64_t gaps;      /* times that something began to be missing */
     uint64_t replays;   /* questions */

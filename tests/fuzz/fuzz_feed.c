@@ -36,20 +36,11 @@ static void on_event(void *user, const struct event *event)
     *next += 1;
 }
 
-static void on_machine(void *user, const struct event_message *message,
-                       const struct event_machine *machine)
-{
-    uint64_t *next = user;
-
-    (void)machine;
-    *next = message->to + 1;
-}
-
 /* To a follower that stands just where this message could begin. */
 static void follow(const uint8_t *bytes, size_t size)
 {
     uint64_t next = 0;
-    struct follow_sink sink = {.event = on_event, .machine = on_machine, .user = &next};
+    struct follow_sink sink = {.event = on_event, .user = &next};
     struct event_message message;
     struct follow f;
 

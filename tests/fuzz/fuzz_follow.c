@@ -2,8 +2,8 @@
  * fuzz_follow - a follower driven by a script of messages, answers and hours, with the few rules
  * that hold whatever is said to it; and the text of cursors.
  *
- *   byte 0: what   then per step: op (1), argument (8, little-endian), for messages a size (1) and
- *   so many bytes as they came off the wire
+ *   byte 0: nothing   then per step: op (1), argument (8, little-endian), for messages a size (1)
+ * and so many bytes as they came off the wire
  */
 #include <stdint.h>
 #include <stdlib.h>
@@ -27,16 +27,6 @@ static void on_event(void *user, const struct event *event)
     FLY_CHECK(!s->follow.lost && event->seq == s->next && event->slice == 7);
     FLY_CHECK(event->incarnation == s->follow.incarnation);
     s->next++;
-}
-
-static void on_machine(void *user, const struct event_message *message,
-                       const struct event_machine *machine)
-{
-    struct seen *s = user;
-
-    FLY_CHECK(message->from <= s->follow.next && message->to >= s->follow.next);
-    FLY_CHECK(machine->name[0] != '\0');
-    s->next = message->to + 1;
 }
 
 static bool read_message(struct fly_reader *r, struct event_message *message)
@@ -92,10 +82,10 @@ static void step(struct seen *s, struct fly_reader *r, int64_t *now_ms,
 static void drive(struct fly_reader *r)
 {
     struct seen s;
-    struct follow_sink sink = {.event = on_event, .machine = on_machine, .user = &s};
+    struct follow_sink sink = {.event = on_event, .user = &s};
     int64_t now_ms = 1000;
 
-    sink.machine = fly_get_u8(r) % 2 != 0 ? on_machine : NULL;
+    (void)fly_get_u8(r);
     follow_init(&s.follow, 7, 1);
     s.next = 1;
     while (!r->failed && fly_reader_left(r) > 0) {

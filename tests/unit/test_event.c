@@ -207,64 +207,6 @@ static void test_heartbeat(void **state)
     assert_int_equal(event_message_decode(bytes, size, &message, NULL), FLY_OK);
 }
 
-static struct event_machine random_machine(struct fly_rng *rng)
-{
-    struct event_machine m = {
-        .cores = (uint32_t)odd_number(rng),
-        .cores_free = (uint32_t)odd_number(rng),
-        .memory_bytes = odd_number(rng),
-        .memory_free_bytes = odd_number(rng),
-        .cordoned = fly_rng_chance(rng, 300),
-        .removed = fly_rng_chance(rng, 300),
-    };
-
-    do {
-        odd_text(rng, m.name, sizeof m.name);
-    } while (m.name[0] == '\0');
-    odd_text(rng, m.region, sizeof m.region);
-    return m;
-}
-
-static void test_state_round_trip(void **state)
-{
-    enum { MACHINES = 3000 };
-    uint8_t *bytes = malloc(EVENT_HEAD_BYTES_MAX + MACHINES * EVENT_BODY_BYTES_MAX);
-    struct event_message message;
-    struct event_machine machine;
-    struct event event;
-    struct fly_rng rng;
-
-    (void)state;
-    assert_non_null(bytes);
-    fly_rng_seed(&rng, 17);
-    size_t size = event_state_head_encode(7, 9, 11, 100000, MACHINES, bytes);
-    for (uint32_t i = 0; i < MACHINES; i++) {
-        machine = random_machine(&rng);
-        size += event_machine_encode(&machine, bytes + size);
-    }
-    assert_int_equal(event_message_decode(bytes, size, &message, NULL), FLY_OK);
-    assert_int_equal(message.form, EVENT_FORM_STATE);
-    assert_true(message.from == 11 && message.to == 100000);
-    assert_false(event_message_next(&message, &event));
-    fly_rng_seed(&rng, 17);
-    for (uint32_t i = 0; i < MACHINES; i++) {
-        struct event_machine expected = random_machine(&rng);
-        assert_true(event_message_next_machine(&message, &machine));
-        assert_string_equal(machine.name, expected.name);
-        assert_string_equal(machine.region, expected.region);
-        assert_true(machine.cores == expected.cores && machine.cores_free == expected.cores_free);
-        assert_true(machine.memory_bytes == expected.memory_bytes);
-        assert_true(machine.memory_free_bytes == expected.memory_free_bytes);
-        assert_true(machine.cordoned == expected.cordoned && machine.removed == expected.removed);
-    }
-    assert_false(event_message_next_machine(&message, &machine));
-    for (size_t cut = 1; cut < size; cut += 97) {
-        assert_int_equal(event_message_decode(bytes, size - cut, &message, NULL),
-                         FLY_INVALID_ARGUMENT);
-    }
-    free(bytes);
-}
-
 /* msgpack-c is the other reader: it must see the documented keys in order. */
 static void test_msgpack_c_reads_it(void **state)
 {
@@ -370,25 +312,8 @@ static void test_messages(void **state)
         ROW("key after the events", "\x87\0\1\1\7\2\x09\3\5\4\5\5\x91\x82\1\5\2\4\6\xc3", FLY_OK),
         ROW("heartbeat", "\x84\0\3\1\7\2\x09\4\0", FLY_OK),
         ROW("newer form", "\x84\0\4\1\7\2\x09\4\0", FLY_UNIMPLEMENTED),
-        ROW("state", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x91\x81\1\xa1m", FLY_OK),
-        ROW("state of many events", "\x86\0\2\1\7\2\x09\3\1\4\xce\0\x10\0\0\5\x91\x81\1\xa1m",
-            FLY_OK),
-        ROW("state of too many", "\x86\0\2\1\7\2\x09\3\1\4\xce\0\x10\0\1\5\x91\x81\1\xa1m",
-            FLY_INVALID_ARGUMENT),
-        ROW("state without machines", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x90", FLY_INVALID_ARGUMENT),
-        ROW("state of events", "\x86\0\2\1\7\2\x09\3\5\4\5\5\x91\x82\1\5\2\4",
-            FLY_INVALID_ARGUMENT),
-        ROW("state without a range", "\x85\0\2\1\7\2\x09\4\6\5\x91\x81\1\xa1m",
-            FLY_INVALID_ARGUMENT),
-        ROW("state from 0", "\x86\0\2\1\7\2\x09\3\0\4\6\5\x91\x81\1\xa1m", FLY_INVALID_ARGUMENT),
-        ROW("state backwards", "\x86\0\2\1\7\2\x09\3\7\4\6\5\x91\x81\1\xa1m", FLY_INVALID_ARGUMENT),
-        ROW("machine without a name", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x91\x81\2\xa1m",
-            FLY_INVALID_ARGUMENT),
-        ROW("machine with a flag of 2", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x91\x82\1\xa1m\7\2",
-            FLY_INVALID_ARGUMENT),
-        ROW("machine with an unknown key", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x91\x82\1\xa1m\x09\xc0",
-            FLY_OK),
-        ROW("events of machines", "\x86\0\1\1\7\2\x09\3\5\4\5\5\x91\x81\1\xa1m",
+        ROW("form 2", "\x86\0\2\1\7\2\x09\3\5\4\6\5\x91\x81\1\xa1m", FLY_UNIMPLEMENTED),
+        ROW("events that are none", "\x86\0\1\1\7\2\x09\3\5\4\5\5\x91\x81\1\xa1m",
             FLY_INVALID_ARGUMENT),
         ROW("heartbeat with events", "\x85\0\3\1\7\2\x09\4\5\5\x91\x82\1\5\2\4",
             FLY_INVALID_ARGUMENT),
@@ -482,11 +407,11 @@ static void test_oversized(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_body_round_trip),  cmocka_unit_test(test_largest_body_fits),
-        cmocka_unit_test(test_range_round_trip), cmocka_unit_test(test_state_round_trip),
-        cmocka_unit_test(test_heartbeat),        cmocka_unit_test(test_msgpack_c_reads_it),
-        cmocka_unit_test(test_bodies),           cmocka_unit_test(test_messages),
-        cmocka_unit_test(test_damage),           cmocka_unit_test(test_oversized),
+        cmocka_unit_test(test_body_round_trip),    cmocka_unit_test(test_largest_body_fits),
+        cmocka_unit_test(test_range_round_trip),   cmocka_unit_test(test_heartbeat),
+        cmocka_unit_test(test_msgpack_c_reads_it), cmocka_unit_test(test_bodies),
+        cmocka_unit_test(test_messages),           cmocka_unit_test(test_damage),
+        cmocka_unit_test(test_oversized),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,10 +77,8 @@ struct world {
     uint32_t picture[MACHINES];
     uint64_t events;
     uint64_t messages;
-    uint64_t states;
     uint64_t heartbeats;
     struct follow follow;
-    bool watcher;
 };
 
 static void on_event(void *user, const struct event *event)
@@ -91,26 +89,15 @@ static void on_event(void *user, const struct event *event)
     w->picture[strtoul(event->machine, NULL, 10)] = event->machine_cores_free;
 }
 
-static void on_machine(void *user, const struct event_message *message,
-                       const struct event_machine *machine)
-{
-    struct world *w = user;
-
-    (void)message;
-    w->picture[strtoul(machine->name, NULL, 10)] = machine->removed ? 0 : machine->cores_free;
-}
-
 static void deliver(void *user, struct fly_bytes bytes)
 {
     struct world *w = user;
-    struct follow_sink sink = {
-        .event = on_event, .machine = w->watcher ? NULL : on_machine, .user = w};
+    struct follow_sink sink = {.event = on_event, .user = w};
     struct event_message message;
 
     assert_int_equal(event_message_decode(bytes.data, bytes.size, &message, NULL), FLY_OK);
-    assert_true(message.form == EVENT_FORM_STATE || bytes.size <= FLUSH_MESSAGE_BYTES);
+    assert_true(bytes.size <= FLUSH_MESSAGE_BYTES);
     w->messages++;
-    w->states += message.form == EVENT_FORM_STATE;
     w->heartbeats += message.form == EVENT_FORM_HEARTBEAT;
     follow_receive(&w->follow, &message, 1, &sink);
 }
@@ -120,16 +107,6 @@ static struct fly_bytes body_of(void *user, uint64_t seq)
     struct world *w = user;
 
     return retain_at(&w->retain, seq);
-}
-
-static bool machine_of(void *user, const char *name, uint32_t *number, struct event_machine *out)
-{
-    struct world *w = user;
-
-    *number = (uint32_t)strtoul(name, NULL, 10);
-    *out = (struct event_machine){.region = "SIN", .cores_free = w->free[*number]};
-    (void)snprintf(out->name, sizeof out->name, "%s", name);
-    return w->free[*number] != 0;
 }
 
 static void change(struct world *w, struct fly_rng *rng)
@@ -149,39 +126,28 @@ static void change(struct world *w, struct fly_rng *rng)
 static void test_messages(void **state)
 {
     static const struct {
-        const char *what;
         uint64_t count;
-        bool can_state;
-        bool watcher;
-        uint64_t states;
         uint64_t messages_min;
         uint64_t messages_max;
         bool complete; /* the follower has it all */
     } rows[] = {
-        {"one", 1, true, false, 0, 1, 1, true},
-        {"some", 4096, true, false, 0, 1, 4, true},
-        {"many, as events", 20000, false, false, 0, 4, 20, true},
-        {"many, as state", 20000, true, false, 1, 1, 1, true},
-        {"many, as state, for a watcher", 20000, true, true, 1, 1, 1, false},
-        {"more than is kept", 40000, false, false, 0, 1, 1, false},
-        {"more than is kept, state", 40000, true, false, 0, 1, 1, false},
+        {1, 1, 1, true},
+        {4096, 1, 4, true},
+        {20000, 4, 20, true},
+        {40000, 1, 1, false}, /* more than is kept */
     };
-    struct flush_scratch *scratch = malloc(sizeof *scratch);
+    uint8_t *scratch = malloc(FLUSH_MESSAGE_BYTES);
     void *memory = malloc(retain_size(32768, 8 << 20));
     struct world *w = malloc(sizeof *w);
 
     (void)state;
     assert_true(scratch != NULL && memory != NULL && w != NULL);
     for (size_t row = 0; row < FLY_ARRAY_COUNT(rows); row++) {
-        struct flush_source source = {.slice = SLICE,
-                                      .incarnation = INCARNATION,
-                                      .body = body_of,
-                                      .machine = rows[row].can_state ? machine_of : NULL,
-                                      .user = w};
+        struct flush_source source = {
+            .slice = SLICE, .incarnation = INCARNATION, .body = body_of, .user = w};
         struct flush f;
         struct fly_rng rng;
         memset(w, 0, sizeof *w);
-        w->watcher = rows[row].watcher;
         fly_rng_seed(&rng, row);
         retain_init(&w->retain, memory, 32768, 8 << 20);
         retain_start(&w->retain, 1000);
@@ -189,24 +155,19 @@ static void test_messages(void **state)
         assert_int_equal(follow_next(&w->follow, 0), FOLLOW_SNAPSHOT);
         assert_true(follow_snapshot(&w->follow, w->follow.question, INCARNATION, 1000, 0));
         flush_init(&f, 50, 1000, 0);
-        flush_run(&f, &source, 0, scratch, deliver, w);
+        assert_true(flush_run(&f, &source, 0, scratch, deliver, w));
         assert_true(w->messages == 1 && w->heartbeats == 1);
         for (uint64_t i = 0; i < rows[row].count; i++) {
             change(w, &rng);
         }
         flush_note(&f, w->retain.last);
-        flush_run(&f, &source, 1, scratch, deliver, w);
-        uint64_t messages = w->messages - 1;
-        if (w->states != rows[row].states || messages < rows[row].messages_min ||
-            messages > rows[row].messages_max) {
-            fail_msg("%s: %llu messages, %llu states", rows[row].what, (unsigned long long)messages,
-                     (unsigned long long)w->states);
-        }
+        assert_false(flush_run(&f, &source, 1, scratch, deliver, w));
+        assert_in_range(w->messages - 1, rows[row].messages_min, rows[row].messages_max);
         assert_int_equal(w->follow.known, w->retain.last); /* whoever missed it knows */
         assert_int_equal(w->follow.next == w->retain.last + 1, rows[row].complete);
         if (rows[row].complete) {
             assert_memory_equal(w->picture, w->free, sizeof w->free);
-            assert_true(w->states > 0 || w->events == rows[row].count);
+            assert_int_equal(w->events, rows[row].count);
         } else {
             assert_int_equal(w->events, 0);
         }

@@ -31,11 +31,9 @@ struct noise {
     uint64_t retained;
     unsigned new_log;   /* per step: the slice is founded anew */
     unsigned cut;       /* per step: the owner comes back with less */
-    unsigned states;    /* ranges that go out as STATE */
     unsigned lies;      /* per step: a message that no honest owner sends */
     unsigned forgeries; /* per step: one that fits: its events are believed */
     bool silent;        /* no message at all arrives: only questions */
-    bool watcher;       /* takes no STATE */
 };
 
 struct flight {
@@ -98,22 +96,6 @@ static void take_event(void *user, const struct event *event)
     w->expected++;
 }
 
-static void take_machine(void *user, const struct event_message *message,
-                         const struct event_machine *machine)
-{
-    struct world *w = user;
-
-    assert_true(message->from <= w->expected && message->to >= w->expected - 1);
-    assert_true(w->forged || machine->cores == content(message->incarnation, message->to));
-    w->expected = message->to + 1;
-}
-
-static struct follow_sink sink_of(struct world *w)
-{
-    return (struct follow_sink){
-        .event = take_event, .machine = w->noise->watcher ? NULL : take_machine, .user = w};
-}
-
 /* --- the owner --- */
 
 static void encode_events(struct flight *f, uint64_t incarnation, uint64_t from, uint64_t to,
@@ -125,14 +107,6 @@ static void encode_events(struct flight *f, uint64_t incarnation, uint64_t from,
         e.cores = content(incarnation, seq) + extra;
         f->size += event_encode(&e, f->bytes + f->size);
     }
-}
-
-static void encode_state(struct flight *f, uint64_t incarnation, uint64_t from, uint64_t to)
-{
-    struct event_machine m = {.name = "m", .cores = content(incarnation, to)};
-
-    f->size = event_state_head_encode(SLICE, incarnation, from, to, 1, f->bytes);
-    f->size += event_machine_encode(&m, f->bytes + f->size);
 }
 
 static void fly(struct world *w, const struct flight *f)
@@ -155,11 +129,7 @@ static void publish(struct world *w)
         uint64_t from = w->published + 1;
         uint64_t to = from + fly_rng_below(&w->rng, RANGE_MAX);
         to = to < w->last ? to : w->last;
-        if (fly_rng_chance(&w->rng, w->noise->states)) {
-            encode_state(&f, w->incarnation, from, to);
-        } else {
-            encode_events(&f, w->incarnation, from, to, 0);
-        }
+        encode_events(&f, w->incarnation, from, to, 0);
         fly(w, &f);
         w->published = to;
         w->spoke_ms = w->now_ms;
@@ -233,11 +203,7 @@ static void forge(struct world *w)
         return;
     }
     w->forged = true;
-    if (fly_rng_chance(&w->rng, 300) && !w->noise->watcher) {
-        encode_state(&f, w->follow.incarnation, next, next + fly_rng_below(&w->rng, 1 << 20));
-    } else {
-        encode_events(&f, w->follow.incarnation, next, next + fly_rng_below(&w->rng, 30), 1);
-    }
+    encode_events(&f, w->follow.incarnation, next, next + fly_rng_below(&w->rng, 30), 1);
     fly(w, &f);
 }
 
@@ -285,7 +251,7 @@ static void look(struct world *w, struct asked *a)
 
 static void hear(struct world *w, struct asked *a)
 {
-    struct follow_sink sink = sink_of(w);
+    struct follow_sink sink = {.event = take_event, .user = w};
     struct event_message message;
 
     a->open = false;
@@ -308,7 +274,7 @@ static void hear(struct world *w, struct asked *a)
 
 static void step(struct world *w)
 {
-    struct follow_sink sink = sink_of(w);
+    struct follow_sink sink = {.event = take_event, .user = w};
     struct event_message message;
 
     w->now_ms += 1 + (int64_t)fly_rng_below(&w->rng, 30);
@@ -363,8 +329,7 @@ static void settle(struct world *w, uint64_t seed)
                          .answer_ms = 20,
                          .page = RANGE_MAX,
                          .retained = UINT64_MAX,
-                         .silent = w->noise->silent,
-                         .watcher = w->noise->watcher};
+                         .silent = w->noise->silent};
 
     w->noise = &calm;
     for (int64_t end = w->now_ms + FOLLOW_SNAPSHOT_MS + 5000; w->now_ms < end;) {
@@ -419,20 +384,6 @@ static void test_noise(void **state)
          .page = 12,
          .retained = 100,
          .cut = 10},
-        {.what = "states",
-         .loss = 200,
-         .disorder = 200,
-         .answer_ms = 100,
-         .page = 12,
-         .retained = 100,
-         .states = 400},
-        {.what = "states for a watcher",
-         .loss = 100,
-         .answer_ms = 20,
-         .page = 12,
-         .retained = 100,
-         .states = 400,
-         .watcher = true},
         {.what = "no stream at all",
          .answer_ms = 100,
          .page = 12,
@@ -456,7 +407,6 @@ static void test_noise(void **state)
          .retained = 50,
          .new_log = 3,
          .cut = 3,
-         .states = 200,
          .lies = 100,
          .forgeries = 20},
     };

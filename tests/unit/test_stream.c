@@ -50,7 +50,7 @@ enum {
     SLICE = 0x757c22,
     MACHINES = 500,
     READERS = 3,
-    CATALOG = 2, /* the reader that takes states; the others are watchers */
+    CATALOG = 2, /* the reader that begins with a snapshot; the others are watchers */
     MAILBOX_MAX = 64,
     OWNER = 1,
     LIAR = 2,
@@ -102,14 +102,13 @@ struct world {
     struct seal_ring ring;
     struct retain retain;
     struct flush flush;
-    struct flush_scratch scratch;
+    uint8_t scratch[FLUSH_MESSAGE_BYTES];
     struct feed_publisher *publisher;
     struct feed_publisher *liar;
     struct feed_publisher *garbage; /* of a foreign ring */
     uint16_t port;
     uint32_t machines[MACHINES];
     uint64_t target;
-    uint64_t states;
     struct reader readers[READERS];
     uint8_t page[PAGE_BYTES];
 };
@@ -133,23 +132,12 @@ static struct fly_bytes body_of(void *user, uint64_t seq)
     return retain_at(&w->retain, seq);
 }
 
-static bool machine_of(void *user, const char *name, uint32_t *number, struct event_machine *out)
-{
-    struct world *w = user;
-
-    *number = (uint32_t)strtoul(name + 1, NULL, 10);
-    *out = (struct event_machine){.region = "SIN", .cores_free = w->machines[*number]};
-    (void)snprintf(out->name, sizeof out->name, "%s", name);
-    return true;
-}
-
 static void send_message(void *user, struct fly_bytes message)
 {
     struct world *w = user;
     struct event_message m;
 
     assert_int_equal(event_message_decode(message.data, message.size, &m, NULL), FLY_OK);
-    w->states += m.form == EVENT_FORM_STATE;
     if (w->publisher != NULL) {
         feed_publish(w->publisher, message);
     }
@@ -157,11 +145,8 @@ static void send_message(void *user, struct fly_bytes message)
 
 static struct flush_source source_of(struct world *w)
 {
-    return (struct flush_source){.slice = SLICE,
-                                 .incarnation = incarnation,
-                                 .body = body_of,
-                                 .machine = machine_of,
-                                 .user = w};
+    return (struct flush_source){
+        .slice = SLICE, .incarnation = incarnation, .body = body_of, .user = w};
 }
 
 static void open_publisher(struct world *w)
@@ -181,7 +166,7 @@ static void produce(struct world *w)
     uint64_t burst = fly_rng_below(&w->rng, 60);
 
     if (fly_rng_chance(&w->rng, 3)) {
-        burst = FLUSH_STATE_EVENTS + fly_rng_below(&w->rng, 1000);
+        burst = 4096 + fly_rng_below(&w->rng, 1000);
     } else if (fly_rng_chance(&w->rng, 300)) {
         burst = 0;
     }
@@ -222,7 +207,7 @@ static void own(struct world *w, int turn)
     if (connected(w)) {
         produce(w);
     }
-    flush_run(&w->flush, &source, w->now_ms, &w->scratch, send_message, w);
+    (void)flush_run(&w->flush, &source, w->now_ms, w->scratch, send_message, w);
 }
 
 /* --- those who disturb --- */
@@ -292,26 +277,9 @@ static void on_event(void *user, const struct event *event)
     r->picture[strtoul(event->machine + 1, NULL, 10)] = event->machine_cores_free;
 }
 
-static void on_machine(void *user, const struct event_message *message,
-                       const struct event_machine *machine)
-{
-    struct reader *r = user;
-
-    r->events = message->to;
-    r->picture[strtoul(machine->name + 1, NULL, 10)] = machine->cores_free;
-}
-
-static struct follow_sink sink_of(struct reader *r)
-{
-    bool catalog = r == &r->world->readers[CATALOG];
-
-    return (struct follow_sink){
-        .event = on_event, .machine = catalog ? on_machine : NULL, .user = r};
-}
-
 static void read_letters(struct reader *r)
 {
-    struct follow_sink sink = sink_of(r);
+    struct follow_sink sink = {.event = on_event, .user = r};
     struct event_message message;
     struct letter l;
 
@@ -332,7 +300,7 @@ static void answer(struct reader *r)
 {
     struct world *w = r->world;
     struct flush_source source = source_of(w);
-    struct follow_sink sink = sink_of(r);
+    struct follow_sink sink = {.event = on_event, .user = r};
     struct event_message message;
     uint64_t last = w->retain.last;
     bool below = r->asked_from < retain_first(&w->retain);
@@ -511,8 +479,7 @@ static void test_stream(void **state)
         }
         (void)poll(NULL, 0, 1); /* the sockets' turn */
     }
-    print_message("%llu events, %d turns, %llu states\n", (unsigned long long)w->target, turn,
-                  (unsigned long long)w->states);
+    print_message("%llu events, %d turns\n", (unsigned long long)w->target, turn);
     for (int i = 0; i < READERS; i++) {
         check_reader(w, i);
         by_stream += w->readers[i].by_stream;

@@ -110,7 +110,7 @@ static void take(struct feeder *f, struct event_message *message)
     bool events = message->form == EVENT_FORM_EVENTS;
     struct event e;
 
-    if (slice >= f->c->slices || message->form == EVENT_FORM_STATE) {
+    if (slice >= f->c->slices) {
         f->refused++;
         return;
     }

@@ -22,7 +22,7 @@ struct publisher {
     nng_socket plain;
     struct retain retain;
     struct flush flush;
-    struct flush_scratch *scratch;
+    uint8_t scratch[FLUSH_MESSAGE_BYTES];
     struct flush_source source;
     uint64_t seq;
     int64_t flush_ms; /* the flush's own clock: each batch is due */
@@ -83,7 +83,7 @@ static void publish(struct publisher *p, unsigned events)
     flush_note(&p->flush, p->seq);
     p->flush_ms += FLUSH_INTERVAL_MS;
     atomic_store(&p->shared->published, p->seq);
-    flush_run(&p->flush, &p->source, p->flush_ms, p->scratch, send, p);
+    (void)flush_run(&p->flush, &p->source, p->flush_ms, p->scratch, send, p);
 }
 
 static uint64_t slowest(const struct shared *s)
@@ -123,8 +123,6 @@ _Noreturn void publisher_run(struct shared *s)
 
     FLY_CHECK(memory != MAP_FAILED);
     p.shared = s;
-    p.scratch = malloc(sizeof *p.scratch);
-    FLY_CHECK(p.scratch != NULL);
     p.source = (struct flush_source){
         .slice = BENCH_SLICE, .incarnation = BENCH_INCARNATION, .body = body, .user = &p};
     retain_init(&p.retain, memory, RING_EVENTS, RING_BYTES);
@@ -154,7 +152,7 @@ _Noreturn void publisher_run(struct shared *s)
     atomic_store(&s->finished, true);
     while (atomic_load(&s->done) < s->config.processes) {
         p.flush_ms += FLUSH_HEARTBEAT_MS; /* a lost last message is noticed by these */
-        flush_run(&p.flush, &p.source, p.flush_ms, p.scratch, send, &p);
+        (void)flush_run(&p.flush, &p.source, p.flush_ms, p.scratch, send, &p);
         bench_sleep_us(100000);
     }
     _Exit(0);
