@@ -29,12 +29,11 @@ static void find_admitting(struct command *command, struct choices *nodes)
 {
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
     char *urls[CHOICES_MAX];
     size_t count = 0;
 
     *nodes = (struct choices){.count = 0};
-    if (command_try(command, &rpc_admin_members, &request.base, &reply, &ignored) == FLY_OK) {
+    if (command_try(command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__MembersReply *message = (const Fly__V1__MembersReply *)reply.message;
         for (size_t i = 0; i < message->n_members && count < CHOICES_MAX; i++) {
             if (admits(message->members[i])) {
@@ -45,7 +44,6 @@ static void find_admitting(struct command *command, struct choices *nodes)
         choices_tell(nodes, urls, count);
     }
     rpc_reply_fini(&reply);
-    failure_fini(&ignored);
 }
 
 enum fly_status command_call_admitting(struct command *command, const struct rpc_method *method,

@@ -104,7 +104,7 @@ void command_limit(struct command *command);
 enum fly_status command_call(struct command *command, const struct rpc_method *method,
                              const ProtobufCMessage *request, bool doubtful,
                              struct rpc_reply *reply, int *code);
-/* The same, but the failure is the caller's to show and to finish. */
+/* The same, but the failure is the caller's to show and to finish; NULL: nobody asks why. */
 enum fly_status command_try(struct command *command, const struct rpc_method *method,
                             const ProtobufCMessage *request, struct rpc_reply *reply,
                             struct failure *failure);

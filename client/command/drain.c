@@ -186,13 +186,12 @@ static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
     unsigned count = 0;
 
     request.name_prefix = vm->name;
     request.subject = vm->subject;
     request.limit = PAGE_SIZE;
-    if (session_call_again(&d->session, &rpc_edge_list, &request.base, MOVE_MS, &reply, &ignored) ==
+    if (session_call_again(&d->session, &rpc_edge_list, &request.base, MOVE_MS, &reply, NULL) ==
         FLY_OK) {
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
         for (size_t i = 0; i < page->n_vms; i++) {
@@ -204,7 +203,6 @@ static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
         }
     }
     rpc_reply_fini(&reply);
-    failure_fini(&ignored);
     return count;
 }
 

@@ -137,15 +137,13 @@ static const Fly__V1__SliceInfo *look_up(struct command *command, const char *sl
 {
     Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     const Fly__V1__SliceInfo *found = NULL;
-    struct failure ignored = {0};
 
-    if (command_try(command, &rpc_admin_slices, &request.base, reply, &ignored) == FLY_OK) {
+    if (command_try(command, &rpc_admin_slices, &request.base, reply, NULL) == FLY_OK) {
         const Fly__V1__SlicesReply *message = (const Fly__V1__SlicesReply *)reply->message;
         for (size_t i = 0; i < message->n_slices; i++) {
             found = strcmp(message->slices[i]->slice, slice) == 0 ? message->slices[i] : found;
         }
     }
-    failure_fini(&ignored);
     return found;
 }
 

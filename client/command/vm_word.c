@@ -43,14 +43,12 @@ static bool is_there(struct command *command, char *id)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
 
     request.id_prefix = id;
     request.limit = 1;
-    bool there = command_try(command, &rpc_edge_list, &request.base, &reply, &ignored) == FLY_OK &&
+    bool there = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK &&
                  ((const Fly__V1__ListReply *)reply.message)->n_vms > 0;
     rpc_reply_fini(&reply);
-    failure_fini(&ignored);
     return there;
 }
 

@@ -115,11 +115,10 @@ void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
     char line[160];
 
     if (vm->workload.len > 0 && session_call(&command->session, &rpc_edge_volumes, &request.base,
-                                             LOOK_MS, &reply, &ignored) == FLY_OK) {
+                                             LOOK_MS, &reply, NULL) == FLY_OK) {
         const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
         for (size_t i = 0; i < told->n_volumes; i++) {
             if (strcmp(told->volumes[i]->vm, vm->id) == 0) {
@@ -130,7 +129,6 @@ void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
         }
     }
     rpc_reply_fini(&reply);
-    failure_fini(&ignored);
 }
 
 /* --- changes --- */

@@ -200,10 +200,9 @@ static void doubt_failover(struct command *command)
 {
     const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure failure = {0};
     size_t together = 0;
 
-    if (command_try(command, &rpc_council_replicas, &request.base, &reply, &failure) == FLY_OK) {
+    if (command_try(command, &rpc_council_replicas, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__ReplicasReply *told = (const Fly__V1__ReplicasReply *)reply.message;
         for (size_t i = 0; i < told->n_slices; i++) {
             together += told->slices[i]->together != 0;
@@ -214,7 +213,6 @@ static void doubt_failover(struct command *command)
         }
     }
     rpc_reply_fini(&reply);
-    failure_fini(&failure);
 }
 
 static int deploy(struct deploy *d)

@@ -129,11 +129,10 @@ void deploy_address(struct command *command, const char *id, char out[static DEP
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure failure = {0};
 
     out[0] = '\0';
     request.vm = (char *)(uintptr_t)id;
-    if (command_try(command, &rpc_edge_status, &request.base, &reply, &failure) == FLY_OK) {
+    if (command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
         const char *place = vm != NULL ? command_place(command, vm) : NULL;
         if (place != NULL) {
@@ -145,7 +144,6 @@ void deploy_address(struct command *command, const char *id, char out[static DEP
         }
     }
     rpc_reply_fini(&reply);
-    failure_fini(&failure);
 }
 
 int deploy_copies_end_one(struct command *command, const char *id)

@@ -141,10 +141,9 @@ static void keep_arch(struct packages *p, char *machine)
     static char arch[FLY_ARCH_SIZE];
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
 
     request.name_prefix = machine;
-    if (command_try(p->command, &rpc_edge_machines, &request.base, &reply, &ignored) == FLY_OK) {
+    if (command_try(p->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__ListMachinesReply *told = (const Fly__V1__ListMachinesReply *)reply.message;
         for (size_t i = 0; i < told->n_machines; i++) {
             const Fly__V1__Machine *one = told->machines[i];
@@ -154,7 +153,6 @@ static void keep_arch(struct packages *p, char *machine)
             }
         }
     }
-    failure_fini(&ignored);
     rpc_reply_fini(&reply);
 }
 

@@ -168,12 +168,10 @@ void deploy_releases_drop(struct command *command, const char *app, uint32_t bel
 {
     Fly__V1__DropReleasesRequest request = FLY__V1__DROP_RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct failure ignored = {0};
 
     request.app = (char *)(uintptr_t)app;
     request.below = below;
     request.number = number;
-    (void)command_try(command, &rpc_edge_drop_releases, &request.base, &reply, &ignored);
-    failure_fini(&ignored);
+    (void)command_try(command, &rpc_edge_drop_releases, &request.base, &reply, NULL);
     rpc_reply_fini(&reply);
 }

@@ -18,7 +18,6 @@ static int over_fd = -1;
 
 static bool ask(struct run_job *job, Fly__V1__WorkKind kind, Fly__V1__WorkRequest q)
 {
-    struct failure failure = {0};
     struct rpc_reply reply = {0};
 
     q.kind = kind;
@@ -26,14 +25,13 @@ static bool ask(struct run_job *job, Fly__V1__WorkKind kind, Fly__V1__WorkReques
     q.lease = job->lease;
     q.lease_ms = LEASE_MS;
     const bool ok =
-        session_call(&job->session, &rpc_work_change, &q.base, CALL_MS, &reply, &failure) == FLY_OK;
+        session_call(&job->session, &rpc_work_change, &q.base, CALL_MS, &reply, NULL) == FLY_OK;
     const Fly__V1__WorkJob *told = ok ? work_job_of(&reply) : NULL;
     if (kind == FLY__V1__WORK_KIND__WORK_KIND_LEASE && told != NULL &&
         fly_copy_string(job->id, sizeof job->id, told->id)) {
         job->lease = told->lease;
     }
     rpc_reply_fini(&reply);
-    failure_fini(&failure);
     return ok;
 }
 

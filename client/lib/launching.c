@@ -163,17 +163,15 @@ static enum fly_status mint_first(struct run *run)
     if (tag == 0) {
         Fly__V1__RegionsRequest request = FLY__V1__REGIONS_REQUEST__INIT;
         struct rpc_reply reply = {0};
-        struct failure ignored = {0};
         int64_t timeout_ms = left_ms(run) < TAGS_TIMEOUT_MS ? left_ms(run) : TAGS_TIMEOUT_MS;
         /* a token for launches need not be one for regions: a refusal changes nothing */
-        if (session_call(session, &rpc_edge_regions, &request.base, timeout_ms, &reply, &ignored) ==
+        if (session_call(session, &rpc_edge_regions, &request.base, timeout_ms, &reply, NULL) ==
             FLY_OK) {
             const Fly__V1__RegionsReply *regions = (const Fly__V1__RegionsReply *)reply.message;
             tag = launching_pick_tag(regions->tags, regions->n_tags, run->spec, &run->avoid,
                                      &session->rng);
         }
         rpc_reply_fini(&reply);
-        failure_fini(&ignored);
     }
     mint(run, tag);
     return FLY_OK;

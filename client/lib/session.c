@@ -412,8 +412,10 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
 {
     int64_t until = session_end_of(session, timeout_ms);
     size_t others = CHOICES_MAX;
-    enum fly_status status = call_once(session, method, request, timeout_ms, reply, failure);
+    struct failure unwanted = {0};
 
+    failure = failure != NULL ? failure : &unwanted;
+    enum fly_status status = call_once(session, method, request, timeout_ms, reply, failure);
     /* who is no edge did nothing: the next one is asked as if it had been the first */
     while (status == FLY_UNIMPLEMENTED && failure->moved && others-- > 0 &&
            fly_clock_boot_ms() < until) {
@@ -421,6 +423,7 @@ enum fly_status session_call(struct session *session, const struct rpc_method *m
         failure_fini(failure);
         status = call_once(session, method, request, until - fly_clock_boot_ms(), reply, failure);
     }
+    failure_fini(&unwanted);
     return status;
 }
 
@@ -445,7 +448,9 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
     int64_t pause_ms = PAUSE_FIRST_MS;
     bool was_connected = false;
     bool sent = false;
+    struct failure unwanted = {0};
 
+    failure = failure != NULL ? failure : &unwanted;
     for (;;) {
         int64_t left = until - fly_clock_boot_ms();
         enum fly_status status = session_call(session, method, request, left, reply, failure);
@@ -458,6 +463,7 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
         failure->sent = sent;
         if (!session_worth_again(session, failure, was_connected) ||
             fly_clock_boot_ms() + pause_ms >= until || !session_pause(pause_ms)) {
+            failure_fini(&unwanted);
             return status;
         }
         rpc_reply_fini(reply);

@@ -82,7 +82,7 @@ enum fly_status session_connect(struct session *session, int64_t timeout_ms,
                                 struct failure *failure);
 /* Connects if need be and calls once; with several edges to go to, a call gets half of the time, so
  * that some is left for another. FLY_OK: `reply` holds the message; else `failure` is filled.
- * Finish both in every case. */
+ * Finish both in every case. `failure` may be NULL. */
 enum fly_status session_call(struct session *session, const struct rpc_method *method,
                              const ProtobufCMessage *request, int64_t timeout_ms,
                              struct rpc_reply *reply, struct failure *failure);

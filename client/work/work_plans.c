@@ -9,12 +9,7 @@ enum { PLANS_MAX = 1000, CALL_MS = 3000 };
 static bool ask(struct command *command, const struct rpc_method *method,
                 const Fly__V1__WorkRequest *q, struct rpc_reply *reply)
 {
-    struct failure failure = {0};
-    const enum fly_status status =
-        session_call(&command->session, method, &q->base, CALL_MS, reply, &failure);
-
-    failure_fini(&failure);
-    return status == FLY_OK;
+    return session_call(&command->session, method, &q->base, CALL_MS, reply, NULL) == FLY_OK;
 }
 
 static bool stays(const Fly__V1__WorkJob *plan, const json_t *kept)
