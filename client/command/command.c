@@ -65,6 +65,13 @@ void command_say(const struct command *command, const char *format, ...)
     (void)fprintf(stderr, "%s: %s\n", command->name, clean);
 }
 
+void command_take_flag(int key, const char *value, void *user)
+{
+    (void)key;
+    (void)value;
+    *(bool *)user = true;
+}
+
 /* The line to type, where the edge could not know it. */
 static void add_hint(struct failure *failure)
 {

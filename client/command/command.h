@@ -73,6 +73,9 @@ __attribute__((format(printf, 2, 3))) void command_did(struct command *command, 
  */
 int command_end(struct command *command, int code);
 
+/* The `take` of a command whose one option has no value: `user` is a bool, and becomes true. */
+void command_take_flag(int key, const char *value, void *user);
+
 /* Says what was wrong with the command line and leaves with 64. `hint` may be NULL. */
 _Noreturn __attribute__((format(printf, 1, 2))) void command_usage(const char *format, ...);
 /* Shows the failure and says the exit code for it. */

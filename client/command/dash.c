@@ -15,14 +15,6 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static void take(int key, const char *value, void *user)
-{
-    bool *open = user;
-
-    (void)value;
-    *open = *open || key == KEY_OPEN;
-}
-
 static bool is_url(const char *text)
 {
     return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
@@ -74,7 +66,7 @@ int command_dash(int argc, char **argv)
                "It asks for a token: sign in with the one that flyrpc uses. Needs a token with "
                "scope read.",
         .options = options,
-        .take = take,
+        .take = command_take_flag,
         .user = &open,
     };
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;

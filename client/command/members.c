@@ -17,14 +17,6 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static void take(int key, const char *value, void *user)
-{
-    bool *wide = user;
-
-    (void)value;
-    *wide = *wide || key == KEY_WIDE;
-}
-
 static int by_name(const void *x, const void *y)
 {
     const Fly__V1__Member *const *a = x;
@@ -166,7 +158,7 @@ int command_members(int argc, char **argv)
             "by its own probes. 'flyrpc members forget NAME' gives the name of a node that is gone "
             "back.",
         .options = options,
-        .take = take,
+        .take = command_take_flag,
         .user = &wide,
     };
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;

@@ -114,13 +114,6 @@ static int settle(int argc, char **argv, bool home)
     return command_end(&command, code);
 }
 
-static void take_rescue(int key, const char *value, void *user)
-{
-    (void)key;
-    (void)value;
-    *(bool *)user = true;
-}
-
 /* A person types the word. */
 static bool confirmed(struct command *command)
 {
@@ -152,7 +145,7 @@ static int rescue(int argc, char **argv)
         .doc = "Goes on from one copy when most of them are lost for good.\v"
                "--addr names the node that has it. Needs a token with scope admin.",
         .options = options,
-        .take = take_rescue,
+        .take = command_take_flag,
         .user = &yes,
     };
     Fly__V1__RescueRequest request = FLY__V1__RESCUE_REQUEST__INIT;

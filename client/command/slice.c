@@ -239,13 +239,6 @@ static bool confirmed(struct command *command, const char *slice)
     return strcmp(line, slice) == 0;
 }
 
-static void take_forget(int key, const char *value, void *user)
-{
-    (void)key;
-    (void)value;
-    *(bool *)user = true;
-}
-
 static int forget(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -262,7 +255,7 @@ static int forget(int argc, char **argv)
         .words_min = 1,
         .words_max = 1,
         .options = options,
-        .take = take_forget,
+        .take = command_take_flag,
         .user = &yes,
     };
     Fly__V1__ForgetSliceRequest request = FLY__V1__FORGET_SLICE_REQUEST__INIT;

@@ -25,13 +25,6 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static void take(int key, const char *value, void *user)
-{
-    (void)key;
-    (void)value;
-    ((struct input *)user)->follow = true;
-}
-
 static double cores_of(const Fly__V1__StatsReply *stats)
 {
     return stats->n_samples > 0 ? stats->samples[stats->n_samples - 1]->millicores / 1000.0 : 0;
@@ -184,8 +177,8 @@ int command_stats(int argc, char **argv)
                "Without a VM: all of yours that run a program.",
         .words_max = 1,
         .options = options,
-        .take = take,
-        .user = &input,
+        .take = command_take_flag,
+        .user = &input.follow,
     };
     int code = EXIT_DONE;
 

@@ -18,13 +18,6 @@ static const struct argp_option options[] = {
     {0},
 };
 
-static void take(int key, const char *value, void *user)
-{
-    (void)key;
-    (void)value;
-    *(bool *)user = true;
-}
-
 static void put_status(const struct command *command, const char *service, Status status)
 {
     const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(
@@ -135,7 +128,7 @@ int command_rpc_health(int argc, char **argv)
                "server is gone.",
         .words_max = 1,
         .options = options,
-        .take = take,
+        .take = command_take_flag,
         .user = &watching,
     };
     Fly__V1__HealthCheckRequest request = FLY__V1__HEALTH_CHECK_REQUEST__INIT;
