@@ -19,21 +19,15 @@ enum { PREFIX_MIN = 3 }; /* of an id; shorter ones are also people's keys */
 static void put_json(const struct fly_key *key, const Fly__V1__CancelReply *message)
 {
     char text[FLY_KEY_TEXT_SIZE];
-    json_t *object = json_object();
     json_t *others = json_array();
 
     for (size_t i = 0; i < message->n_others; i++) {
         FLY_CHECK(json_array_append_new(others, shape_vm(message->others[i])) == 0);
     }
-    FLY_CHECK(json_object_set_new(object, "others", others) == 0);
-
     key_format(key, text);
-    FLY_CHECK(json_object_set_new(object, "key", json_string(text)) == 0);
-    FLY_CHECK(json_object_set_new(object, "launched", json_boolean(message->launched)) == 0);
-    FLY_CHECK(json_object_set_new(object, "vm",
-                                  message->launched && message->vm != NULL ? shape_vm(message->vm)
-                                                                           : json_null()) == 0);
-    command_put_json(object);
+    command_put_json(json_pack(
+        "{s:o,s:s,s:b,s:o}", "others", others, "key", text, "launched", message->launched, "vm",
+        message->launched && message->vm != NULL ? shape_vm(message->vm) : json_null()));
 }
 
 static void put_text(struct command *command, const Fly__V1__CancelReply *message)

@@ -95,17 +95,13 @@ static void put_created(struct command *command, const struct create_input *inpu
     command_did(command, "join token %s was made: end it with 'flyrpc join-token revoke %s'",
                 message->id, message->id);
     if (command->json) {
-        json_t *object = json_object();
         json_t *array = json_array();
         for (size_t i = 0; i < input->role_count; i++) {
             FLY_CHECK(json_array_append_new(array, json_string(input->roles[i])) == 0);
         }
-        FLY_CHECK(json_object_set_new(object, "token", shape_text(message->token)) == 0);
-        FLY_CHECK(json_object_set_new(object, "id", shape_text(message->id)) == 0);
-        FLY_CHECK(json_object_set_new(object, "roles", array) == 0);
-        FLY_CHECK(json_object_set_new(object, "uses", json_integer(input->uses)) == 0);
-        FLY_CHECK(json_object_set_new(object, "expires_at", json_string(expires)) == 0);
-        command_put_json(object);
+        command_put_json(json_pack("{s:o,s:o,s:o,s:o,s:s}", "token", shape_text(message->token),
+                                   "id", shape_text(message->id), "roles", array, "uses",
+                                   json_integer(input->uses), "expires_at", expires));
         return;
     }
     for (size_t i = 0; i < input->role_count; i++) {
@@ -225,14 +221,12 @@ static int list(int argc, char **argv)
         const Fly__V1__ListJoinTokensReply *message =
             (const Fly__V1__ListJoinTokensReply *)reply.message;
         if (command.json) {
-            json_t *array = json_array();
             for (size_t i = 0; i < message->n_tokens; i++) {
-                FLY_CHECK(json_array_append_new(
-                              array, shape_join_token(message->tokens[i],
-                                                      state_of(&command, message->tokens[i]))) ==
-                          0);
+                command_put_json_element(
+                    shape_join_token(message->tokens[i], state_of(&command, message->tokens[i])),
+                    i);
             }
-            command_put_json_lines(array);
+            command_end_json_elements(message->n_tokens);
         } else {
             put_table(&command, message);
         }
@@ -266,10 +260,8 @@ static int revoke(int argc, char **argv)
     } else {
         command_did(&command, "join token %s was revoked", command.words[0]);
         if (command.json) {
-            json_t *object = json_object();
-            FLY_CHECK(json_object_set_new(object, "id", shape_text(command.words[0])) == 0);
-            FLY_CHECK(json_object_set_new(object, "revoked", json_true()) == 0);
-            command_put_json(object);
+            command_put_json(
+                json_pack("{s:o,s:b}", "id", shape_text(command.words[0]), "revoked", true));
         } else {
             (void)printf("revoked  %s\n", command.words[0]);
         }

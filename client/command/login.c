@@ -9,18 +9,12 @@
 #include "client/lib/context.h"
 #include "client/lib/sign_in.h"
 #include "fly/v1/edge.rpc.h"
-#include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
 #include "proto/wire/token_chain.h"
 
 enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
-
-static void set(json_t *object, const char *key, json_t *value)
-{
-    FLY_CHECK(json_object_set_new(object, key, value) == 0);
-}
 
 /* --- invite --- */
 
@@ -74,13 +68,9 @@ static void put_invite(const struct command *command, const char *scope,
 
     fly_time_format(reply->expires_at_ms, expires);
     if (command->json) {
-        json_t *object = json_object();
-        set(object, "invite", json_string(reply->invite));
-        set(object, "id", json_string(reply->id));
-        set(object, "subject", json_string(command->words[0]));
-        set(object, "scope", json_string(scope));
-        set(object, "expires_at", json_string(expires));
-        command_put_json(object);
+        command_put_json(json_pack("{s:s,s:s,s:s,s:s,s:s}", "invite", reply->invite, "id",
+                                   reply->id, "subject", command->words[0], "scope", scope,
+                                   "expires_at", expires));
         return;
     }
     (void)puts(reply->invite);
@@ -206,12 +196,8 @@ static int keep(struct command *command, const struct invite *invite, const stru
         return command_fail_as(command, &failure, EXIT_ERROR);
     }
     if (command->json) {
-        json_t *object = json_object();
-        set(object, "context", json_string(name));
-        set(object, "subject", json_string(invite->subject));
-        set(object, "cluster", json_string(in->cluster));
-        set(object, "edges", json_string(in->edges));
-        command_put_json(object);
+        command_put_json(json_pack("{s:s,s:s,s:s,s:s}", "context", name, "subject", invite->subject,
+                                   "cluster", in->cluster, "edges", in->edges));
     } else {
         command_put_line("signed in", invite->subject);
         command_put_line("context", name);

@@ -176,11 +176,10 @@ int command_members(int argc, char **argv)
             qsort(message->members, message->n_members, sizeof(Fly__V1__Member *), by_name);
         }
         if (command.json) {
-            json_t *array = json_array();
             for (size_t i = 0; i < message->n_members; i++) {
-                FLY_CHECK(json_array_append_new(array, shape_member(message->members[i])) == 0);
+                command_put_json_element(shape_member(message->members[i]), i);
             }
-            command_put_json_lines(array);
+            command_end_json_elements(message->n_members);
         } else {
             put_table(message->members, message->n_members, wide);
             put_paragraph(message->copies);

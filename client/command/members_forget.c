@@ -8,7 +8,6 @@
 
 #include "client/command/command.h"
 #include "fly/v1/admin.rpc.h"
-#include "proto/base/check.h"
 
 static bool has_role(const Fly__V1__Member *member, const char *role)
 {
@@ -93,10 +92,7 @@ static bool ask_others(struct command *command, const Fly__V1__MembersReply *mem
 static void put_forgotten(const struct command *command, const char *name)
 {
     if (command->json) {
-        json_t *object = json_object();
-        FLY_CHECK(json_object_set_new(object, "name", json_string(name)) == 0);
-        FLY_CHECK(json_object_set_new(object, "forgotten", json_true()) == 0);
-        command_put_json(object);
+        command_put_json(json_pack("{s:s,s:b}", "name", name, "forgotten", true));
     } else {
         (void)printf("forgotten  %s\n", name);
     }

@@ -132,12 +132,10 @@ static void put_table(Fly__V1__Region *const *regions, size_t count, bool all)
 
 static void put_json(Fly__V1__Region *const *regions, size_t count)
 {
-    json_t *array = json_array();
-
     for (size_t i = 0; i < count; i++) {
-        FLY_CHECK(json_array_append_new(array, shape_region(regions[i])) == 0);
+        command_put_json_element(shape_region(regions[i]), i);
     }
-    command_put_json_lines(array);
+    command_end_json_elements(count);
 }
 
 int command_regions(int argc, char **argv)

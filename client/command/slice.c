@@ -110,11 +110,10 @@ static int list(int argc, char **argv)
             qsort(message->slices, message->n_slices, sizeof(Fly__V1__SliceInfo *), by_id);
         }
         if (command.json) {
-            json_t *array = json_array();
             for (size_t i = 0; i < message->n_slices; i++) {
-                FLY_CHECK(json_array_append_new(array, shape_slice(message->slices[i])) == 0);
+                command_put_json_element(shape_slice(message->slices[i]), i);
             }
-            command_put_json_lines(array);
+            command_end_json_elements(message->n_slices);
         } else {
             put_table(message->slices, message->n_slices);
         }
@@ -277,10 +276,7 @@ static int forget(int argc, char **argv)
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);
         if (command.json) {
-            json_t *object = json_object();
-            FLY_CHECK(json_object_set_new(object, "slice", shape_text(slice)) == 0);
-            FLY_CHECK(json_object_set_new(object, "forgotten", json_true()) == 0);
-            command_put_json(object);
+            command_put_json(json_pack("{s:o,s:b}", "slice", shape_text(slice), "forgotten", true));
         } else {
             (void)printf("forgotten  slice %s\n", slice);
         }

@@ -4,20 +4,13 @@
 #include "client/command/command.h"
 #include "client/lib/shape.h"
 #include "client/lib/text.h"
-#include "proto/base/check.h"
 
 static void put_json(const Fly__V1__HelloReply *hello)
 {
-    json_t *object = json_object();
-
-    FLY_CHECK(json_object_set_new(object, "client", json_string(FLY_VERSION)) == 0);
-    FLY_CHECK(json_object_set_new(object, "server",
-                                  hello != NULL ? shape_text(hello->version) : json_null()) == 0);
-    FLY_CHECK(json_object_set_new(object, "node",
-                                  hello != NULL ? shape_text(hello->node) : json_null()) == 0);
-    FLY_CHECK(json_object_set_new(object, "cluster",
-                                  hello != NULL ? shape_text(hello->cluster) : json_null()) == 0);
-    command_put_json(object);
+    command_put_json(json_pack("{s:s,s:o,s:o,s:o}", "client", FLY_VERSION, "server",
+                               hello != NULL ? shape_text(hello->version) : json_null(), "node",
+                               hello != NULL ? shape_text(hello->node) : json_null(), "cluster",
+                               hello != NULL ? shape_text(hello->cluster) : json_null()));
 }
 
 static void put_line(const char *key, const char *value)

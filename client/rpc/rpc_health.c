@@ -5,7 +5,6 @@
 #include "client/lib/text.h"
 #include "client/rpc/rpc.h"
 #include "fly/v1/health.rpc.h"
-#include "proto/base/check.h"
 #include "proto/base/program.h"
 
 enum { KEY_WATCH = 1, SLICE_OF_TIME_MS = 200 };
@@ -28,10 +27,7 @@ static void put_status(const struct command *command, const char *service, Statu
         (void)puts(name);
         return;
     }
-    json_t *object = json_object();
-    FLY_CHECK(json_object_set_new(object, "service", shape_text(service)) == 0);
-    FLY_CHECK(json_object_set_new(object, "status", json_string(name)) == 0);
-    command_put_json(object);
+    command_put_json(json_pack("{s:o,s:s}", "service", shape_text(service), "status", name));
 }
 
 static int check(struct command *command, const Fly__V1__HealthCheckRequest *request)

@@ -16,10 +16,7 @@ static void put(const struct command *command, const Fly__V1__MetricsReply *said
     FLY_CHECK(text != NULL);
     text_clean_lines(said->text, text, size);
     if (command->json) {
-        json_t *object = json_object();
-        FLY_CHECK(json_object_set_new(object, "text", json_string(text)) == 0);
-        FLY_CHECK(json_object_set_new(object, "cut", json_boolean(said->cut)) == 0);
-        command_put_json(object);
+        command_put_json(json_pack("{s:s,s:b}", "text", text, "cut", said->cut));
     } else {
         (void)fputs(text, stdout);
     }

@@ -101,32 +101,21 @@ void watch_put_reset(const struct command *command, const struct watching *watch
         }
         return;
     }
-    json_t *object = json_object();
     json_t *vms = json_array();
     for (size_t i = 0; i < message->n_vms; i++) {
         FLY_CHECK(json_array_append_new(vms, shape_vm(message->vms[i])) == 0);
     }
-    FLY_CHECK(json_object_set_new(object, "type", json_string("reset")) == 0);
-    FLY_CHECK(json_object_set_new(object, "slice", tag != 0 ? json_string(slice) : json_null()) ==
-              0);
-    FLY_CHECK(json_object_set_new(object, "reason", shape_text(message->reset_reason)) == 0);
-    FLY_CHECK(json_object_set_new(object, "vms", vms) == 0);
-    FLY_CHECK(json_object_set_new(object, "cursor",
-                                  message->cursor[0] != '\0' ? shape_text(message->cursor)
-                                                             : json_null()) == 0);
-    command_put_json(object);
+    command_put_json(
+        json_pack("{s:s,s:o,s:o,s:o,s:o}", "type", "reset", "slice",
+                  tag != 0 ? json_string(slice) : json_null(), "reason",
+                  shape_text(message->reset_reason), "vms", vms, "cursor",
+                  message->cursor[0] != '\0' ? shape_text(message->cursor) : json_null()));
 }
 
 /* A reader that was cut off before the first cursor came cannot know what it missed: a reset. */
 void watch_put_gap(void)
 {
-    json_t *object = json_object();
-
-    FLY_CHECK(json_object_set_new(object, "type", json_string("reset")) == 0);
-    FLY_CHECK(json_object_set_new(object, "slice", json_null()) == 0);
-    FLY_CHECK(json_object_set_new(object, "reason",
-                                  json_string("connection lost before the first cursor")) == 0);
-    FLY_CHECK(json_object_set_new(object, "vms", json_array()) == 0);
-    FLY_CHECK(json_object_set_new(object, "cursor", json_null()) == 0);
-    command_put_json(object);
+    command_put_json(json_pack("{s:s,s:n,s:s,s:o,s:n}", "type", "reset", "slice", "reason",
+                               "connection lost before the first cursor", "vms", json_array(),
+                               "cursor"));
 }
