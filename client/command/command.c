@@ -72,6 +72,14 @@ void command_take_flag(int key, const char *value, void *user)
     *(bool *)user = true;
 }
 
+uint32_t command_number(const char *text, size_t digits)
+{
+    const size_t size = strlen(text);
+
+    return size <= digits && strspn(text, "0123456789") == size ? (uint32_t)strtoul(text, NULL, 10)
+                                                                : 0;
+}
+
 /* The line to type, where the edge could not know it. */
 static void add_hint(struct failure *failure)
 {

@@ -149,6 +149,8 @@ const char *command_place(const struct command *command, const Fly__V1__Vm *vm);
 int command_show_vm(const struct command *command, const Fly__V1__Vm *vm);
 /* Prints a line of a VM's log: on a terminal nothing in it is obeyed. */
 void command_put_log_line(FILE *out, const char *line, size_t size);
+/* The number in a text of digits alone, at most so many (up to 9); 0: it is none. */
+uint32_t command_number(const char *text, size_t digits);
 /* fly_text_plain of an argument, where it stands. */
 const char *command_plain(const char *value);
 /* The code of a --region, in upper-case, into out[max]; usage error when it cannot be one. White

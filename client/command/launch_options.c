@@ -1,7 +1,6 @@
 #include "client/command/launch_options.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/nametext.h"
@@ -87,17 +86,9 @@ const struct argp_option launch_options[] = {
     {0},
 };
 
-/* The number of a size without a unit; 0: it has one. */
-static unsigned long long plain_number(const char *memory)
-{
-    size_t size = strlen(memory);
-
-    return size <= 9 && strspn(memory, "0123456789") == size ? strtoull(memory, NULL, 10) : 0;
-}
-
 bool launch_like_mb(const struct launch_input *input)
 {
-    return plain_number(input->memory) >= LIKE_MB;
+    return command_number(input->memory, 9) >= LIKE_MB;
 }
 
 static void take_memory(struct launch_input *input, const char *value)
@@ -111,16 +102,12 @@ static void take_memory(struct launch_input *input, const char *value)
 
 static uint32_t take_number(const char *option, const char *value)
 {
-    size_t size = strlen(command_plain(value));
-    unsigned long long number = 0;
+    const uint32_t number = command_number(command_plain(value), 9);
 
-    if (size >= 1 && size <= 9 && strspn(value, "0123456789") == size) {
-        number = strtoull(value, NULL, 10);
-    }
     if (number == 0) {
         command_usage("%s: '%.40s' is not a whole number, at least 1", option, value);
     }
-    return (uint32_t)number;
+    return number;
 }
 
 /* Behind those that are there; one may also bring several, with commas. */
@@ -168,7 +155,7 @@ void launch_take(int key, const char *value, void *user)
     case KEY_VM_MEMORY:
         take_memory(input, value);
         /* fly.io's flag, which counts in MB */
-        input->like_mb = plain_number(value) >= LIKE_MB;
+        input->like_mb = command_number(value, 9) >= LIKE_MB;
         break;
     case KEY_CORES:
         input->cores = take_number("--cores", value);

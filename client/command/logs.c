@@ -92,11 +92,11 @@ static void take(int key, const char *value, void *user)
     } else if (key == KEY_SINCE) {
         take_since(input, value);
     } else {
-        unsigned long lines = is_number(value, 7) ? strtoul(value, NULL, 10) : 0;
+        const uint32_t lines = command_number(value, 7);
         if (lines == 0 || lines > LINES_MAX) {
             command_usage("--lines: '%.40s' is not a number from 1 to %d", value, LINES_MAX);
         }
-        input->logs.last_lines = (uint32_t)lines;
+        input->logs.last_lines = lines;
     }
 }
 

@@ -1,7 +1,6 @@
 #include "client/command/program.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -30,14 +29,12 @@ void program_init(struct program *program)
 
 static void take_port(struct program *program, const char *value)
 {
-    size_t size = strlen(value);
-    unsigned long port =
-        size <= 5 && strspn(value, "0123456789") == size ? strtoul(value, NULL, 10) : 0;
+    const uint32_t port = command_number(value, 5);
 
     if (port == 0 || port > PORT_MAX) {
         command_usage("--port: '%.40s' is not a port, 1 to %d", value, PORT_MAX);
     }
-    program->workload.port = (uint32_t)port;
+    program->workload.port = port;
 }
 
 static void take_restart(struct program *program, const char *value)

@@ -117,17 +117,16 @@ static const struct argp_option options[] = {
 static void take(int key, const char *value, void *user)
 {
     Fly__V1__Use *max = user;
-    const size_t digits = strspn(value, "0123456789");
 
     if (key == KEY_MEMORY) {
         if (!fly_size_parse(value, &max->memory_bytes) || max->memory_bytes == 0) {
             command_usage("--memory: '%.40s' is not a size such as 64 (GB), 512MB or 4GiB", value);
         }
-    } else if (value[digits] != '\0' || digits > 9 || strtoull(value, NULL, 10) == 0) {
+    } else if (command_number(value, 9) == 0) {
         command_usage("--%s: '%.40s' is not a number from 1 to 999999999",
                       key == KEY_VMS ? "vms" : "cores", value);
     } else {
-        *(key == KEY_VMS ? &max->vms : &max->cores) = strtoull(value, NULL, 10);
+        *(key == KEY_VMS ? &max->vms : &max->cores) = command_number(value, 9);
     }
 }
 

@@ -170,13 +170,13 @@ static void take(int key, const char *value, void *user)
 static uint32_t read_number(const struct command *command)
 {
     const char *word = command->word_count > 1 ? command->words[1] : "";
-    unsigned long number = strlen(word) <= 9 ? strtoul(word, NULL, 10) : 0;
+    const uint32_t number = command_number(word, 9);
 
-    if (command->word_count > 1 && (number == 0 || word[strspn(word, "0123456789")] != '\0')) {
+    if (command->word_count > 1 && number == 0) {
         command_usage("'%.40s' is not the number of a snapshot: `flyrpc volume list` shows them",
                       word);
     }
-    return (uint32_t)number;
+    return number;
 }
 
 /* The one volume of an answer; NULL: there is none, or are several, as *code and words say. */
