@@ -265,30 +265,26 @@ static bool too_often(struct front *f, struct rpc_call *call, struct owner_now n
     const struct rpc_method *method = rpc_call_method(call);
     const bool reads = (method->flags & RPC_READ_ONLY) != 0;
     const uint32_t per_s = reads ? f->config.reads_per_s : f->config.changes_per_s;
-    struct refusal r;
 
     if (per_s == 0 || peer == NULL || peer->kind != PEER_USER || method == &rpc_edge_upload ||
         rates_take(reads ? &f->reads : &f->changes, peer_tenant(peer), per_s, 2 * per_s,
                    now.boot_ms)) {
         return false;
     }
-    refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_RATE, true,
-                "try again in a moment", "%s may %s %u times a second at this edge",
-                peer->user.subject, reads ? "ask" : "change something", per_s);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_RATE, true,
+                    "try again in a moment", "%s may %s %u times a second at this edge",
+                    peer->user.subject, reads ? "ask" : "change something", per_s);
     return true;
 }
 
 bool front_admits(struct front *f, struct rpc_call *call, struct owner_now now)
 {
     struct gate_refusal why;
-    struct refusal r;
 
     if (peer_may(&f->gate, rpc_call_peer(call), rpc_call_method(call), front_wall_ms(f, now),
                  &why) != FLY_OK) {
-        refusal_set(&r, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
-                    why.error.text);
-        refusal_turn_away(call, &r);
+        front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
+                        why.error.text);
         return false;
     }
     if (front_user(call)->subject[0] != '\0' && front_tokens_doubtful(f, call, now.boot_ms)) {
@@ -298,15 +294,13 @@ bool front_admits(struct front *f, struct rpc_call *call, struct owner_now now)
         return false;
     }
     if (f->stopping && rpc_call_method(call) != &rpc_council_carry) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
-                    "the node is stopping");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
+                        "the node is stopping");
         return false;
     }
     if (rpc_call_deadline_ms(call) != 0 && rpc_call_deadline_ms(call) <= now.boot_ms) {
-        refusal_set(&r, FLY_DEADLINE_EXCEEDED, FLY__V1__REASON__REASON_NONE, true, NULL,
-                    "the deadline passed while the call waited: it was not executed");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_DEADLINE_EXCEEDED, FLY__V1__REASON__REASON_NONE, true, NULL,
+                        "the deadline passed while the call waited: it was not executed");
         return false;
     }
     return true;
@@ -426,15 +420,13 @@ static bool slice_call(struct front *f, struct rpc_call *call, struct owner_now 
 static bool too_early(const struct front *f, struct rpc_call *call)
 {
     static const char edge[] = "fly.v1.Edge/";
-    struct refusal r;
 
     if (f->open || strncmp(rpc_call_method(call)->name, edge, sizeof edge - 1) != 0) {
         return false;
     }
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                "try again in a moment, or at another edge",
-                "this node has just started and does not know the cluster yet");
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again in a moment, or at another edge",
+                    "this node has just started and does not know the cluster yet");
     return true;
 }
 

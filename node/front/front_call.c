@@ -1,6 +1,8 @@
 /*
  * front_call - what every call at the front needs: whose it is, and a slot while an owner decides.
  */
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/front/front_parts.h"
@@ -97,13 +99,36 @@ void front_vm_fill_place(const struct front *f, struct vm_message *m, const stru
     m->pb.url_waits = place->waits;
 }
 
-void front_refuse_overloaded(struct rpc_call *call, const char *what)
+void front_refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
+                  bool retryable, const char *hint, const char *format, ...)
 {
     struct refusal r;
+    va_list args;
 
-    refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                "try again in a moment", "too many %s are under way at this edge", what);
+    refusal_set(&r, status, reason, retryable, hint, "%s", "");
+    va_start(args, format);
+    (void)vsnprintf(r.message, sizeof r.message, format, args);
+    va_end(args);
     refusal_send(call, &r);
+}
+
+void front_turn_away(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
+                     bool retryable, const char *hint, const char *format, ...)
+{
+    struct refusal r;
+    va_list args;
+
+    refusal_set(&r, status, reason, retryable, hint, "%s", "");
+    va_start(args, format);
+    (void)vsnprintf(r.message, sizeof r.message, format, args);
+    va_end(args);
+    refusal_turn_away(call, &r);
+}
+
+void front_refuse_overloaded(struct rpc_call *call, const char *what)
+{
+    front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
+                 "try again in a moment", "too many %s are under way at this edge", what);
 }
 
 bool front_is_here(const struct front *f, uint64_t vm)
@@ -128,9 +153,6 @@ const struct gossip_member *front_owner_away(struct front *f, const struct rpc_c
 
 void front_refuse_away(struct rpc_call *call)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL,
-                "the node that runs this VM cannot be asked now");
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL,
+                    "the node that runs this VM cannot be asked now");
 }

@@ -158,11 +158,8 @@ static void finish(struct front_cordons *c)
 
 static void fail(struct front_cordons *c, const char *text)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
-                "ask again: that does no harm", "%s", text);
-    refusal_send(c->call, &r);
+    front_refuse(c->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
+                 "ask again: that does no harm", "%s", text);
     c->call = NULL;
 }
 
@@ -206,13 +203,11 @@ static void begin(struct front *f, struct rpc_call *call, const char *machine, b
 {
     struct front_cordons *c = f->cordons;
     struct owner *owner = router_owner(f->config.router, f->config.tag);
-    struct refusal r;
 
     if (owner == NULL || owner_quarantined(owner) != NULL || c->call != NULL) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
-                    c->call != NULL ? "another cordon is under way there"
-                                    : "the slice of these machines does not serve now");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
+                        c->call != NULL ? "another cordon is under way there"
+                                        : "the slice of these machines does not serve now");
         return;
     }
     c->call = call;
@@ -297,7 +292,6 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
                     const char **machine)
 {
     const struct directory *d = f->config.directory;
-    struct refusal r;
 
     *machine = "";
     *slice = strcmp(name, f->config.node_name) == 0 ? f->config.tag : 0;
@@ -314,10 +308,9 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
     if (fly_name_ok(name) && catalog_machine_slices(f->config.catalog, name, slice, 1) > 0) {
         return true;
     }
-    refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                "'flyrpc members' and 'flyrpc machines' list them",
-                "no node that brought machines, and no machine, is called that");
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                    "'flyrpc members' and 'flyrpc machines' list them",
+                    "no node that brought machines, and no machine, is called that");
     return false;
 }
 
@@ -340,7 +333,6 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
     const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
     Fly__V1__SliceCordonRequest q = FLY__V1__SLICE_CORDON_REQUEST__INIT;
     uint8_t hash[TOKEN_HASH_SIZE];
-    struct refusal r;
 
     const struct gossip_member *owner = front_owner_away(f, call, slice, hash);
     uint64_t ticket = owner != NULL ? front_slot_take(&f->served, call) : 0;
@@ -354,10 +346,9 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
         if (ticket != 0) {
             (void)front_slot_give(&f->served, ticket);
         }
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; while it is down it takes no new VMs anyway",
-                    "the node of these machines cannot be reached: nothing was done");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again; while it is down it takes no new VMs anyway",
+                        "the node of these machines cannot be reached: nothing was done");
     }
 }
 

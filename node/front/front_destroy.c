@@ -11,14 +11,11 @@
 
 static void refuse_unreached(struct rpc_call *call)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                "try again; `flyrpc slice list` shows why",
-                "the owner of %s cannot be reached: nothing was done",
-                rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
-                                                         : "the VM's slice");
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again; `flyrpc slice list` shows why",
+                    "the owner of %s cannot be reached: nothing was done",
+                    rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
+                                                             : "the VM's slice");
 }
 
 static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,

@@ -40,14 +40,12 @@ bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly
 {
     struct fly_bytes env;
     struct fly_error error;
-    struct refusal r;
 
     if (take_out(f, call, workload, &env, &error) == FLY_OK) {
         return true;
     }
-    refusal_set(&r, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
-                error.text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                    error.text);
     return false;
 }
 

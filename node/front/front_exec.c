@@ -7,10 +7,7 @@
 static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
                    const char *text)
 {
-    struct refusal r;
-
-    refusal_set(&r, status, reason, status == FLY_UNAVAILABLE, NULL, "%s", text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, status, reason, status == FLY_UNAVAILABLE, NULL, "%s", text);
 }
 
 void front_exec_here(struct front *f, struct rpc_call *call, int64_t expires_ms, uint64_t vm,

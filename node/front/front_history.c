@@ -30,19 +30,16 @@ static bool read_request(struct front *f, struct rpc_call *call, struct wanted *
 {
     const Fly__V1__HistoryRequest *q = (const Fly__V1__HistoryRequest *)rpc_call_request(call);
     const struct catalog_region *region = NULL;
-    struct refusal r;
 
     *out = (struct wanted){.vm = 0};
     if (q->vm[0] != '\0' && !vmid_parse(q->vm, &out->vm)) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "'%.64s' is not the whole id of a VM", q->vm);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                     "'%.64s' is not the whole id of a VM", q->vm);
         return false;
     }
     if (q->before[0] != '\0' && !cursors_parse(q->before, before)) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false, NULL,
-                    "'%.64s' is not where a page ended", q->before);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
+                     NULL, "'%.64s' is not where a page ended", q->before);
         return false;
     }
     if (q->region[0] != '\0' && (region = front_region(f, call, q->region)) == NULL) {
@@ -107,10 +104,8 @@ static void answer(const struct page *p, struct rpc_call *call)
 
     FLY_CHECK(h != NULL && events != NULL && pointers != NULL);
     if (!add_slices(p, h, &silent)) {
-        struct refusal r;
-        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, false, NULL,
-                    "there are more slices than a cursor can name");
-        refusal_send(call, &r);
+        front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, false, NULL,
+                     "there are more slices than a cursor can name");
     } else {
         Fly__V1__HistoryReply reply = FLY__V1__HISTORY_REPLY__INIT;
         char next[CURSORS_TEXT_SIZE];

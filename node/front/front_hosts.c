@@ -345,15 +345,13 @@ const struct gossip_member *front_older_than(const struct front *f, uint32_t nee
 bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t needed)
 {
     const struct gossip_member *m = front_older_than(f, needed);
-    struct refusal r;
 
     if (m == NULL) {
         return true;
     }
-    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                "it works once all nodes know of it",
-                "node %s runs Flylight %u.%u.%u: upgrade it first", m->credential.name,
-                m->meta.software >> 16, m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                    "it works once all nodes know of it",
+                    "node %s runs Flylight %u.%u.%u: upgrade it first", m->credential.name,
+                    m->meta.software >> 16, m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
     return false;
 }

@@ -22,11 +22,8 @@ _Static_assert((int)FRONT_LAUNCHES_MAX <= (int)TICKET_PLACES_MAX, "a launch's sl
 
 static void refuse_invalid(struct rpc_call *call, const char *what, const char *hint)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint, "%s",
-                what);
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
+                 "%s", what);
 }
 
 /* How many VMs a LaunchMany wants; 0: it is another method. */
@@ -265,18 +262,15 @@ void front_launch_again(struct front *f, struct launch_slot *slot, struct launch
 
 static bool take_key(struct rpc_call *call, ProtobufCBinaryData key, struct launch_spec *spec)
 {
-    struct refusal r;
-
     if (key.len == FLY_KEY_SIZE) {
         memcpy(spec->key.bytes, key.data, FLY_KEY_SIZE);
         if (key_valid(&spec->key)) {
             return true;
         }
     }
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, false,
-                "give the key as it was printed, or any text",
-                "the key is not a well-formed key of %d bytes", FLY_KEY_SIZE);
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, false,
+                 "give the key as it was printed, or any text",
+                 "the key is not a well-formed key of %d bytes", FLY_KEY_SIZE);
     return false;
 }
 

@@ -53,11 +53,8 @@ static void add_any(const struct front *f, struct launch_spec *spec)
 
 static void refuse(struct rpc_call *call, const char *what)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                "--region SIN,NRT,any", "%s", what);
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                 "--region SIN,NRT,any", "%s", what);
 }
 
 /* Behind what was asked so far; the digest of the key is over it. */

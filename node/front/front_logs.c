@@ -35,14 +35,11 @@ static struct log_reader *find(struct front *f, uint64_t id)
 /* FLY_OK: all was told. */
 static void finish(struct front *f, struct log_reader *r, const struct fly_error *error)
 {
-    struct refusal why;
-
     if (error->status == FLY_OK) {
         rpc_call_reply(r->call, NULL);
     } else {
-        refusal_set(&why, error->status, FLY__V1__REASON__REASON_NONE,
-                    error->status == FLY_UNAVAILABLE, NULL, "%s", error->text);
-        refusal_send(r->call, &why);
+        front_refuse(r->call, error->status, FLY__V1__REASON__REASON_NONE,
+                     error->status == FLY_UNAVAILABLE, NULL, "%s", error->text);
     }
     fly_list_drop(&r->link);
     f->reader_count--;

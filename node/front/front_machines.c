@@ -273,10 +273,8 @@ void front_list_machines(struct front *f, struct rpc_call *call)
         return;
     }
     if (q->after[0] != '\0' && !place_parse(q->after, &from)) {
-        struct refusal r;
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "'%.64s' is not what a page's `next` said", q->after);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                     "'%.64s' is not what a page's `next` said", q->after);
         return;
     }
     struct page page = {.catalog = f->config.catalog,

@@ -13,11 +13,8 @@ enum { AWAY_MS = 3000 };
 static void refuse(struct rpc_call *call, enum fly_status status, const char *hint,
                    const char *words)
 {
-    struct refusal r;
-
-    refusal_set(&r, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, hint, "%s",
-                words);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, hint,
+                    "%s", words);
 }
 
 /* False: refused here. */

@@ -190,6 +190,14 @@ bool front_is_here(const struct front *f, uint64_t vm);
 /* Who else has a slice, and was shown the caller's token; NULL: nobody can be asked now. */
 const struct gossip_member *front_owner_away(struct front *f, const struct rpc_call *call,
                                              uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE]);
+/* End the call as refusal_send and refusal_turn_away do, with what refusal_set takes. */
+__attribute__((format(printf, 6, 7))) void front_refuse(struct rpc_call *call,
+                                                        enum fly_status status,
+                                                        Fly__V1__Reason reason, bool retryable,
+                                                        const char *hint, const char *format, ...);
+__attribute__((format(printf, 6, 7))) void
+front_turn_away(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
+                bool retryable, const char *hint, const char *format, ...);
 void front_refuse_away(struct rpc_call *call);
 /* "too many WHAT are under way at this edge" */
 void front_refuse_overloaded(struct rpc_call *call, const char *what);

@@ -349,10 +349,8 @@ void front_list(struct front *f, struct rpc_call *call, struct owner_now now)
         return;
     }
     if (!parse_prefix(request->id_prefix, &digits, &prefix)) {
-        struct refusal r;
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "'%.16s' does not begin a VM's id", request->id_prefix);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                     "'%.16s' does not begin a VM's id", request->id_prefix);
         return;
     }
     struct query *q = query_make(f, call, QUERY_LIST, limit);

@@ -18,7 +18,6 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     const struct catalog_region *region = catalog_region_find(c, code);
     struct nearest_place places[PLACES_MAX];
     char hint[REFUSAL_TEXT_SIZE] = "`flyrpc regions` lists them";
-    struct refusal r;
     size_t count = 0;
 
     if (region != NULL) {
@@ -31,20 +30,18 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     const struct nearest_place *near = nearest_find(code, places, count);
     const struct catalog_sizes sizes = catalog_region_sizes(c, code, 0, 0);
     if (sizes.silent != 0 && (near == NULL || sizes.changing)) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc slice list` shows why",
-                    "region '%.32s' is not known here, and slice %06x cannot be asked", code,
-                    sizes.silent);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                     "try again; `flyrpc slice list` shows why",
+                     "region '%.32s' is not known here, and slice %06x cannot be asked", code,
+                     sizes.silent);
         return NULL;
     }
     if (near != NULL) {
         (void)snprintf(hint, sizeof hint, "did you mean %s (%s)?", near->code,
                        near->city != NULL && near->city[0] != '\0' ? near->city : near->code);
     }
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_REGION_UNKNOWN, false, hint,
-                "region '%.32s' is not known here", code);
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_REGION_UNKNOWN, false, hint,
+                 "region '%.32s' is not known here", code);
     return NULL;
 }
 

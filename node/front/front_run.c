@@ -32,7 +32,6 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
     const Fly__V1__Workload *workload = NULL;
     struct fly_error error;
-    struct refusal r;
 
     if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK) {
         needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
@@ -50,9 +49,8 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
             workload->n_command > 0 && workload->image == NULL ? workload->command[0] : NULL;
         return true;
     }
-    refusal_set(&r, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
-                error.text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                    error.text);
     return false;
 }
 
@@ -61,16 +59,14 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
 static void refuse_volumes(struct rpc_call *call, const struct fly_error *why)
 {
     bool silent = why->status == FLY_UNAVAILABLE;
-    struct refusal r;
 
-    refusal_set(&r, why->status,
-                silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
-                       : FLY__V1__REASON__REASON_INVALID_SPEC,
-                silent,
-                silent ? "try again; if that host is lost for good, `flyrpc slice forget` says so"
-                       : "`flyrpc volume list` shows where volumes are",
-                "%s", why->text);
-    refusal_send(call, &r);
+    front_refuse(call, why->status,
+                 silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
+                        : FLY__V1__REASON__REASON_INVALID_SPEC,
+                 silent,
+                 silent ? "try again; if that host is lost for good, `flyrpc slice forget` says so"
+                        : "`flyrpc volume list` shows where volumes are",
+                 "%s", why->text);
 }
 
 /* Of the regions only the first that has them is left, with their host. False: `error` says what

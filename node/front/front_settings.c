@@ -164,12 +164,10 @@ void front_set(struct front *f, struct rpc_call *call, struct owner_now now)
     const char *wrong = (q->quota == NULL) == (q->region == NULL) ? "set a quota, or a region"
                         : q->quota != NULL                        ? note_quota(q->quota, &note)
                                                                   : note_region(q->region, &note);
-    struct refusal r;
 
     if (wrong != NULL) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "%s", wrong);
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "%s", wrong);
         return;
     }
     const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);

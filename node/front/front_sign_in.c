@@ -39,32 +39,25 @@ void front_issuer_load(struct front *f)
 /* False: refused here. */
 static bool issues(const struct front *f, struct rpc_call *call)
 {
-    struct refusal r;
-
     if (front_user(call)->narrowed) {
-        refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
-                    "`flyrpc token narrow` passes on a part of it",
-                    "a token that was narrowed makes no others");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "`flyrpc token narrow` passes on a part of it",
+                        "a token that was narrowed makes no others");
         return false;
     }
     if (f->issues) {
         return true;
     }
-    refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
-                "the node that founded the cluster has it",
-                "this node cannot sign tokens: it lacks issuer.key");
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
+                    "the node that founded the cluster has it",
+                    "this node cannot sign tokens: it lacks issuer.key");
     return false;
 }
 
 static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
                    const char *text, const char *hint)
 {
-    struct refusal r;
-
-    refusal_set(&r, status, reason, false, hint, "%s", text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, status, reason, false, hint, "%s", text);
 }
 
 /* --- Authority --- */
@@ -256,11 +249,9 @@ void front_login_answer(struct front *f, struct rpc_call *call, const struct own
     char id[INVITE_ID_TEXT_SIZE];
 
     if (a->code != OWNER_CANCELLED) {
-        struct refusal r;
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; if the invite is used up then, ask for another one",
-                    "whether the invite was used before cannot be told now");
-        refusal_send(call, &r);
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                     "try again; if the invite is used up then, ask for another one",
+                     "whether the invite was used before cannot be told now");
         return;
     }
     if (a->replayed) {

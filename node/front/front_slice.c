@@ -33,10 +33,8 @@ void front_present(struct front *f, struct rpc_call *call, struct owner_now now)
 
     if (gate_admit(&f->gate, front_wall_ms(f, now), q->token, strlen(q->token), &user, &why) !=
         FLY_OK) {
-        struct refusal r;
-        refusal_set(&r, why.error.status, (Fly__V1__Reason)why.reason, why.reason == GATE_RATE,
-                    NULL, "%s", why.error.text);
-        refusal_turn_away(call, &r);
+        front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason,
+                        why.reason == GATE_RATE, NULL, "%s", why.error.text);
         return;
     }
     peer_token_hash(q->token, hash);
@@ -100,7 +98,6 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
 {
     const bool undoes = undoes_launch(owner_state(owner), c);
     const uint32_t scope = scope_of(c, run_scopes, undoes);
-    struct refusal r;
 
     if (scope == 0) {
         return true;
@@ -117,9 +114,8 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         memcpy(c->subject, user->subject, sizeof c->subject);
     }
     if (strcmp(user->subject, c->subject) != 0) {
-        refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID, false, NULL,
-                    "the token is of another subject than the call");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID, false,
+                        NULL, "the token is of another subject than the call");
         return false;
     }
     return true;
@@ -148,7 +144,6 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
 {
     struct owner_call c;
     struct fly_error error;
-    struct refusal r;
     struct front_needs needs = {0};
 
     struct owner *owner = front_leader(f, call, q->slice);
@@ -156,9 +151,8 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
         return;
     }
     if (slice_call_read(q, &c, &error) != FLY_OK) {
-        refusal_set(&r, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
-                    error.text);
-        refusal_turn_away(call, &r);
+        front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                        error.text);
         return;
     }
     if (run != NULL) {
@@ -176,9 +170,8 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     }
     c.ticket = front_slot_take(&f->served, call);
     if (c.ticket == 0) {
-        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
-                    "too many calls are under way at this owner");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
+                        NULL, "too many calls are under way at this owner");
         return;
     }
     router_call_here(f->config.router, q->slice, &c, now);

@@ -29,12 +29,10 @@ struct together_run {
 void front_launch_many(struct front *f, struct rpc_call *call, struct owner_now now)
 {
     const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
-    struct refusal r;
 
     if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                    "ask for --count 1 to 1000", "one launch makes 1 to %d VMs", TOGETHER_MAX);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     "ask for --count 1 to 1000", "one launch makes 1 to %d VMs", TOGETHER_MAX);
     } else if (q->workload.len > 0) {
         front_run(f, call, now);
     } else if (front_scope(f, call, front_user(call), TOKEN_SCOPE_LAUNCH, now)) {

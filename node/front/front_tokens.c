@@ -84,7 +84,6 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
     const bool returning = !f->tokens->compared && peers_count(f->config.peers) > 0 &&
                            (token_notes_others(f) || f->config.directory->member_count <= 1);
     char since[32] = "since it started";
-    struct refusal r;
 
     if (!returning && ms < TOKEN_UNHEARD_MS) {
         return false;
@@ -92,10 +91,9 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
     if (!returning) {
         (void)snprintf(since, sizeof since, "for %lld s", (long long)(ms / 1000));
     }
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                "ask another edge; this one refuses by --revocation strict",
-                "this edge was not told %s which tokens were revoked", since);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "ask another edge; this one refuses by --revocation strict",
+                    "this edge was not told %s which tokens were revoked", since);
     return true;
 }
 
@@ -164,7 +162,6 @@ bool front_tokens_note(struct front *f, struct rpc_call *call, const struct toke
 {
     struct front_tokens *t = f->tokens;
     const bool sets = note->set_ms != 0;
-    struct refusal r;
     uint32_t i = 0;
 
     if (t->waiting_count == TOKEN_WAITING_MAX) {
@@ -172,11 +169,10 @@ bool front_tokens_note(struct front *f, struct rpc_call *call, const struct toke
         return false;
     }
     if (!token_note_down(t, note)) {
-        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
-                    sets ? "a quota that is removed makes room after a month"
-                         : "revoke all tokens of a subject with one entry: --subject",
-                    "the list of %s is full", sets ? "quotas and regions" : "revoked tokens");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
+                        sets ? "a quota that is removed makes room after a month"
+                             : "revoke all tokens of a subject with one entry: --subject",
+                        "the list of %s is full", sets ? "quotas and regions" : "revoked tokens");
         return false;
     }
     while (t->waiting[i].call != NULL) {
@@ -218,12 +214,10 @@ static void void_tokens(struct front *f, struct rpc_call *call, struct owner_now
     struct token_note note = {.kind = (enum token_note_kind)q->kind,
                               .expires_ms = wall_ms + GATE_LIFETIME_MAX_MS,
                               .revoked_ms = wall_ms};
-    struct refusal r;
 
     if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "that is no id, subject or key of tokens");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "that is no id, subject or key of tokens");
         return;
     }
     if (front_tokens_note(f, call, &note, now)) {

@@ -223,7 +223,6 @@ bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now n
 {
     const struct rpc_method *method = rpc_call_method(call);
     const bool edge = method == &rpc_edge_trace && (f->config.roles & NODE_ROLE_EDGE) != 0;
-    struct refusal r;
 
     if (method != &rpc_slice_trace && !edge) {
         return false;
@@ -234,9 +233,8 @@ bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now n
     if (!edge) {
         here(f, call, q->trace, vm);
     } else if (q->trace.len != (vm == 0 ? 16 : 0)) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "give a trace of 16 bytes, or the id of a VM");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "give a trace of 16 bytes, or the id of a VM");
     } else {
         everywhere(f, call, q, vm, now);
     }

@@ -14,11 +14,8 @@ enum { AWAY_MS = 60000 }; /* the last part waits for the host's disk */
 
 static void refuse(struct rpc_call *call, enum fly_status status, const char *text)
 {
-    struct refusal r;
-
-    refusal_set(&r, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, NULL, "%s",
-                text);
-    refusal_send(call, &r);
+    front_refuse(call, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, NULL, "%s",
+                 text);
 }
 
 static void on_layer(void *user, uint64_t ticket, const struct agent_told *told)

@@ -7,43 +7,35 @@ bool front_scope(struct front *f, struct rpc_call *call, const struct gate_peer 
                  uint32_t scope, struct owner_now now)
 {
     struct gate_refusal why;
-    struct refusal r;
 
     if (gate_check(&f->gate, user, front_wall_ms(f, now), (enum token_scope)scope, &why) ==
         FLY_OK) {
         return true;
     }
-    refusal_set(&r, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
-                why.error.text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
+                    why.error.text);
     return false;
 }
 
 bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const char *subject)
 {
-    struct refusal r;
-
     if (strcmp(user->subject, subject) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0) {
         return true;
     }
-    refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
-                "a token with the scope admin may", "this VM is %s's, and the token %s's", subject,
-                user->subject);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                    "a token with the scope admin may", "this VM is %s's, and the token %s's",
+                    subject, user->subject);
     return false;
 }
 
 bool front_may_be_in(struct rpc_call *call, const struct gate_peer *user, const char *region)
 {
-    struct refusal r;
-
     if (user->region[0] == '\0' || strcmp(user->region, region) == 0) {
         return true;
     }
-    refusal_set(&r, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false, NULL,
-                "this token is for region %s alone%s%s", user->region,
-                region[0] != '\0' ? ", not for " : "", region);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false, NULL,
+                    "this token is for region %s alone%s%s", user->region,
+                    region[0] != '\0' ? ", not for " : "", region);
     return false;
 }
 
@@ -82,14 +74,11 @@ struct owner *front_leader(struct front *f, struct rpc_call *call, uint32_t tag)
 const struct gate_peer *front_presented(struct front *f, struct rpc_call *call, uint32_t scope,
                                         ProtobufCBinaryData hash, struct owner_now now)
 {
-    struct refusal r;
-
     const struct gate_peer *user =
         hash.len == TOKEN_HASH_SIZE ? peer_presented(rpc_call_peer(call), hash.data) : NULL;
     if (user == NULL) {
-        refusal_set(&r, FLY_UNAUTHENTICATED, FLY__V1__REASON__REASON_TOKEN_UNKNOWN, true, NULL,
-                    "the user's token was not presented on this connection");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAUTHENTICATED, FLY__V1__REASON__REASON_TOKEN_UNKNOWN, true,
+                        NULL, "the user's token was not presented on this connection");
         return NULL;
     }
     return front_scope(f, call, user, scope, now) ? user : NULL;

@@ -51,11 +51,8 @@ static bool pack(const Fly__V1__ChangeVolumeRequest *q, uint8_t out[static QUEST
 
 static void refuse_question(struct rpc_call *call)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false,
-                "`flyrpc volume list` shows those there are", "this is no name of a volume");
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false,
+                 "`flyrpc volume list` shows those there are", "this is no name of a volume");
 }
 
 static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__ChangeVolumeRequest *q,

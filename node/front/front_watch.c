@@ -83,7 +83,6 @@ static struct watch_slice *slice_of(struct watcher *w, uint32_t tag)
 bool watch_types(struct rpc_call *call, const Fly__V1__EventType *types, size_t count,
                  uint64_t *out)
 {
-    struct refusal r;
     size_t unknown = 0;
 
     *out = 0;
@@ -93,9 +92,8 @@ bool watch_types(struct rpc_call *call, const Fly__V1__EventType *types, size_t 
         *out |= type > 0 && type < 64 ? UINT64_C(1) << type : 0;
     }
     if (unknown > 0) {
-        refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "types: %zu of them are no event's type", unknown);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
+                     "types: %zu of them are no event's type", unknown);
     }
     return unknown == 0;
 }
@@ -125,15 +123,12 @@ static bool read_filter(struct rpc_call *call, const Fly__V1__WatchRequest *q,
 
 static bool read_since(struct rpc_call *call, const char *text, struct cursors *out)
 {
-    struct refusal r;
-
     out->count = 0;
     if (text[0] == '\0' || cursors_parse(text, out)) {
         return true;
     }
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
-                "give it as `flyrpc watch` printed it", "'%.64s' %s", text, cursors_fault(text));
-    refusal_send(call, &r);
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
+                 "give it as `flyrpc watch` printed it", "'%.64s' %s", text, cursors_fault(text));
     return false;
 }
 
@@ -169,7 +164,6 @@ void front_watch(struct front *f, struct rpc_call *call, struct owner_now now)
     struct watch_filter filter = {.types = 0};
     const struct catalog_region *region = NULL;
     struct cursors since;
-    struct refusal r;
 
     /* Who resumes was told elsewhere that there is such a region; this edge may yet hear of it. */
     bool resumes = q->since[0] != '\0' && strlen(q->region) < FLY_REGION_SIZE;
@@ -179,9 +173,8 @@ void front_watch(struct front *f, struct rpc_call *call, struct owner_now now)
     (void)fly_copy_string(filter.region, sizeof filter.region,
                           region != NULL ? region->code : q->region);
     if (f->watcher_count == FRONT_WATCHERS_MAX) {
-        refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
-                    "%d watchers are connected already", FRONT_WATCHERS_MAX);
-        refusal_send(call, &r);
+        front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
+                     "%d watchers are connected already", FRONT_WATCHERS_MAX);
         return;
     }
     if (read_filter(call, q, &filter) && read_since(call, q->since, &since)) {

@@ -17,12 +17,9 @@ enum {
 
 static void refuse_unreachable(struct rpc_call *call, uint32_t slice)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                "try again; `flyrpc slice list` shows why",
-                "the node that has this queue cannot be asked: slice %06x", slice);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again; `flyrpc slice list` shows why",
+                    "the node that has this queue cannot be asked: slice %06x", slice);
 }
 
 /* What the node said is what its caller hears. */
@@ -285,28 +282,17 @@ static bool names_queue(struct rpc_call *call, const char *queue)
 {
     char nearest[WORK_NAME_SIZE];
     char hint[REFUSAL_TEXT_SIZE];
-    struct refusal r;
 
     if (work_name_ok(queue, nearest)) {
         return true;
     }
     (void)snprintf(hint, sizeof hint, "call it %s", nearest);
-    refusal_set(
-        &r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
+    front_turn_away(
+        call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
         "a queue's name has 1 to %d letters, digits, '.', '_' and '-', and begins with none "
         "of the last two",
         WORK_NAME_SIZE - 1);
-    refusal_turn_away(call, &r);
     return false;
-}
-
-static void refuse_id(struct rpc_call *call, const char *id)
-{
-    struct refusal r;
-
-    refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                "`flyrpc work put` prints the id", "'%.32s' is no job's id", id);
-    refusal_turn_away(call, &r);
 }
 
 static void take(struct front_work *w, struct rpc_call *call, const Fly__V1__WorkRequest *q,
@@ -341,7 +327,8 @@ static void take(struct front_work *w, struct rpc_call *call, const Fly__V1__Wor
     } else if (vmid_parse(q->id, &id)) {
         go_to(w, call, vmid_tag(id), q, now);
     } else {
-        refuse_id(call, q->id);
+        front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
+                        "`flyrpc work put` prints the id", "'%.32s' is no job's id", q->id);
     }
 }
 
@@ -391,11 +378,9 @@ bool front_work_call(struct front_work *w, struct rpc_call *call, struct owner_n
     if (w->front->open) {
         take(w, call, (const Fly__V1__WorkRequest *)rpc_call_request(call), now);
     } else {
-        struct refusal r;
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again in a moment, or at another edge",
-                    "this node has just started and does not know the cluster yet");
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again in a moment, or at another edge",
+                        "this node has just started and does not know the cluster yet");
     }
     return true;
 }

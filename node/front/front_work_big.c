@@ -39,11 +39,8 @@ static void big_free(struct big *big)
 
 static void refuse(struct big *big, const char *words)
 {
-    struct refusal r;
-
-    refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true, "try again in a moment",
-                "%s", words);
-    refusal_send(big->call, &r);
+    front_refuse(big->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
+                 "try again in a moment", "%s", words);
     big_free(big);
 }
 

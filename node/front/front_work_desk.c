@@ -27,16 +27,14 @@ enum {
 static void __attribute__((format(printf, 3, 4)))
 refuse_request(struct rpc_call *call, const char *hint, const char *format, ...)
 {
-    struct refusal r;
     char text[REFUSAL_TEXT_SIZE];
     va_list args;
 
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint, "%s",
-                text);
-    refusal_turn_away(call, &r);
+    front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
+                    "%s", text);
 }
 
 /* What it is called, and for which data. */
@@ -309,15 +307,13 @@ void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice, con
     struct asked asked = {.call = {.wait_ms = wait_of(call, q->wait_ms, now)},
                           .then = lease_of(q, user)};
     const struct work_command *c = &asked.call.command;
-    struct refusal r;
 
     if (owner == NULL) {
         return;
     }
     if (owner_quarantined(owner) != NULL) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_QUARANTINED, true, NULL,
-                    "the queue's slice may not speak: %s", owner_quarantined(owner));
-        refusal_turn_away(call, &r);
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_QUARANTINED, true, NULL,
+                        "the queue's slice may not speak: %s", owner_quarantined(owner));
         return;
     }
     const struct work *work = slice_work(owner_state(owner));
