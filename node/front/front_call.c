@@ -136,10 +136,10 @@ bool front_is_here(const struct front *f, uint64_t vm)
     return vmid_tag(vm) == f->config.tag && f->host != NULL && host_owner(f->host) != NULL;
 }
 
-const struct gossip_member *front_owner_away(struct front *f, const struct rpc_call *call,
-                                             uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE])
+const struct gossip_member *front_show_token(struct front *f, const struct rpc_call *call,
+                                             const struct gossip_member *owner,
+                                             uint8_t hash[static TOKEN_HASH_SIZE])
 {
-    const struct gossip_member *owner = directory_host(f->config.directory, slice);
     const char *token = front_token(call);
 
     if (f->config.links == NULL || owner == NULL || owner->self || token == NULL) {
@@ -149,6 +149,12 @@ const struct gossip_member *front_owner_away(struct front *f, const struct rpc_c
     return links_present(f->config.links, &owner->credential.id, token, hash, host_now().boot_ms)
                ? owner
                : NULL;
+}
+
+const struct gossip_member *front_owner_away(struct front *f, const struct rpc_call *call,
+                                             uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE])
+{
+    return front_show_token(f, call, directory_host(f->config.directory, slice), hash);
 }
 
 void front_refuse_away(struct rpc_call *call)

@@ -134,26 +134,12 @@ static bool read_slice(struct page *page, uint32_t tag, uint64_t *at)
     return true;
 }
 
-static int by_tag(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 /* Fills the page; `from` is where it begins, and where the next one does if there is more. */
 static bool read_page(struct front *f, struct page *page, struct place *from)
 {
     uint32_t tags[STREAMS_MAX];
-    uint32_t count = 0;
+    const uint32_t count = front_slices_from(f, from->slice, tags);
 
-    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
-        const struct stream *st = streams_at(f->config.streams, i);
-        if (!st->forgotten && st->tag >= from->slice) {
-            tags[count++] = st->tag;
-        }
-    }
-    qsort(tags, count, sizeof tags[0], by_tag);
     for (uint32_t i = 0; i < count; i++) {
         uint64_t at = tags[i] == from->slice ? go_on(f, page->catalog, from) : 0;
         if (read_slice(page, tags[i], &at)) {

@@ -187,6 +187,10 @@ uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
 /* Whether the slice here has the VM. */
 bool front_is_here(const struct front *f, uint64_t vm);
+/* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */
+const struct gossip_member *front_show_token(struct front *f, const struct rpc_call *call,
+                                             const struct gossip_member *owner,
+                                             uint8_t hash[static TOKEN_HASH_SIZE]);
 /* Who else has a slice, and was shown the caller's token; NULL: nobody can be asked now. */
 const struct gossip_member *front_owner_away(struct front *f, const struct rpc_call *call,
                                              uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE]);
@@ -252,6 +256,8 @@ struct slice_texts {
 typedef bool slice_is(const struct catalog *c, uint32_t slice);
 /* All that are not forgotten and of which `is` says what is wanted. */
 void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct slice_texts *out);
+/* The tags of those from `from` on that are not forgotten, ascending; how many. */
+uint32_t front_slices_from(const struct front *f, uint32_t from, uint32_t out[static STREAMS_MAX]);
 
 void front_regions(struct front *f, struct rpc_call *call);
 /* front_machines.c: a page of the catalog's machines. */

@@ -283,25 +283,6 @@ static void query_run(struct front *f, struct query *q, struct owner_now now)
     query_finish(f, q, now);
 }
 
-static int by_tag(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-    return x < y ? -1 : x > y;
-}
-
-/* The slices from a tag on that may have VMs of ours. */
-static void choose_slices(struct front *f, struct query *q, uint32_t from)
-{
-    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
-        const struct stream *st = streams_at(f->config.streams, i);
-        if (!st->forgotten && st->tag >= from) {
-            q->tags[q->tag_count++] = st->tag;
-        }
-    }
-    qsort(q->tags, q->tag_count, sizeof q->tags[0], by_tag);
-}
-
 /* NULL: refused here. */
 static struct query *query_make(struct front *f, struct rpc_call *call, enum query_kind kind,
                                 uint32_t limit)
@@ -369,7 +350,7 @@ void front_list(struct front *f, struct rpc_call *call, struct owner_now now)
     q->what.prefix = prefix;
     uint32_t from = (uint32_t)(request->after >> PLACE_BITS);
     if (possible) { /* else nothing has so long a name */
-        choose_slices(f, q, from);
+        q->tag_count = front_slices_from(f, from, q->tags);
     }
     if (q->tag_count > 0 && q->tags[0] == from) {
         q->what.after = request->after & ((UINT64_C(1) << PLACE_BITS) - 1);
@@ -402,7 +383,7 @@ static void look_up(struct front *f, struct rpc_call *call, enum query_kind kind
         q->tags[0] = vmid_tag(prefix);
         q->tag_count = st != NULL && !st->forgotten; /* what is lost counts as gone */
     } else if (any) {
-        choose_slices(f, q, 0);
+        q->tag_count = front_slices_from(f, 0, q->tags);
     }
     query_run(f, q, now);
 }

@@ -67,6 +67,27 @@ static void fill_region(Fly__V1__Region *out, const struct catalog *c, uint32_t 
     out->unreachable = catalog_region_unreachable(c, i);
 }
 
+static int by_tag(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a;
+    uint32_t y = *(const uint32_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+uint32_t front_slices_from(const struct front *f, uint32_t from, uint32_t out[static STREAMS_MAX])
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        if (!st->forgotten && st->tag >= from) {
+            out[count++] = st->tag;
+        }
+    }
+    qsort(out, count, sizeof out[0], by_tag);
+    return count;
+}
+
 void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct slice_texts *out)
 {
     out->count = 0;

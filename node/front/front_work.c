@@ -39,23 +39,6 @@ static void on_reply(void *user, uint64_t ticket, struct rpc_reply *reply)
     rpc_reply_fini(reply);
 }
 
-/* Who leads it, and was shown the caller's token; NULL: nobody can be asked now. */
-static const struct gossip_member *leader_away(struct front_work *w, const struct rpc_call *call,
-                                               uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE])
-{
-    const struct gossip_member *owner = directory_owner(w->front->config.directory, slice);
-    const char *token = front_token(call);
-
-    if (w->front->config.links == NULL || owner == NULL || owner->self || token == NULL) {
-        return NULL;
-    }
-    peer_token_hash(token, hash);
-    return links_present(w->front->config.links, &owner->credential.id, token, hash,
-                         host_now().boot_ms)
-               ? owner
-               : NULL;
-}
-
 /* False: it cannot be asked now. */
 static bool ask_away(struct front_work *w, const struct rpc_call *call, uint32_t slice,
                      const Fly__V1__WorkRequest *q, links_done *done, void *user, uint64_t context)
@@ -64,7 +47,8 @@ static bool ask_away(struct front_work *w, const struct rpc_call *call, uint32_t
     const struct rpc_call_options options = {.timeout_ms = (int64_t)q->wait_ms + ANSWER_MS,
                                              .parent = call};
     uint8_t hash[TOKEN_HASH_SIZE];
-    const struct gossip_member *owner = leader_away(w, call, slice, hash);
+    const struct gossip_member *owner =
+        front_show_token(w->front, call, directory_owner(w->front->config.directory, slice), hash);
 
     at.slice = slice;
     at.token_hash = (ProtobufCBinaryData){sizeof hash, hash};
