@@ -245,35 +245,6 @@ static int run_run(int argc, char **argv)
 
 /* --- check --- */
 
-struct check_args {
-    const char *state;
-    bool json;
-};
-
-static error_t parse_check(int key, char *value, struct argp_state *state)
-{
-    struct check_args *args = state->input;
-
-    switch (key) {
-    case 's':
-        args->state = value;
-        return 0;
-    case 'j':
-        args->json = true;
-        return 0;
-    case ARGP_KEY_ARG:
-        argp_error(state, "unexpected argument '%s'", value);
-        return 0;
-    case ARGP_KEY_END:
-        if (args->state == NULL) {
-            argp_error(state, "--state DIR is needed");
-        }
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
-
 static int run_check(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -283,7 +254,7 @@ static int run_check(int argc, char **argv)
     };
     static const struct argp argp = {
         .options = options,
-        .parser = parse_check,
+        .parser = check_parse,
         .doc = "Reads every log of a state folder, verifies every byte, changes nothing.\v"
                "Exit code 0: sound (a torn tail of a crash is sound, and reported). 1: damaged; "
                "file, offset and reason are named.",

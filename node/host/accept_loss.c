@@ -65,10 +65,6 @@ enum fly_status accept_loss_read(const struct folder *folder, struct accept_loss
 
 /* --- the command --- */
 
-struct accept_args {
-    const char *state;
-};
-
 /* What is known of a slice whose loss is to be accepted. */
 struct lost_slice {
     char name[8];
@@ -76,12 +72,6 @@ struct lost_slice {
     struct journal_report report;
     struct slice_totals sum;
 };
-
-static int complain(const struct fly_error *error)
-{
-    fly_program_say("%s", error->text);
-    return 1;
-}
 
 /* The one slice that is in the folder. */
 static enum fly_status find_slice(const char *state, struct lost_slice *slice,
@@ -219,27 +209,6 @@ static enum fly_status accept_slice(const struct folder *folder, const char *sta
     return status;
 }
 
-static error_t parse(int key, char *value, struct argp_state *state)
-{
-    struct accept_args *args = state->input;
-
-    switch (key) {
-    case 's':
-        args->state = value;
-        return 0;
-    case ARGP_KEY_ARG:
-        argp_error(state, "unexpected argument '%s'", value);
-        return 0;
-    case ARGP_KEY_END:
-        if (args->state == NULL) {
-            argp_error(state, "--state DIR is needed");
-        }
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
-
 int accept_loss_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -248,26 +217,27 @@ int accept_loss_run(int argc, char **argv)
     };
     static const struct argp argp = {
         .options = options,
-        .parser = parse,
+        .parser = check_parse,
         .doc = "Accepts that what other nodes saw of this slice's log, and is not in this folder, "
                "is lost: for a node that is quarantined because an old copy of its folder was put "
                "back, or because its log lost its end.\v"
                "First look for the newer folder: with it nothing is lost. Takes effect at the next "
                "start. Exit code 0: accepted. 1: not, and why.",
     };
-    struct accept_args args = {.state = NULL};
+    struct check_args args = {.state = NULL};
     struct folder folder;
     struct fly_error error;
 
     (void)fly_help_parse(&argp, (struct fly_help){.example = "--state /var/lib/flylight"}, argc,
                          argv, &args);
-    if (folder_open(args.state, &folder, &error) != FLY_OK) {
-        return complain(&error);
+    enum fly_status status = folder_open(args.state, &folder, &error);
+    if (status == FLY_OK) {
+        status = accept_slice(&folder, args.state, &error);
+        folder_close(&folder);
     }
-    enum fly_status status = accept_slice(&folder, args.state, &error);
-    folder_close(&folder);
     if (status != FLY_OK) {
-        return complain(&error);
+        fly_program_say("%s", error.text);
+        return 1;
     }
     fly_program_did(
         "the loss is accepted, at the next start of this node; undo: rm %s/" ACCEPT_LOSS_FILE,

@@ -156,6 +156,30 @@ bool check_slice_name(const char *name)
     return fly_hex_decode(name, strlen(name), tag, sizeof tag);
 }
 
+error_t check_parse(int key, char *value, struct argp_state *state)
+{
+    struct check_args *args = state->input;
+
+    switch (key) {
+    case 's':
+        args->state = value;
+        return 0;
+    case 'j':
+        args->json = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        argp_error(state, "unexpected argument '%s'", value);
+        return 0;
+    case ARGP_KEY_END:
+        if (args->state == NULL) {
+            argp_error(state, "--state DIR is needed");
+        }
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
 int check_run(const char *state, bool json)
 {
     char path[JOURNAL_DIR_MAX];

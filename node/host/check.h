@@ -4,11 +4,19 @@
 #ifndef FLY_NODE_CHECK_H
 #define FLY_NODE_CHECK_H
 
+#include <argp.h>
 #include <stdbool.h>
 
 #include "node/slice/journal.h"
 #include "node/slice/state.h"
 
+struct check_args {
+    const char *state;
+    bool json;
+};
+
+/* argp's parser of --state ('s'), which is needed, and of --json ('j'), into a check_args. */
+error_t check_parse(int key, char *value, struct argp_state *state);
 /* Walks the log in `dir` and fills what was found, as far as it got. FLY_OK: it is sound. Errors as
  * journal_check. */
 enum fly_status check_log(const char *dir, struct journal_report *report, struct slice_totals *sum,
