@@ -1,6 +1,5 @@
 #include "node/inventory/inventory_known.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,19 +87,10 @@ enum fly_status inventory_known_decode(struct fly_bytes text, struct inventory_k
     return FLY_OK;
 }
 
-/* The process has the folder's lock already. */
-static struct folder folder_of(const char *dir)
-{
-    struct folder folder = {.fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .lock_fd = -1};
-
-    (void)fly_copy_string(folder.dir, sizeof folder.dir, dir);
-    return folder;
-}
-
 enum fly_status inventory_known_read(const char *dir, struct inventory_known *out,
                                      struct fly_error *error)
 {
-    struct folder folder = folder_of(dir);
+    struct folder folder = folder_part(dir);
     struct cluster_record record = {.root_tag = 0};
     enum fly_status status = FLY_OK;
     ssize_t size = -1;
@@ -166,7 +156,7 @@ enum fly_status inventory_known_write(const char *dir, const struct inventory_kn
     if (text == NULL) {
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory");
     }
-    struct folder folder = folder_of(dir);
+    struct folder folder = folder_part(dir);
     enum fly_status status = folder.fd < 0
                                  ? fly_error_set(error, FLY_UNAVAILABLE, "%s: cannot open", dir)
                                  : folder_write(&folder, file_name, text, size, error);
