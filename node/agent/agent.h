@@ -37,8 +37,6 @@
 
 enum {
     AGENT_JOBS_MAX = 256, /* descriptions to store and sockets to open, at a time */
-    AGENT_PORT_MIN = 20000,
-    AGENT_PORT_MAX = 29999,
     AGENT_UNUSED_S = 600, /* descriptions and folders may be here so long before their VM is in the
                              log */
 };
