@@ -18,6 +18,9 @@ command_main command_rpc_health;
 
 /* Asks the server about a symbol (rpc_describe's words). False: *code, after it was said why. */
 bool rpc_ask(struct command *command, const char *symbol, struct schema **out, int *code);
+/* Connects and opens a stream. False: likewise. */
+bool rpc_open(struct command *command, const struct rpc_method *method,
+              const ProtobufCMessage *request, struct rpc_stream **out, int *code);
 /* Shows how a call failed, with the name of its status, and says the exit code. */
 int rpc_fail(struct command *command, struct failure *failure);
 /* The same of a call of fly.v1.Reflection, with a hint where that says enough. */

@@ -44,6 +44,29 @@ int rpc_fail_reflection(struct command *command, struct failure *failure)
     return rpc_fail(command, failure);
 }
 
+bool rpc_open(struct command *command, const struct rpc_method *method,
+              const ProtobufCMessage *request, struct rpc_stream **out, int *code)
+{
+    const struct rpc_call_options options =
+        session_options(&command->session, command->timeout_given_ms);
+    struct fly_error error = {0};
+    struct failure failure = {0};
+    enum fly_status status = session_connect(&command->session, command->timeout_ms, &failure);
+
+    if (status == FLY_OK) {
+        status = rpc_stream_open(out, command->session.channel, method, request, &options, &error);
+        if (status != FLY_OK) {
+            failure = (struct failure){.status = status, .connected = true};
+            (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
+        }
+    }
+    if (status != FLY_OK) {
+        *code = rpc_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return status == FLY_OK;
+}
+
 bool rpc_ask(struct command *command, const char *symbol, struct schema **out, int *code)
 {
     Fly__V1__DescribeRequest request = FLY__V1__DESCRIBE_REQUEST__INIT;

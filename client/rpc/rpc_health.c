@@ -87,29 +87,13 @@ static int follow(struct command *command, const char *service, struct rpc_strea
 
 static int watch(struct command *command, const Fly__V1__HealthCheckRequest *request)
 {
-    const struct rpc_call_options options_of =
-        session_options(&command->session, command->timeout_given_ms);
-    struct failure failure = {0};
-    struct fly_error error = {0};
     struct rpc_stream *stream = NULL;
     int code = EXIT_DONE;
-    enum fly_status status = session_connect(&command->session, command->timeout_ms, &failure);
 
-    if (status == FLY_OK) {
-        status = rpc_stream_open(&stream, command->session.channel, &rpc_health_watch,
-                                 &request->base, &options_of, &error);
-        if (status != FLY_OK) {
-            failure = (struct failure){.status = status, .connected = true};
-            (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
-        }
-    }
-    if (status != FLY_OK) {
-        code = rpc_fail(command, &failure);
-    } else {
+    if (rpc_open(command, &rpc_health_watch, &request->base, &stream, &code)) {
         code = follow(command, request->service, stream);
         rpc_stream_close(stream);
     }
-    failure_fini(&failure);
     return code;
 }
 

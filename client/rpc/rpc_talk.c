@@ -247,30 +247,6 @@ static void run(struct talk *t)
     }
 }
 
-static enum fly_status open_stream(struct talk *t, const struct rpc_method *method)
-{
-    struct command *command = t->what->command;
-    const struct rpc_call_options options =
-        session_options(&command->session, command->timeout_given_ms);
-    struct fly_error error = {0};
-    struct failure failure = {0};
-    enum fly_status status = session_connect(&command->session, command->timeout_ms, &failure);
-
-    if (status == FLY_OK) {
-        status = rpc_stream_open(&t->stream, command->session.channel, method, t->what->request,
-                                 &options, &error);
-        if (status != FLY_OK) {
-            failure = (struct failure){.status = status, .connected = true};
-            (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
-        }
-    }
-    if (status != FLY_OK) {
-        t->code = rpc_fail(command, &failure);
-    }
-    failure_fini(&failure);
-    return status;
-}
-
 static void load_input(struct talk *t)
 {
     const char *text = t->what->text;
@@ -295,7 +271,7 @@ int rpc_talk(const struct rpc_talk *what)
 
     FLY_CHECK(t.event >= 0);
     load_input(&t);
-    if (open_stream(&t, &method) == FLY_OK) {
+    if (rpc_open(what->command, &method, what->request, &t.stream, &t.code)) {
         rpc_stream_watch(t.stream, on_changed, &t);
         run(&t);
         rpc_stream_close(t.stream);
