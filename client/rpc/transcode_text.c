@@ -5,6 +5,7 @@
 
 #include "client/rpc/transcode.h"
 #include "proto/base/check.h"
+#include "proto/base/text.h"
 #include "proto/wire/base64.h"
 
 enum { NUMBER_TEXT = 32, INDENT = 2 };
@@ -24,14 +25,6 @@ static uint32_t character_at(const char *text, size_t *size)
     return c;
 }
 
-/* Controls a terminal, or turns the direction of what is written. */
-static bool must_escape(uint32_t c)
-{
-    return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x200b || c == 0x200e || c == 0x200f ||
-           (c >= 0x2028 && c <= 0x202e) || (c >= 0x2060 && c <= 0x206f) || c == 0xfeff ||
-           (c >= 0xfff9 && c <= 0xfffb);
-}
-
 static void print_text(const char *text, size_t size, FILE *out)
 {
     (void)putc('"', out);
@@ -42,7 +35,7 @@ static void print_text(const char *text, size_t size, FILE *out)
             (void)fprintf(out, "\\%c", (int)c);
         } else if (c == '\n' || c == '\r' || c == '\t') {
             (void)fprintf(out, "\\%c", c == '\n' ? 'n' : c == '\r' ? 'r' : 't');
-        } else if (must_escape(c)) {
+        } else if (fly_text_unsafe(c)) {
             (void)fprintf(out, "\\u%04x", (unsigned)c);
         } else {
             (void)fwrite(text + i, 1, used, out);
