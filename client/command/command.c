@@ -277,6 +277,16 @@ void command_put_line(const char *key, const char *value)
     (void)printf("%-9s  %s\n", key, clean);
 }
 
+void command_put_note(const char *name, const char *note)
+{
+    char line[RPC_TEXT_SIZE];
+    char clean[RPC_TEXT_SIZE];
+
+    (void)snprintf(line, sizeof line, "%s: %s", name, note);
+    text_clean(line, clean, sizeof clean);
+    (void)puts(clean);
+}
+
 void command_age_text(uint64_t age_ms, char out[static COMMAND_AGE_TEXT])
 {
     uint64_t s = age_ms / 1000;

@@ -141,6 +141,8 @@ int command_say_unheard(const struct command *command, char *const *slices, size
 void command_put_line(const char *key, const char *value);
 /* Prints a VM as such lines. */
 void command_put_vm(const struct command *command, const Fly__V1__Vm *vm);
+/* Prints a "name: note" line, cleaned. */
+void command_put_note(const char *name, const char *note);
 /* Says which volumes the VM has, as far as that can be told soon. */
 void command_put_volumes(struct command *command, const Fly__V1__Vm *vm);
 /* Where a browser on this machine finds the VM by its name, borrowed; NULL: nowhere. */

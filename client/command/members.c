@@ -83,16 +83,6 @@ static void add_row(struct table *table, const Fly__V1__Member *member)
     FLY_CHECK(table_add(table, row));
 }
 
-static void put_note(const char *name, const char *note)
-{
-    char line[RPC_TEXT_SIZE];
-    char clean[RPC_TEXT_SIZE];
-
-    (void)snprintf(line, sizeof line, "%s: %s", name, note);
-    text_clean(line, clean, sizeof clean);
-    (void)puts(clean);
-}
-
 static void put_notes(Fly__V1__Member *const *members, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -103,10 +93,10 @@ static void put_notes(Fly__V1__Member *const *members, size_t count)
             member->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT) {
             command_age_text(member->since_ms, age);
             (void)snprintf(since, sizeof since, "%s for %s", shape_member_state(member), age);
-            put_note(member->name, since);
+            command_put_note(member->name, since);
         }
         for (size_t j = 0; j < member->n_notes; j++) {
-            put_note(member->name, member->notes[j]);
+            command_put_note(member->name, member->notes[j]);
         }
     }
 }

@@ -41,16 +41,6 @@ static void add_row(struct table *table, const Fly__V1__SliceInfo *slice)
                                                      slice->state, machines, cores, memory}));
 }
 
-static void put_note(const Fly__V1__SliceInfo *slice, const char *note)
-{
-    char line[RPC_TEXT_SIZE];
-    char clean[RPC_TEXT_SIZE];
-
-    (void)snprintf(line, sizeof line, "%s: %s", slice->slice, note);
-    text_clean(line, clean, sizeof clean);
-    (void)puts(clean);
-}
-
 static void put_notes(const Fly__V1__SliceInfo *slice)
 {
     char note[RPC_TEXT_SIZE];
@@ -58,19 +48,19 @@ static void put_notes(const Fly__V1__SliceInfo *slice)
 
     if (slice->reason[0] != '\0') {
         (void)snprintf(note, sizeof note, "%s: %s", slice->state, slice->reason);
-        put_note(slice, note);
+        command_put_note(slice->slice, note);
     }
     if (slice->stale_ms > COMMAND_STALE_MS) {
         command_age_text(slice->stale_ms, age);
         (void)snprintf(note, sizeof note,
                        "not heard of for %s: what is free there may have changed", age);
-        put_note(slice, note);
+        command_put_note(slice->slice, note);
     }
     if (slice->cordoned > 0) {
         (void)snprintf(note, sizeof note, "%u of its machines %s cordoned: an older slice has %s",
                        slice->cordoned, slice->cordoned == 1 ? "is" : "are",
                        slice->cordoned == 1 ? "it" : "them");
-        put_note(slice, note);
+        command_put_note(slice->slice, note);
     }
 }
 

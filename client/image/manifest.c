@@ -120,13 +120,6 @@ static enum fly_status take_words(const json_t *config, const char *name, struct
     return FLY_OK;
 }
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
-}
-
 /* "80/tcp"; without a word behind it is TCP too. */
 static void take_ports(json_t *config, struct image *image)
 {
@@ -155,17 +148,17 @@ enum fly_status manifest_take_config(json_t *config, const struct manifest_wish 
     json_t *run = json_object_get(config, "config");
 
     image->config = json_incref(config);
-    image->arch = text_of(config, "architecture");
-    image->user = text_of(run, "User");
-    image->folder = text_of(run, "WorkingDir");
-    image->stop_signal = text_of(run, "StopSignal");
+    image->arch = manifest_text(config, "architecture");
+    image->user = manifest_text(run, "User");
+    image->folder = manifest_text(run, "WorkingDir");
+    image->stop_signal = manifest_text(run, "StopSignal");
     if (image->arch[0] == '\0') {
         return refuse(error,
                       "does not say for which machines it is: it holds no image of a program");
     }
-    if (strcmp(text_of(config, "os"), "linux") != 0) {
+    if (strcmp(manifest_text(config, "os"), "linux") != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, and VMs run linux",
-                             text_of(config, "os"));
+                             manifest_text(config, "os"));
     }
     if (wish->arch_given && strcmp(image->arch, wish->arch) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, and --arch says %.32s",

@@ -5,7 +5,7 @@
 
 enum { CHOICES_SIZE = 160 };
 
-static const char *text_of(const json_t *object, const char *name)
+const char *manifest_text(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
@@ -15,14 +15,14 @@ static const char *text_of(const json_t *object, const char *name)
 static const char *tag_of(const json_t *one)
 {
     const json_t *notes = json_object_get(one, "annotations");
-    const char *whole = text_of(notes, "io.containerd.image.name");
+    const char *whole = manifest_text(notes, "io.containerd.image.name");
 
-    return whole[0] != '\0' ? whole : text_of(notes, "org.opencontainers.image.ref.name");
+    return whole[0] != '\0' ? whole : manifest_text(notes, "org.opencontainers.image.ref.name");
 }
 
 static const char *arch_of(const json_t *one)
 {
-    return text_of(json_object_get(one, "platform"), "architecture");
+    return manifest_text(json_object_get(one, "platform"), "architecture");
 }
 
 /* "app:v1" and "v1" mean docker.io/library/app:v1. */
@@ -63,8 +63,8 @@ static struct choice choose(const json_t *index, const char *tag, const char *ar
         if (choice.first == NULL) {
             choice.first = one;
         }
-        choice.more =
-            choice.more || strcmp(text_of(one, "digest"), text_of(choice.first, "digest")) != 0;
+        choice.more = choice.more || strcmp(manifest_text(one, "digest"),
+                                            manifest_text(choice.first, "digest")) != 0;
     }
     return choice;
 }

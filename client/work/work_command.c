@@ -103,9 +103,7 @@ static int work_cancel(int argc, char **argv)
 static void take_wait(int key, const char *value, void *user)
 {
     (void)key;
-    if (!fly_duration_parse(value, user)) {
-        command_usage("--wait takes a time such as 30s or 5m, not '%.40s'", value);
-    }
+    *(int64_t *)user = work_duration("--wait", value);
 }
 
 static int work_result(int argc, char **argv)
