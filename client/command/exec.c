@@ -253,8 +253,7 @@ static enum fly_status begin(struct talk *t, struct failure *failure)
         rpc_stream_watch(t->stream, on_changed, t);
         (void)rpc_stream_send(t->stream, &q.base, t->command.timeout_ms);
     } else {
-        *failure = (struct failure){.status = status, .connected = true};
-        (void)fly_copy_string(failure->message, sizeof failure->message, error.text);
+        (void)failure_set(failure, status, error.text);
     }
     return status;
 }

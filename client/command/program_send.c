@@ -40,13 +40,6 @@ struct sending {
     struct failure *failure;
 };
 
-static enum fly_status fail(struct failure *failure, enum fly_status status, const char *text)
-{
-    *failure = (struct failure){.status = status, .connected = true};
-    (void)fly_copy_string(failure->message, sizeof failure->message, text);
-    return status;
-}
-
 static enum fly_status read_part(const struct sending *s, const struct parcel *parcel,
                                  uint64_t offset, Fly__V1__UploadRequest *request)
 {
@@ -60,12 +53,13 @@ static enum fly_status read_part(const struct sending *s, const struct parcel *p
         return pread(fileno(s->program->dir.archive), request->bytes.data, size, (off_t)offset) ==
                        (ssize_t)size
                    ? FLY_OK
-                   : fail(s->failure, FLY_UNAVAILABLE, "the copy of the folder cannot be read");
+                   : failure_set(s->failure, FLY_UNAVAILABLE,
+                                 "the copy of the folder cannot be read");
     }
     enum fly_status status = image_read_layer(&s->program->image, parcel->layer - 1, offset,
                                               request->bytes.data, size, &error);
     if (status != FLY_OK) {
-        (void)fail(s->failure, status, "");
+        (void)failure_set(s->failure, status, "");
         (void)snprintf(s->failure->message, sizeof s->failure->message, "%.200s %s",
                        s->program->image_from, error.text);
     }
@@ -76,10 +70,11 @@ static enum fly_status read_part(const struct sending *s, const struct parcel *p
 static enum fly_status wait_for_host(const struct sending *s, unsigned waits)
 {
     if (waits > COMES_WAITS_MAX) {
-        return fail(s->failure, FLY_UNAVAILABLE,
-                    "the host does not get ready with the image: try again");
+        return failure_set(s->failure, FLY_UNAVAILABLE,
+                           "the host does not get ready with the image: try again");
     }
-    return session_pause(COMES_PAUSE_MS) ? FLY_OK : fail(s->failure, FLY_CANCELLED, "interrupted");
+    return session_pause(COMES_PAUSE_MS) ? FLY_OK
+                                         : failure_set(s->failure, FLY_CANCELLED, "interrupted");
 }
 
 /* Part after part, from where the host says that it is. Begins without bytes, which asks. */
@@ -129,8 +124,8 @@ static enum fly_status send_parcel(const struct sending *s, const struct parcel 
         } else if (have >= parcel->size) {
             return FLY_OK;
         } else if (!moves && ++standstills > STANDSTILLS_MAX) {
-            status =
-                fail(s->failure, FLY_UNAVAILABLE, "the host does not take the program: try again");
+            status = failure_set(s->failure, FLY_UNAVAILABLE,
+                                 "the host does not take the program: try again");
         } else {
             status = read_part(s, parcel, have, &request);
         }

@@ -72,8 +72,7 @@ static enum fly_status open_stream(struct reading *r, struct rpc_stream **out,
     status =
         rpc_stream_open(out, session->channel, &rpc_edge_logs, &request.base, &options, &error);
     if (status != FLY_OK) {
-        *failure = (struct failure){.status = status, .connected = true};
-        (void)fly_copy_string(failure->message, sizeof failure->message, error.text);
+        (void)failure_set(failure, status, error.text);
     }
     return status;
 }

@@ -120,6 +120,8 @@ bool session_idle(void);
 
 /* Fills `failure` from how a call ended. */
 void failure_from_reply(struct failure *failure, const struct rpc_reply *reply);
+/* Fills it with one of our own, which is not about reaching an edge. Returns `status`. */
+enum fly_status failure_set(struct failure *failure, enum fly_status status, const char *message);
 void failure_fini(struct failure *failure);
 
 #endif

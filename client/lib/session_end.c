@@ -36,6 +36,13 @@ void failure_fini(struct failure *failure)
     failure->refusal = NULL;
 }
 
+enum fly_status failure_set(struct failure *failure, enum fly_status status, const char *message)
+{
+    *failure = (struct failure){.status = status, .connected = true};
+    (void)fly_copy_string(failure->message, sizeof failure->message, message);
+    return status;
+}
+
 void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
 {
     *failure = (struct failure){

@@ -18,8 +18,6 @@ enum fly_status session_need(struct session *session, unsigned minor, int64_t ti
     if (major > 0 || its_minor >= minor) {
         return FLY_OK;
     }
-    *failure = (struct failure){.status = FLY_UNIMPLEMENTED, .connected = true};
-    (void)fly_copy_string(failure->message, sizeof failure->message,
-                          "the edge is too old for this");
+    (void)failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this");
     return FLY_UNIMPLEMENTED;
 }

@@ -91,9 +91,7 @@ static enum fly_status open_stream(struct watching *watching)
                              &request.base, &options, &error);
     if (status != FLY_OK) {
         watching->stream = NULL;
-        watching->failure = (struct failure){.status = status, .connected = true};
-        (void)fly_copy_string(watching->failure.message, sizeof watching->failure.message,
-                              error.text);
+        (void)failure_set(&watching->failure, status, error.text);
         return status;
     }
     watching->was_connected = true;

@@ -56,8 +56,7 @@ bool rpc_open(struct command *command, const struct rpc_method *method,
     if (status == FLY_OK) {
         status = rpc_stream_open(out, command->session.channel, method, request, &options, &error);
         if (status != FLY_OK) {
-            failure = (struct failure){.status = status, .connected = true};
-            (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
+            (void)failure_set(&failure, status, error.text);
         }
     }
     if (status != FLY_OK) {
