@@ -72,7 +72,7 @@ static const struct command_entry commands[] = {
     {"join-token", command_join_token, "Let new nodes in: create, list or revoke join tokens",
      NULL},
     {.name = "Signing in:"},
-    {"login", command_login, "Sign in with such a word", "fly-invite-1.…"},
+    {"login", command_login, "Sign in with an invite", "fly-invite-1.…"},
     {"context", command_context, "The clusters you signed in to: list, use, remove", NULL},
     {"invite", command_invite, "Let a person in: one word to sign in with, once", "ada"},
     {"token", command_token, "Access tokens: create, narrow, list, revoke, inspect", NULL},
