@@ -84,8 +84,13 @@ int deploy_cron_plan(struct command *command, const char *app, const struct vari
         }
     }
     /* a plan that is left of an entry that is gone runs nothing */
-    if (code == EXIT_DONE && !work_plans_end(command, queue, NULL, kept) &&
-        json_object_size(kept) > 0) {
+    const bool left = code == EXIT_DONE && !work_plans_end(command, queue, NULL, kept);
+    if (left && v == NULL) {
+        command_say(command,
+                    "if it had a [cron], plans of that may be left: "
+                    "`flyrpc work cron %s` shows them, `flyrpc work cancel ID` ends one",
+                    queue);
+    } else if (left && json_object_size(kept) > 0) {
         command_say(command, "a slice did not answer, and may still have earlier plans of [cron]: "
                              "deploy again when it is back");
     }

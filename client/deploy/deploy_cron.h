@@ -16,7 +16,8 @@ bool deploy_queue(const struct command *command, const char *prefix, const char 
 /* Its entries become variables. May call command_usage. */
 void deploy_cron_take(const struct command *command, const char *name, const struct app *app,
                       struct variables *v);
-/* The app's plans become those of the release with these variables; NULL: none. The exit code. */
+/* The app's plans become those of the release with these variables; NULL: the app is gone. The exit
+ * code. */
 int deploy_cron_plan(struct command *command, const char *app, const struct variables *v);
 
 #endif
