@@ -1,6 +1,5 @@
 #include "node/join/founding.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,30 +10,37 @@
 
 enum { EXIT_UNREACHABLE = 69, EXIT_REFUSED = 77 };
 
-void founding_take_name(struct argp_state *state, const char *value, struct node_settings *settings)
+error_t founding_parse(int key, const char *value, struct argp_state *state,
+                       struct founding_args *args)
 {
-    if (!fly_name_ok(value)) {
-        argp_error(state, "--name '%.80s' is not 1 to 63 of a-z, 0-9 and -", value);
+    switch (key) {
+    case 's':
+        args->state = value;
+        return 0;
+    case 'n':
+        if (!fly_name_ok(value)) {
+            argp_error(state, "--name '%.80s' is not 1 to 63 of a-z, 0-9 and -", value);
+        }
+        (void)fly_copy_string(args->settings.name, sizeof args->settings.name, value);
+        return 0;
+    case 'r':
+        if (!config_take_code(value, args->settings.region)) {
+            argp_error(state, "--region '%.40s' is not a region code (2 to 8 letters or digits)",
+                       value);
+        }
+        return 0;
+    case OPTION_JSON:
+        args->json = true;
+        return 0;
+    case OPTION_HOST:
+        args->settings.host = true;
+        return 0;
+    case OPTION_NO_START:
+        args->no_start = true;
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
     }
-    (void)fly_copy_string(settings->name, sizeof settings->name, value);
-}
-
-/* As regions.csv has it: 2 to 8 letters or digits. */
-void founding_take_region(struct argp_state *state, const char *value,
-                          struct node_settings *settings)
-{
-    size_t size = strlen(value);
-    bool good = size >= 2 && size <= 8;
-
-    for (size_t i = 0; good && i < size; i++) {
-        good = isascii((unsigned char)value[i]) && isalnum((unsigned char)value[i]);
-        settings->region[i] = (char)toupper((unsigned char)value[i]);
-    }
-    if (!good) {
-        argp_error(state, "--region '%.40s' is not a region code (2 to 8 letters or digits)",
-                   value);
-    }
-    settings->region[size] = '\0';
 }
 
 static int exit_code(enum fly_status status)

@@ -11,13 +11,8 @@
 #include "proto/base/time.h"
 #include "proto/wire/invite.h"
 
-enum { FOUNDING_RPC_PORT = 7401, FOUNDING_NEXT_SIZE = 4352 };
+enum { FOUNDING_NEXT_SIZE = 4352 };
 
-/* Flags of both; argp_error on what makes no sense. */
-void founding_take_name(struct argp_state *state, const char *value,
-                        struct node_settings *settings);
-void founding_take_region(struct argp_state *state, const char *value,
-                          struct node_settings *settings);
 /* The state folder: `told` by --state, or an absolute one of the settings; else argp_error. */
 const char *founding_state(struct argp_state *state, const char *told);
 
@@ -27,6 +22,19 @@ struct founding_service {
     bool systemd; /* the service can be started */
     bool start;   /* and shall be */
 };
+
+/* What both are told: 's', 'n', 'r' and these keys. Those of one of them begin at OPTION_OWN. */
+enum { OPTION_JSON = 0x100, OPTION_NO_START, OPTION_HOST, OPTION_OWN };
+struct founding_args {
+    const char *state;
+    struct node_settings settings;
+    bool json;
+    bool no_start;
+};
+/* argp_error on what makes no sense; ARGP_ERR_UNKNOWN: it is no flag of both. */
+error_t founding_parse(int key, const char *value, struct argp_state *state,
+                       struct founding_args *args);
+
 /* In that folder root acts as its owner from here to founding_end. FAILED_PRECONDITION: it is that
  * folder, and we are neither its owner nor root. */
 enum fly_status founding_begin(const char *dir, bool no_start, struct founding_service *out,

@@ -2,7 +2,6 @@
  * init - `flynode init`: makes a cluster's keys in a state folder and a first join token.
  */
 #include <argp.h>
-#include <ctype.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,27 +22,15 @@ enum { USES_DEFAULT = 16 };
 static const int64_t life_default_ms = 3600000;
 static const char roles_default[] = "peer,edge";
 
-enum {
-    OPTION_RPC = 0x100,
-    OPTION_ADVERTISE,
-    OPTION_ROLES,
-    OPTION_USES,
-    OPTION_TTL,
-    OPTION_JSON,
-    OPTION_NO_START,
-    OPTION_HOST
-};
+enum { OPTION_RPC = OPTION_OWN, OPTION_ADVERTISE, OPTION_ROLES, OPTION_USES, OPTION_TTL };
 
 struct init_args {
-    const char *state;
-    struct node_settings settings;
+    struct founding_args node;
     const char *rpc;
     const char *advertise;
     uint32_t join_roles;
     uint32_t uses;
     int64_t life_ms;
-    bool json;
-    bool no_start;
     struct founding_service service;
     struct join_address address; /* from rpc and advertise */
 };
@@ -124,7 +111,7 @@ static void take_addresses(struct init_args *args, struct argp_state *state)
     if (args->advertise != NULL) {
         take_advertise(args->advertise, state, &told);
     }
-    if (!config_address_parse(rpc, FOUNDING_RPC_PORT, &bind) || bind.port == 0) {
+    if (!config_address_parse(rpc, CONFIG_RPC_PORT, &bind) || bind.port == 0) {
         argp_error(state, "--rpc '%.64s' is not ADDR or ADDR:PORT with a numeric address", rpc);
     }
     if (args->advertise == NULL) {
@@ -140,8 +127,9 @@ static void take_addresses(struct init_args *args, struct argp_state *state)
         argp_error(state, "--rpc %s and --advertise %s: one is on loopback, the other is not",
                    bind.host, told.host);
     }
-    (void)fly_copy_string(args->settings.advertise, sizeof args->settings.advertise, told.host);
-    config_address_format(bind.host, bind.port, args->settings.rpc);
+    (void)fly_copy_string(args->node.settings.advertise, sizeof args->node.settings.advertise,
+                          told.host);
+    config_address_format(bind.host, bind.port, args->node.settings.rpc);
 }
 
 static error_t parse(int key, char *value, struct argp_state *state)
@@ -149,29 +137,11 @@ static error_t parse(int key, char *value, struct argp_state *state)
     struct init_args *args = state->input;
 
     switch (key) {
-    case 's':
-        args->state = value;
-        return 0;
-    case 'n':
-        founding_take_name(state, value, &args->settings);
-        return 0;
-    case 'r':
-        founding_take_region(state, value, &args->settings);
-        return 0;
     case OPTION_RPC:
         args->rpc = value;
         return 0;
     case OPTION_ADVERTISE:
         args->advertise = value;
-        return 0;
-    case OPTION_JSON:
-        args->json = true;
-        return 0;
-    case OPTION_HOST:
-        args->settings.host = true;
-        return 0;
-    case OPTION_NO_START:
-        args->no_start = true;
         return 0;
     case OPTION_ROLES:
     case OPTION_USES:
@@ -182,11 +152,11 @@ static error_t parse(int key, char *value, struct argp_state *state)
         argp_error(state, "unexpected argument '%s'", value);
         return 0;
     case ARGP_KEY_END:
-        args->state = founding_state(state, args->state);
+        args->node.state = founding_state(state, args->node.state);
         take_addresses(args, state);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return founding_parse(key, value, state, &args->node);
     }
 }
 
@@ -219,8 +189,8 @@ static void print_text(const struct identity *identity, const struct init_args *
 
     node_roles_format(token->roles, ',', roles);
     fly_time_format(token->expires_ms, until);
-    founding_next(&args->service, args->state, true, next);
-    char *state = realpath(args->state, NULL);
+    founding_next(&args->service, args->node.state, true, next);
+    char *state = realpath(args->node.state, NULL);
     (void)printf("Cluster %s is made; this node is %s, its keys are in %s.\n\n"
                  "Join token (roles %s, for %u nodes, until %s):\n\n%s\n\n"
                  "Next, here:\n"
@@ -233,12 +203,12 @@ static void print_text(const struct identity *identity, const struct init_args *
                  "From a machine without a node you sign in once, until tomorrow, with:\n\n"
                  "flyrpc login %s\n\n"
                  "For other people, 'flyrpc invite NAME' makes a word like that.\n",
-                 identity->record.id, identity->settings.name, args->state, roles,
+                 identity->record.id, identity->settings.name, args->node.state, roles,
                  (unsigned)args->uses, until, text, next,
                  args->service.owned ? "" : "  export FLYNODE_STATE='",
                  args->service.owned ? ""
                  : state != NULL     ? state
-                                     : args->state,
+                                     : args->node.state,
                  args->service.owned ? "" : "'\n", args->service.owned ? "sudo " : "",
                  args->service.owned ? "  sudo flynode join TOKEN\n"
                                      : "  flynode join --state DIR TOKEN\n"
@@ -258,7 +228,7 @@ static void print_json(const struct identity *identity, const struct init_args *
     char until[FLY_TIME_TEXT_SIZE];
     char token_id[JOIN_TOKEN_ID_TEXT_SIZE];
     char url[JOIN_URL_SIZE];
-    json_t *root = founding_json(identity, args->state);
+    json_t *root = founding_json(identity, args->node.state);
 
     fly_time_format(token->expires_ms, until);
     join_token_id_format(token->id, token_id);
@@ -297,9 +267,10 @@ int init_run(int argc, char **argv)
                          (struct fly_help){.example = "--host --region SIN --advertise 10.0.0.1",
                                            .usual = " host region advertise name state "},
                          argc, argv, &args);
-    enum fly_status status = founding_begin(args.state, args.no_start, &args.service, &error);
+    enum fly_status status =
+        founding_begin(args.node.state, args.node.no_start, &args.service, &error);
     if (status == FLY_OK) {
-        status = identity_found(args.state, &args.settings, now_ms, &identity, &error);
+        status = identity_found(args.node.state, &args.node.settings, now_ms, &identity, &error);
     }
     if (status != FLY_OK) {
         return founding_fail(status, &error);
@@ -307,7 +278,7 @@ int init_run(int argc, char **argv)
     fly_program_did("cluster %s is made, its keys are in %s. Its join token is lost; for another, "
                     "run the node, then 'flyrpc join-token create' with a token of 'flyrpc token "
                     "create --state %s --scope admin'",
-                    identity.record.id, args.state, args.state);
+                    identity.record.id, args.node.state, args.node.state);
     status = make_token(&identity, &args, now_ms, text, &token, &error);
     if (status == FLY_OK) {
         join_address_url(&args.address, url);
@@ -316,7 +287,7 @@ int init_run(int argc, char **argv)
     int code = 0;
     if (status != FLY_OK) {
         code = founding_fail(status, &error);
-    } else if (args.json) {
+    } else if (args.node.json) {
         print_json(&identity, &args, &token, text, invite);
     } else {
         print_text(&identity, &args, &token, text, invite);

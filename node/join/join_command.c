@@ -14,16 +14,13 @@
 #include "proto/base/help.h"
 #include "proto/base/program.h"
 
-enum { OPTION_ROLES = 0x100, OPTION_TIMEOUT, OPTION_JSON, OPTION_NO_START, OPTION_HOST };
+enum { OPTION_ROLES = OPTION_OWN, OPTION_TIMEOUT };
 enum { MAIL_MAX = 8192 }; /* a join token may stand in one */
 
 struct join_args {
-    const char *state;
-    struct node_settings settings;
+    struct founding_args node;
     uint32_t roles; /* 0: not told: all that the token gives */
     int64_t timeout_ms;
-    bool json;
-    bool no_start;
     struct founding_service service;
     bool has_token;
     struct join_token token;
@@ -93,15 +90,6 @@ static error_t parse(int key, char *value, struct argp_state *state)
     struct join_args *args = state->input;
 
     switch (key) {
-    case 's':
-        args->state = value;
-        return 0;
-    case 'n':
-        founding_take_name(state, value, &args->settings);
-        return 0;
-    case 'r':
-        founding_take_region(state, value, &args->settings);
-        return 0;
     case OPTION_ROLES:
         if (!node_roles_parse(value, &args->roles)) {
             argp_error(state, "--roles '%.80s' is not a list out of peer,edge,dash,admit", value);
@@ -112,31 +100,22 @@ static error_t parse(int key, char *value, struct argp_state *state)
             argp_error(state, "--timeout '%.40s' is not a time such as 5s", value);
         }
         return 0;
-    case OPTION_JSON:
-        args->json = true;
-        return 0;
-    case OPTION_HOST:
-        args->settings.host = true;
-        return 0;
-    case OPTION_NO_START:
-        args->no_start = true;
-        return 0;
     case ARGP_KEY_ARG:
         take_token(state, value);
         return 0;
     case ARGP_KEY_END:
-        args->state = founding_state(state, args->state);
+        args->node.state = founding_state(state, args->node.state);
         if (!args->has_token) {
             argp_error(state, "a join token is needed: `flynode init` and `flyrpc join-token "
                               "create` print one");
         }
-        if (args->settings.host &&
+        if (args->node.settings.host &&
             ((args->roles != 0 ? args->roles : args->token.roles) & NODE_ROLE_PEER) == 0) {
             argp_error(state, "--host needs the role peer: only a peer owns machines");
         }
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return founding_parse(key, value, state, &args->node);
     }
 }
 
@@ -151,12 +130,13 @@ static void print_text(const struct identity *identity, const struct join_args *
     (void)printf("This node is %s in cluster %s (roles %s, until %s); its keys are in %s.\n\n"
                  "Next:\n"
                  "  %s\n",
-                 identity->credential.name, identity->record.id, roles, until, args->state, next);
+                 identity->credential.name, identity->record.id, roles, until, args->node.state,
+                 next);
 }
 
 static void print_json(const struct identity *identity, const struct join_args *args)
 {
-    json_t *root = founding_json(identity, args->state);
+    json_t *root = founding_json(identity, args->node.state);
     json_t *seeds = json_array();
 
     for (size_t i = 0; i < identity->settings.seed_count; i++) {
@@ -183,15 +163,16 @@ int join_run(int argc, char **argv)
 
     (void)fly_help_parse(&argp, (struct fly_help){.example = "--host --region SIN fly-join-1.…"},
                          argc, argv, &args);
-    if (args.settings.name[0] == '\0') {
-        settings_default_name(args.settings.name);
+    if (args.node.settings.name[0] == '\0') {
+        settings_default_name(args.node.settings.name);
     }
-    const struct join_options how = {.dir = args.state,
+    const struct join_options how = {.dir = args.node.state,
                                      .token = &args.token,
                                      .roles = args.roles != 0 ? args.roles : args.token.roles,
-                                     .settings = args.settings,
+                                     .settings = args.node.settings,
                                      .timeout_ms = args.timeout_ms};
-    enum fly_status status = founding_begin(args.state, args.no_start, &args.service, &error);
+    enum fly_status status =
+        founding_begin(args.node.state, args.node.no_start, &args.service, &error);
     if (status == FLY_OK) {
         status = join_call(&how, &identity, &error);
     }
@@ -199,11 +180,11 @@ int join_run(int argc, char **argv)
     if (status != FLY_OK) {
         return founding_fail(status, &error);
     }
-    founding_next(&args.service, args.state, (identity.credential.roles & NODE_ROLE_PEER) != 0,
+    founding_next(&args.service, args.node.state, (identity.credential.roles & NODE_ROLE_PEER) != 0,
                   next);
     fly_program_did("this node is %s in cluster %s; its keys are in %s: %s",
-                    identity.credential.name, identity.record.id, args.state, next);
-    if (args.json) {
+                    identity.credential.name, identity.record.id, args.node.state, next);
+    if (args.node.json) {
         print_json(&identity, &args);
     } else {
         print_text(&identity, &args, next);
