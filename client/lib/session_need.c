@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "client/lib/session.h"
-#include "proto/base/bytes.h"
 
 enum fly_status session_need(struct session *session, unsigned minor, int64_t timeout_ms,
                              struct failure *failure)
@@ -18,6 +17,5 @@ enum fly_status session_need(struct session *session, unsigned minor, int64_t ti
     if (major > 0 || its_minor >= minor) {
         return FLY_OK;
     }
-    (void)failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this");
-    return FLY_UNIMPLEMENTED;
+    return failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this");
 }
