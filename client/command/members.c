@@ -33,15 +33,6 @@ static void add_word(char out[static WORDS_SIZE], const char *word)
     (void)snprintf(out + used, WORDS_SIZE - used, "%s%s", used > 0 ? "," : "", word);
 }
 
-/* The address that RPC is spoken at; a dead node's is where it was. */
-static const char *address_of(const Fly__V1__Member *member)
-{
-    const char *url = member->rpc[0] != '\0' ? member->rpc : member->gossip;
-    const char *host = strstr(url, "://");
-
-    return host != NULL ? host + 3 : url;
-}
-
 /* "0.3 ms", as the node that answers measured it; to those that are gone there is none. */
 static void rtt_text(const Fly__V1__Member *member, char out[static RTT_TEXT_SIZE])
 {
@@ -76,7 +67,7 @@ static void add_row(struct table *table, const Fly__V1__Member *member)
                                           roles,
                                           shape_member_state(member),
                                           rtt,
-                                          address_of(member),
+                                          shape_member_address(member),
                                           slices[0] != '\0' ? slices : "-",
                                           member->http[0] != '\0' ? member->http : "-",
                                           member->nng[0] != '\0' ? member->nng : "-"};

@@ -62,6 +62,14 @@ const char *shape_member_state(const Fly__V1__Member *member)
     }
 }
 
+const char *shape_member_address(const Fly__V1__Member *member)
+{
+    const char *url = member->rpc[0] != '\0' ? member->rpc : member->gossip;
+    const char *host = strstr(url, "://");
+
+    return host != NULL ? host + 3 : url;
+}
+
 bool shape_vm_state_find(const char *name, uint32_t *out)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(vm_states); i++) {

@@ -43,6 +43,8 @@ enum { SHAPE_VM_WORDS_SIZE = RUNNING_WHY_SIZE + 16 };
 void shape_vm_words(const struct running *r, char out[static SHAPE_VM_WORDS_SIZE]);
 /* "alive", "stalled" (alive, but its node does not serve), "suspect", "dead", "left", "unknown". */
 const char *shape_member_state(const Fly__V1__Member *member);
+/* The address that RPC is spoken at; a dead node's is where it was. */
+const char *shape_member_address(const Fly__V1__Member *member);
 /* By name, any case; false when there is no such state. */
 bool shape_vm_state_find(const char *name, uint32_t *out);
 /* "vm_started", "machine_added" … */

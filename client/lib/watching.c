@@ -195,8 +195,7 @@ enum watching_step watching_next(struct watching *watching)
     }
 }
 
-/* Six hex digits; 0 when it is none. */
-static uint32_t slice_of(const char *text)
+uint32_t watching_slice(const char *text)
 {
     return strlen(text) == 6 && strspn(text, "0123456789abcdef") == 6
                ? (uint32_t)strtoul(text, NULL, 16)
@@ -211,8 +210,9 @@ static bool takes_all(const struct watching *watching)
 
 bool watching_take(struct watching *watching, const Fly__V1__Event *event)
 {
-    const struct cursor next = {
-        .slice = slice_of(event->slice), .incarnation = event->incarnation, .seq = event->seq};
+    const struct cursor next = {.slice = watching_slice(event->slice),
+                                .incarnation = event->incarnation,
+                                .seq = event->seq};
     const struct cursor *known = cursors_find(&watching->places, next.slice);
 
     if (next.slice == 0) {
@@ -249,7 +249,7 @@ uint32_t watching_reset_slice(const struct watching *watching)
     struct cursors told;
 
     if (message->n_vms > 0) {
-        return slice_of(message->vms[0]->slice);
+        return watching_slice(message->vms[0]->slice);
     }
     if (message->cursor[0] == '\0' || !cursors_parse(message->cursor, &told)) {
         return 0;

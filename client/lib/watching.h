@@ -69,4 +69,7 @@ uint32_t watching_reset_slice(const struct watching *watching);
 /* The cursor as a text, "" when there is none yet. */
 const char *watching_cursor(const struct watching *watching, char out[static CURSORS_TEXT_SIZE]);
 
+/* The slice that an event or a machine names by six hex digits; 0 when it is none. */
+uint32_t watching_slice(const char *text);
+
 #endif

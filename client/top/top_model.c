@@ -6,9 +6,10 @@
 
 #include "client/lib/shape.h"
 #include "client/lib/text.h"
+#include "client/lib/watching.h"
 #include "proto/base/check.h"
 
-enum { SLOTS_FIRST = 1024, SLICE_DIGITS = 6, NO_REGION = TOP_REGIONS_MAX };
+enum { SLOTS_FIRST = 1024, NO_REGION = TOP_REGIONS_MAX };
 
 static uint32_t hash_of(uint32_t slice, const char *name)
 {
@@ -18,13 +19,6 @@ static uint32_t hash_of(uint32_t slice, const char *name)
         hash = (hash ^ (uint8_t)*c) * 16777619U;
     }
     return hash ^ hash >> 15;
-}
-
-static uint32_t slice_of(const char *text)
-{
-    return strspn(text, "0123456789abcdef") == SLICE_DIGITS && text[SLICE_DIGITS] == '\0'
-               ? (uint32_t)strtoul(text, NULL, 16)
-               : 0;
 }
 
 struct top_model *top_model_create(void)
@@ -128,7 +122,7 @@ static void put_silent(struct top_model *model, char *const *slices, size_t coun
     memcpy(before, model->silent, sizeof before);
     model->silent_count = 0;
     for (size_t i = 0; i < count && i < TOP_SLICES_MAX; i++) {
-        model->silent[model->silent_count++] = slice_of(slices[i]);
+        model->silent[model->silent_count++] = watching_slice(slices[i]);
     }
     if (model->silent_count == before_count &&
         memcmp(before, model->silent, before_count * sizeof before[0]) == 0) {
@@ -320,7 +314,7 @@ bool top_model_put_machine(struct top_model *model, const Fly__V1__Machine *mach
 {
     uint32_t region = region_of(model, machine->region);
     struct top_machine m = {
-        .slice = slice_of(machine->slice),
+        .slice = watching_slice(machine->slice),
         .cores = machine->cores,
         .cores_free = machine->cores_free,
         .memory_bytes = machine->memory_bytes,
@@ -532,8 +526,9 @@ static void apply_vm(struct top_model *model, const struct top_event *event)
 
 void top_model_apply(struct top_model *model, const Fly__V1__Event *event)
 {
-    const struct top_place place = {
-        .slice = slice_of(event->slice), .incarnation = event->incarnation, .seq = event->seq};
+    const struct top_place place = {.slice = watching_slice(event->slice),
+                                    .incarnation = event->incarnation,
+                                    .seq = event->seq};
 
     note_place(model, &place);
     keep_event(model, event, place.slice);
@@ -574,14 +569,6 @@ static int by_name(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-static const char *host_of(const Fly__V1__Member *member)
-{
-    const char *url = member->rpc[0] != '\0' ? member->rpc : member->gossip;
-    const char *host = strstr(url, "://");
-
-    return host != NULL ? host + 3 : url;
-}
-
 static void put_member(struct top_member *to, const Fly__V1__Member *member)
 {
     char roles[TOP_WORD_SIZE] = "";
@@ -600,7 +587,7 @@ static void put_member(struct top_member *to, const Fly__V1__Member *member)
     text_clean(member->name, to->name, sizeof to->name);
     text_clean(member->region, to->region, sizeof to->region);
     text_clean(shape_member_state(member), to->state, sizeof to->state);
-    text_clean(host_of(member), to->address, sizeof to->address);
+    text_clean(shape_member_address(member), to->address, sizeof to->address);
     if (member->n_notes > 0) {
         text_clean(member->notes[0], to->note, sizeof to->note);
     }
