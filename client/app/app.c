@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
+#include "client/lib/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
 
@@ -117,6 +118,19 @@ bool app_take_text(json_t *table, const char *key, char *out, size_t max)
 
     json_decref(value);
     return taken;
+}
+
+void app_take_name(const struct app_file *file, json_t *table, const char *key)
+{
+    const unsigned line = toml_line(&file->toml, table, key);
+    struct fly_error why = {0};
+    char name[APP_WORD_SIZE];
+
+    if (app_take_text(table, key, name, sizeof name) &&
+        nametext_read(name, file->app->name, &why) != FLY_OK) {
+        app_note(file, line, "%s: %s", key, why.text);
+        file->app->name[0] = '\0';
+    }
 }
 
 uint32_t app_take_number(json_t *table, const char *key, uint32_t max)

@@ -11,7 +11,6 @@
 #include <strings.h>
 
 #include "client/app/app_parts.h"
-#include "client/lib/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/wire/app_cron.h"
@@ -303,19 +302,6 @@ static void take_build(const struct app_file *file)
     json_decref(build);
 }
 
-static void take_name(const struct app_file *file)
-{
-    const unsigned line = toml_line(&file->toml, file->toml.root, "app");
-    struct fly_error why = {0};
-    char name[APP_WORD_SIZE];
-
-    if (app_take_text(file->toml.root, "app", name, sizeof name) &&
-        nametext_read(name, file->app->name, &why) != FLY_OK) {
-        app_note(file, line, "app: %s", why.text);
-        file->app->name[0] = '\0';
-    }
-}
-
 /* "0 3 * * * node clean.js", or "@daily node clean.js". */
 static enum fly_status take_entry(const struct app_file *file, unsigned line, const char *name,
                                   const char *text)
@@ -372,7 +358,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     file->app->worker = strcmp(file->name, "fly.toml") == 0 &&
                         json_object_get(root, "services") == NULL &&
                         json_object_get(root, "http_service") == NULL;
-    take_name(file);
+    app_take_name(file, file->toml.root, "app");
     (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     app_take_variables(file, app_take(root, "env"));
     take_processes(file);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "client/app/app_parts.h"
-#include "client/lib/nametext.h"
 
 enum { PORT_MAX = 65535 };
 
@@ -30,15 +29,8 @@ static void take_app(struct app_file *file)
 {
     static const char *const told[] = {"version", "author", "endpoint"}; /* for people */
     json_t *table = app_take(file->toml.root, "app");
-    struct fly_error why = {0};
-    char name[APP_WORD_SIZE];
 
-    const unsigned line = toml_line(&file->toml, table, "name");
-    if (app_take_text(table, "name", name, sizeof name) &&
-        nametext_read(name, file->app->name, &why) != FLY_OK) {
-        app_note(file, line, "name: %s", why.text);
-        file->app->name[0] = '\0';
-    }
+    app_take_name(file, table, "name");
     for (size_t i = 0; i < sizeof told / sizeof told[0]; i++) {
         json_decref(app_take(table, told[i]));
     }
