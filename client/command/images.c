@@ -52,8 +52,7 @@ static void put_table(const Fly__V1__ImagesReply *reply)
         FLY_CHECK(table_add(table, (const char *const[]){image->name, size, image->machine,
                                                          image->region, vms, used}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_freed(const struct command *command, const Fly__V1__ImagesReply *reply)

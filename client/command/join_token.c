@@ -196,8 +196,7 @@ static void put_table(const struct command *command, const Fly__V1__ListJoinToke
         FLY_CHECK(table_add(table, (const char *const[]){token->id, roles, state_of(command, token),
                                                          used, left, expires}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static int list(int argc, char **argv)

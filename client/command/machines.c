@@ -109,8 +109,7 @@ static void put_table(const struct machine_list *shown)
         FLY_CHECK(table_add(table, (const char *const[]){m->name, m->region, m->slice, room.cores,
                                                          room.memory, state_of(m), host}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_json(const struct machine_list *shown)

@@ -105,8 +105,7 @@ static void put_table(Fly__V1__Member *const *members, size_t count, bool wide)
         add_row(table, members[i]);
         self = self || members[i]->self;
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     if (self) {
         (void)puts("* answered this");
     }

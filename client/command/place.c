@@ -175,8 +175,7 @@ static void put_place(const struct ask *ask, const struct groups *regions, size_
         (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)g->fits);
         FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, fits}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     for (size_t i = 0; i < next && i < NAMED_MAX; i++) {
         const Fly__V1__Machine *m = ask->list.machines[i];
         size += (size_t)snprintf(names + size, sizeof names - size, "%s%.63s (%.15s)",
@@ -315,8 +314,7 @@ static void put_machines(struct ask *ask, const Fly__V1__Vm *vm)
             table_add(table, (const char *const[]){m->name, m->region, room.cores, room.memory,
                                                    has_vm(m, vm) ? "the VM is here" : why}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_groups(const struct ask *ask)
@@ -338,8 +336,7 @@ static void put_groups(const struct ask *ask)
         why_words(g->lacks, g->fits, why);
         FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, why}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     free(groups.all);
 }
 

@@ -118,8 +118,7 @@ static void put_table(Fly__V1__Region *const *regions, size_t count, bool all)
         FLY_CHECK(table_add(table, (const char *const[]){code, region->city, region->status,
                                                          machines, cores, memory}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     if (oldest_ms > COMMAND_STALE_MS) {
         char age[COMMAND_AGE_TEXT];
         command_age_text(oldest_ms, age);

@@ -74,8 +74,7 @@ static void put_table(Fly__V1__SliceInfo *const *slices, size_t count)
     for (size_t i = 0; i < count; i++) {
         add_row(table, slices[i]);
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     for (size_t i = 0; i < count; i++) {
         put_notes(slices[i]);
     }

@@ -68,6 +68,5 @@ void vm_table_print(const Fly__V1__Vm **vms, size_t count)
     for (size_t i = 0; i < count; i++) {
         add_row(table, vms[i]);
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }

@@ -66,8 +66,7 @@ static void put_table(const Fly__V1__VolumesReply *reply)
         FLY_CHECK(table_add(table, (const char *const[]){v->name, size, v->machine, v->region,
                                                          v->vm_name, v->subject, numbers}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static int say_unreachable(const struct command *command, const Fly__V1__VolumesReply *told)

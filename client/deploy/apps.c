@@ -100,8 +100,7 @@ static void put_table(const struct found *found)
             table, (const char *const[]){row.first->name, release, copies, words(&row), address}));
         i += row.count;
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_json(const struct found *found)

@@ -25,8 +25,7 @@ static void put_table(const struct deploy_releases *of)
         fly_time_format(one->time_ms, time);
         FLY_CHECK(table_add(table, (const char *const[]){number, time, one->source, copies}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_json(const struct deploy_releases *of)

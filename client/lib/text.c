@@ -269,3 +269,9 @@ void table_destroy(struct table *table)
     free(table->rows);
     free(table);
 }
+
+void table_finish(struct table *table, FILE *out)
+{
+    table_print(table, out);
+    table_destroy(table);
+}

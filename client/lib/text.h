@@ -49,5 +49,7 @@ bool table_add(struct table *table, const char *const *cells);
 /* Title row, then the rows; two spaces between columns, none at the end of a line. */
 void table_print(const struct table *table, FILE *out);
 void table_destroy(struct table *table);
+/* Prints it, and destroys it. */
+void table_finish(struct table *table, FILE *out);
 
 #endif

@@ -95,8 +95,7 @@ static void put_regions(const struct snapshot *shot)
             table_add(table, (const char *const[]){code, region->city, region->status, numbers[0],
                                                    numbers[1], numbers[2], numbers[3], memory}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void put_members(const struct snapshot *shot)
@@ -120,8 +119,7 @@ static void put_members(const struct snapshot *shot)
                                          member->note[0] != '\0' ? member->note : "-"}));
     }
     (void)puts("");
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
     if (shot->status->note[0] != '\0') {
         (void)puts(shot->status->note);
     }

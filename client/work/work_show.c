@@ -68,8 +68,7 @@ static void put_jobs(const struct command *command, const Fly__V1__WorkReply *to
                                          attempts, job->worker[0] != '\0' ? job->worker : "-",
                                          job->error[0] != '\0' ? job->error : "-"}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 static void take_state(int key, const char *value, void *user)
@@ -158,8 +157,7 @@ static void put_queues(const struct command *command, const Fly__V1__WorkReply *
         FLY_CHECK(table_add(table, (const char *const[]){q->name, cells[0], cells[1], cells[2],
                                                          cells[3], cells[4], cells[5], q->slice}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 int work_stats(int argc, char **argv)
@@ -203,8 +201,7 @@ static void put_workers(const struct command *command, const Fly__V1__WorkReply 
             table_add(table, (const char *const[]){w->name, w->queue, since,
                                                    works ? w->job : "waits", does_for, done}));
     }
-    table_print(table, stdout);
-    table_destroy(table);
+    table_finish(table, stdout);
 }
 
 int work_workers(int argc, char **argv)
