@@ -213,13 +213,10 @@ static enum fly_status find_programs(struct agent *a, const struct agent_config 
 
 static enum fly_status open_folders(struct agent *a, const char *dir, struct fly_error *error)
 {
-    struct folder parent = {.fd = -1, .lock_fd = -1};
-
     if (realpath(dir, a->dir) == NULL) {
         return fly_error_set(error, FLY_UNAVAILABLE, "%s: %s", dir, strerror(errno));
     }
-    (void)fly_copy_string(parent.dir, sizeof parent.dir, a->dir);
-    parent.fd = open(a->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct folder parent = folder_part(a->dir);
     enum fly_status status = store_open(&a->workloads, &parent, "workloads", error);
     status = status == FLY_OK ? store_open(&a->vms, &parent, "vms", error) : status;
     status = status == FLY_OK ? store_open(&a->folders.dir, &parent, "folders", error) : status;

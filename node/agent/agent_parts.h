@@ -5,6 +5,7 @@
 #ifndef FLY_AGENT_PARTS_H
 #define FLY_AGENT_PARTS_H
 
+#include <dirent.h>
 #include <limits.h>
 #include <pthread.h>
 #include <sys/stat.h>
@@ -166,6 +167,8 @@ bool run_keeper(struct local *l, bool volumes);
 /* A folder below another, made when it is missing; without a lock. */
 enum fly_status store_open(struct folder *out, const struct folder *parent, const char *name,
                            struct fly_error *error);
+/* The entries of `name` in the folder `at`, for readdir and closedir; NULL: it is no folder. */
+DIR *store_list(int at, const char *name);
 enum fly_status store_write(struct agent *a, const struct fly_workload *digest,
                             struct fly_bytes bytes, struct fly_error *error);
 /* Unpacked into `arena`. */

@@ -58,13 +58,6 @@ static void name_of(const char *subject, const struct fly_workload *digest,
     (void)snprintf(out + HEX_SIZE, NAME_SIZE - HEX_SIZE, "-%s", subject);
 }
 
-static DIR *open_list(const struct folder *folder)
-{
-    int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    return fd >= 0 ? fdopendir(fd) : NULL;
-}
-
 /* The subject sent all of it; then it is young again. */
 static bool is_sent(struct agent *a, const char *subject, const struct fly_workload *digest)
 {
@@ -164,7 +157,7 @@ static struct upload *find(struct agent *a, const struct agent_upload *of)
 static enum fly_status check_count(struct agent *a, const struct agent_upload *of,
                                    struct fly_error *error)
 {
-    DIR *list = open_list(&a->folders.dir);
+    DIR *list = store_list(a->folders.dir.fd, ".");
     const struct dirent *entry = NULL;
     uint32_t all = 0;
     uint32_t own = 0;
@@ -353,7 +346,7 @@ static bool is_needed(struct agent *a, const char *name, const struct named *nam
 
 void folders_sweep(struct agent *a)
 {
-    DIR *list = open_list(&a->folders.dir);
+    DIR *list = store_list(a->folders.dir.fd, ".");
     const struct dirent *entry = NULL;
     struct named named = {.count = 0};
 

@@ -111,8 +111,7 @@ struct spare {
 static struct spare find_spare(const struct images *of, int64_t limit_s)
 {
     struct agent *a = of->agent;
-    int fd = openat(a->layers.blobs.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *list = store_list(a->layers.blobs.fd, ".");
     const struct dirent *entry = NULL;
     struct spare out = {.bytes = 0};
     struct stat info;

@@ -277,8 +277,7 @@ bool layers_remove(struct agent *a, const char *hex)
 
 void layers_sweep(struct agent *a)
 {
-    int fd = openat(a->layers.dir.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *list = store_list(a->layers.dir.fd, ".");
     const struct dirent *entry = NULL;
 
     while (list != NULL && (entry = readdir(list)) != NULL) {

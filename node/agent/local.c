@@ -202,8 +202,7 @@ static void on_ctl(struct loop_watch *watch, uint32_t events)
 
 void local_scan(struct agent *a)
 {
-    int fd = openat(a->vms.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *dir = store_list(a->vms.fd, ".");
     const struct dirent *entry = NULL;
     uint64_t id = 0;
 

@@ -130,8 +130,7 @@ bool releases_keep(const struct releases *of, const struct fly_workload *workloa
 
 void releases_sweep(struct agent *a)
 {
-    int fd = openat(a->workloads.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *dir = store_list(a->workloads.fd, ".");
     const struct dirent *entry = NULL;
     struct releases kept;
     const bool known = releases_find(a, &kept);

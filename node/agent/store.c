@@ -29,6 +29,13 @@ enum fly_status store_open(struct folder *out, const struct folder *parent, cons
                : fly_error_set(error, FLY_UNAVAILABLE, "%s: %s", out->dir, strerror(errno));
 }
 
+DIR *store_list(int at, const char *name)
+{
+    int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+
+    return fd >= 0 ? fdopendir(fd) : NULL;
+}
+
 enum fly_status store_write(struct agent *a, const struct fly_workload *digest,
                             struct fly_bytes bytes, struct fly_error *error)
 {
@@ -69,8 +76,7 @@ bool store_each(struct agent *a, store_see *see, void *user)
 {
     uint8_t memory[WORKLOAD_ARENA_SIZE] __attribute__((aligned(16)));
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
-    int fd = openat(a->workloads.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *dir = store_list(a->workloads.fd, ".");
     const struct dirent *entry = NULL;
     bool all = dir != NULL;
 

@@ -43,13 +43,6 @@ struct told {
 
 /* --- what is there --- */
 
-static DIR *open_list(int at, const char *name)
-{
-    int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-
-    return fd >= 0 ? fdopendir(fd) : NULL;
-}
-
 static struct change *find_change(struct agent *a, const char *owner, const char *name)
 {
     for (struct fly_list *at = a->volumes.changes.next; at != &a->volumes.changes; at = at->next) {
@@ -132,7 +125,7 @@ static bool read_volume(struct agent *a, const char *owner, const char *name, st
     char path[FLY_SUBJECT_SIZE + FLY_NAME_SIZE];
 
     (void)snprintf(path, sizeof path, "%s/%s", owner, name);
-    DIR *list = open_list(a->volumes.dir.fd, path);
+    DIR *list = store_list(a->volumes.dir.fd, path);
     if (list == NULL) {
         return false;
     }
@@ -160,7 +153,7 @@ static void add(struct agent *a, struct told *told, const char *owner, const cha
 
 static void add_all(struct agent *a, struct told *told, const char *owner)
 {
-    DIR *list = open_list(a->volumes.dir.fd, owner);
+    DIR *list = store_list(a->volumes.dir.fd, owner);
     const struct dirent *entry = NULL;
 
     while (list != NULL && (entry = readdir(list)) != NULL) {
@@ -183,7 +176,7 @@ static void find(struct agent *a, const Fly__V1__ChangeVolumeRequest *q, struct 
         add(a, told, q->subject, q->name);
         return;
     }
-    DIR *list = q->subject[0] == '\0' ? open_list(a->volumes.dir.fd, ".") : NULL;
+    DIR *list = q->subject[0] == '\0' ? store_list(a->volumes.dir.fd, ".") : NULL;
     while (list != NULL && (entry = readdir(list)) != NULL) {
         if (fly_name_ok(entry->d_name)) {
             add_all(a, told, entry->d_name);

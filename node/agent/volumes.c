@@ -101,8 +101,7 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
 
 static uint32_t count_entries(const struct folder *folder)
 {
-    int fd = openat(folder->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
+    DIR *list = store_list(folder->fd, ".");
     const struct dirent *entry = NULL;
     uint32_t count = 0;
 
