@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "client/app/rollout.h"
 #include "client/command/cordon.h"
 #include "client/command/token_edge.h"
 #include "client/lib/launching.h"
@@ -257,9 +258,11 @@ static void move_app(struct drain *d, const Fly__V1__Vm *vm)
 
 static void move(struct drain *d, const Fly__V1__Vm *vm)
 {
+    struct release release;
+
     if (vm->workload.len == 0) {
         move_allocation(d, vm);
-    } else if (strstr(vm->labels, "release=") != NULL) {
+    } else if (release_of(vm->labels, &release)) {
         move_app(d, vm);
     } else {
         put(d, vm, NULL, "only this host knows its program: launch it elsewhere, then destroy it");
