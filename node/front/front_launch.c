@@ -53,7 +53,7 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
     case OWNER_KEY_REUSED:
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
                     "use another key, or the first spec again",
-                    "this key belongs to a launch with another region, size or name");
+                    "this key belongs to a launch with another region, size, name or program");
         return;
     case OWNER_KEY_EXPIRED:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
