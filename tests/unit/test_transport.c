@@ -171,7 +171,7 @@ static void *visit_often(void *user)
 
 static void test_come_and_go(void **state)
 {
-    static const char *const urls[] = {"inproc://busy", "ipc:///tmp/fly-test-transport.sock",
+    static const char *const urls[] = {"inproc://busy", "ipc://fly-test-transport.sock",
                                        "tcp://127.0.0.1:0"};
     struct transport_config config = config_of(&side_events);
     struct house house;
@@ -197,8 +197,8 @@ static void test_come_and_go(void **state)
 /* A path that a killed process left behind is taken over; one that is in use is not. */
 static void test_stale_path(void **state)
 {
-    static const char *const URL = "ipc:///tmp/fly-test-stale.sock";
-    struct sockaddr_un un = {.sun_family = AF_UNIX, .sun_path = "/tmp/fly-test-stale.sock"};
+    static const char *const URL = "ipc://fly-test-stale.sock";
+    struct sockaddr_un un = {.sun_family = AF_UNIX, .sun_path = "fly-test-stale.sock"};
     struct transport_config config = config_of(&side_events);
     struct transport_listener *second = NULL;
     struct fly_error error;
@@ -283,7 +283,7 @@ static void test_deaf(void **state)
     (void)state;
     check_deaf(LOOPBACK, false);
     check_deaf(LOOPBACK, true);
-    check_deaf("ipc:///tmp/fly-test-deaf.sock", false);
+    check_deaf("ipc://fly-test-deaf.sock", false);
 }
 
 /* ---- callers that read ---- */
