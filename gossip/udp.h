@@ -17,7 +17,6 @@
 struct gossip_thread;
 
 enum {
-    GOSSIP_PEERS_MAX = 64,
     GOSSIP_BEACON_PORT = 7400, /* of the beacon's groups, whatever a node's own port is */
 };
 

@@ -152,7 +152,6 @@ struct launch {
     uint64_t ticket; /* of the last call on the path */
     int64_t due_ms;  /* answer is lost, or pause is over */
     int64_t pause_ms;
-    uint32_t hold_at;     /* slice of `hold` */
     struct hold_id hold;  /* ours, elsewhere */
     struct hold_id bound; /* the one to close */
     struct hold_id replaces;

@@ -17,7 +17,6 @@
 #include "proto/wire/token.h"
 
 struct links;
-struct link_mail;
 
 enum {
     LINKS_MAX = DIRECTORY_MEMBERS_MAX,
