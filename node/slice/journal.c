@@ -25,7 +25,15 @@ enum {
     DEFAULT_TRAILING = 1024,
     SEGMENT_MIN = 16 * 1024,
     SEGMENT_MAX = 64 * 1024 * 1024,
+#ifdef RAFT_VERSION_NUMBER
+    /* libraft 0.22 drops all entries of a request but the first, and frees requests when it ticks
+     */
+    BATCH_ENTRIES_MAX = 1,
+    TICK_MS = 1000,
+#else
     BATCH_ENTRIES_MAX = 1024, /* entries of one write request */
+    TICK_MS = 60000,          /* it has nobody to tell, and would wake the loop */
+#endif
 };
 
 static void journal_turn(uv_idle_t *handle);
@@ -154,9 +162,11 @@ static void flush(struct journal *j)
         submission->request.data = submission;
         int code = raft_apply(&j->raft, &submission->request, buffers, count, submission_done);
         if (code != 0) {
+#ifndef RAFT_VERSION_NUMBER /* 0.22 may have freed them, and does not say */
             for (unsigned i = 0; i < count; i++) {
                 raft_free(buffers[i].base);
             }
+#endif
             free(submission);
             journal_die(j, journal_raft_status(code), "append: %s%s%.200s", journal_raft_text(code),
                         j->io.errmsg[0] != 0 ? ": " : "", j->io.errmsg);
@@ -390,8 +400,10 @@ static enum fly_status start(struct journal *j, bool found_anew, uint64_t term, 
     j->raft_open = true;
     j->raft.data = j;
     raft_set_snapshot_threshold(&j->raft, UINT_MAX);
-    raft_set_heartbeat_timeout(&j->raft,
-                               60000); /* it has nobody to tell, and would wake the loop */
+    raft_set_heartbeat_timeout(&j->raft, TICK_MS);
+#ifdef RAFT_VERSION_NUMBER
+    raft_set_capacity_threshold(&j->raft, 0); /* it would take a late segment for a full disk */
+#endif
     raft_set_snapshot_trailing(&j->raft, j->config.trailing);
     enum fly_status status = found_anew ? found(j, address, error) : FLY_OK;
     if (status != FLY_OK) {

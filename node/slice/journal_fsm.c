@@ -143,14 +143,13 @@ void journal_view_drop(struct journal *j)
     j->encoded_size = 0;
     j->view = NULL;
     j->viewing = false;
+    j->view_stored = false;
 }
 
 static int fsm_snapshot_finish(struct raft_fsm *fsm, struct raft_buffer **buffers, unsigned *count)
 {
     struct journal *j = fsm->data;
-    /* libraft's log moved up to the snapshot: that is how it says the files are durable */
-    bool stored = j->encoded != NULL && j->raft.log.snapshot.last_index == j->view_index;
-    if (stored) {
+    if (j->view_stored) {
         j->stats.snapshots++;
         j->stats.snapshot_bytes = j->encoded_size;
         j->stats.snapshot_index = j->view_index;

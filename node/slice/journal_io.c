@@ -5,7 +5,8 @@
  *   still under way, and goes on. So it never learns of one: the first failure kills the journal,
  *   and that outcome and all after it are held until raft_close, when they no longer count.
  * - set_term, set_vote: noted in the mark, synced, before libraft writes its metadata file.
- * - snapshot_put: not begun any more once the journal closes; libraft does not look.
+ * - snapshot_put: not begun any more once the journal closes; libraft does not look. Its outcome is
+ *   noted, since libraft does not tell it to the state machine.
  * - close: lets go of what was held, once libraft is no leader any more; and waits a little.
  *
  * The transport does nothing: one voter talks to nobody, and libraft's own never listens (DESIGN
@@ -125,13 +126,22 @@ static int wrap_set_vote(struct raft_io *io, raft_id id)
     return code != 0 ? code : intended(j, j->io_set_vote(io, id));
 }
 
+static void put_done(struct raft_io_snapshot_put *request, int status)
+{
+    struct journal *j = FLY_CONTAINER(request, struct journal, put);
+    j->view_stored = status == 0;
+    j->put_callback(j->put_origin, status);
+}
+
 static int wrap_snapshot_put(struct raft_io *io, unsigned trailing,
                              struct raft_io_snapshot_put *request,
                              const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb callback)
 {
     struct journal *j = FLY_CONTAINER(io, struct journal, io);
+    j->put_origin = request;
+    j->put_callback = callback;
     return j->closing || j->dead ? RAFT_CANCELED
-                                 : j->io_snapshot_put(io, trailing, request, snapshot, callback);
+                                 : j->io_snapshot_put(io, trailing, &j->put, snapshot, put_done);
 }
 
 /* libraft 0.15 forgets the descriptor of a new segment that it could not set up after all. */
@@ -247,6 +257,9 @@ static void transport_close(struct raft_uv_transport *transport,
 
 void journal_transport_init(struct raft_uv_transport *transport)
 {
+#ifdef RAFT_VERSION_NUMBER
+    transport->version = 1;
+#endif
     transport->init = transport_start;
     transport->listen = transport_listen;
     transport->connect = transport_connect;

@@ -95,6 +95,10 @@ struct journal {
     bool viewing;
     uint64_t view_index;
     int64_t view_ms;
+    struct raft_io_snapshot_put put;
+    struct raft_io_snapshot_put *put_origin; /* libraft's request, and its callback */
+    raft_io_snapshot_put_cb put_callback;
+    bool view_stored; /* its files are durable */
     uint8_t *encoded;
     size_t encoded_size;
     uint8_t encoded_head[SEGMENT_SNAPSHOT_HEAD];
