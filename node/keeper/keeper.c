@@ -414,7 +414,9 @@ static bool open_parts(struct keeper *k)
         return false;
     }
     if (!k->ending) { /* what is mounted from now on goes with the keeper and its VM */
-        if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0) {
+        if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
+            /* crun 1.21 looks for the mount that holds the root, but only as far as the VM may */
+            mount("bundle/root", "bundle/root", NULL, MS_BIND, NULL) != 0) {
             return false;
         }
         disk_init(&k->disk);
