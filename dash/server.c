@@ -168,8 +168,8 @@ static enum fly_status context_create(struct server *server, struct fly_error *e
     info.options = LWS_SERVER_OPTION_LIBUV | LWS_SERVER_OPTION_UV_NO_SIGSEGV_SIGFPE_SPIN |
                    LWS_SERVER_OPTION_DISABLE_OS_CA_CERTS | LWS_SERVER_OPTION_NO_LWS_SYSTEM_STATES |
                    LWS_SERVER_OPTION_EXPLICIT_VHOSTS;
-    info.gid = -1;
-    info.uid = -1;
+    info.gid = (__typeof__(info.gid))-1; /* an int up to libwebsockets 4.1 */
+    info.uid = (__typeof__(info.uid))-1;
     info.count_threads = 1;
     info.timeout_secs = SERVER_REQUEST_MS / 1000;
     info.timeout_secs_ah_idle = SERVER_REQUEST_MS / 1000;

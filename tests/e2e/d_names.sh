@@ -46,7 +46,7 @@ for name in SHOP.LocalHost "shop.localhost:$names" shop.localhost. shop.example.
     comes_to "$name" "$first" || fail "$name: $(cat "$out")"
 done
 for name in shop localhost a.shop.localhost shop.example.com xn--mller-kva.localhost 'müller.localhost' '<b>.localhost'; do
-    answers "$name" 404 || fail "$name was answered"
+    answers "$name" 404 || answers "$name" 400 || fail "$name was answered" # 400: HAProxy 3
     refuse_text "$out" "<b>.localhost"
 done
 # flyrpc takes them as well
