@@ -110,7 +110,9 @@ int command_fail_as(const struct command *command, const struct failure *told, i
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 
     if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
-        command_say(command, "no edge at %s: %s", command->settings.addr, message);
+        const char *addr = command->settings.addr;
+        const bool named = strncmp(message, addr, strlen(addr)) == 0;
+        command_say(command, "no edge at %s%s%s", named ? "" : addr, named ? "" : ": ", message);
     } else {
         command_say(command, "%s", message);
     }

@@ -42,7 +42,7 @@ int command_version(int argc, char **argv)
         put_line("cluster", hello != NULL ? hello->cluster : NULL);
     }
     if (hello == NULL && failure.message[0] != '\0') {
-        command_say(&command, "%s: %s", command.settings.addr, failure.message);
+        command_say(&command, "no edge was reached: %s", failure.message);
     }
     failure_fini(&failure);
     return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_DONE);

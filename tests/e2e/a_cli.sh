@@ -79,6 +79,7 @@ free_port
 expect_exit 69 flyrpc regions --addr "tcp://127.0.0.1:$port" --timeout 2s
 [ ! -s "$out" ] || fail "something on stdout"
 expect_text "$err" "flynode dev"
+expect_text "$err" "no edge at tcp://127.0.0.1:$port: Connection refused"
 expect_exit 69 flyrpc regions --addr "tcp://127.0.0.1:$port,127.0.0.1:1" --edge 127.0.0.1:2 --timeout 2s
 FLYRPC_EDGE=127.0.0.1:1,127.0.0.1:2 expect_exit 69 flyrpc regions --timeout 2s
 FLYRPC_EDGE=127.0.0.1:1 FLYRPC_ADDR=127.0.0.1:2 expect_exit 64 flyrpc regions --timeout 2s
