@@ -180,7 +180,8 @@ static int run_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
         SETTING("state", 's', "DIR", "state folder of `flynode init` or `flynode join`"),
-        SETTING("roles", OPTION_FIRST + 10, "ROLES", "peer, edge, dash [all it was admitted as]"),
+        SETTING("roles", OPTION_FIRST + 10, "ROLES",
+                "peer, edge, dash, admit [all that it may be]"),
         SETTING("name", OPTION_FIRST + 11, "N", "this node's name [as it was admitted]"),
         SETTING("region", OPTION_FIRST + 12, "R", "where this node stands [as init or join kept]"),
         SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC, address and port [127.0.0.1:7401]"),
