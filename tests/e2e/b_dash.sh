@@ -61,9 +61,9 @@ http_is 200
 step "regions and machines are those of the node"
 call GET /v1/regions -H "Cookie: $cookie"
 http_is 200
-jq -S '[.regions[] | select(.machines > 0) | [.code, .machines, .cores_total, .cores_free]] | sort' "$out" >"$tmp/seen"
+jq '[.regions[] | select(.machines > 0) | [.code, .machines, .cores_total, .cores_free]] | sort' "$out" >"$tmp/seen"
 expect_exit 0 flyrpc regions --json
-jq -S '[.[] | select(.machines > 0) | [.code, .machines, .cores_total, .cores_free]] | sort' "$out" >"$tmp/told"
+jq '[.[] | select(.machines > 0) | [.code, .machines, .cores_total, .cores_free]] | sort' "$out" >"$tmp/told"
 cmp -s "$tmp/seen" "$tmp/told" || fail "regions differ"
 call GET '/v1/machines?region=sin&limit=2' -H "Cookie: $cookie"
 http_is 200

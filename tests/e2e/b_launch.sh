@@ -224,10 +224,10 @@ run flyrpc launch --region DEN --memory 1 --cores 1 --key never-launched
 [ ! -s "$out" ] || fail "something on stdout"
 
 step "all of it is still there after -9"
-flyrpc list --json | jq -S "$vms | sort_by(.id)" >"$tmp/before"
+flyrpc list --json | jq "$vms | sort_by(.id)" >"$tmp/before"
 kill9_node a
 start_node a
-flyrpc list --json | jq -S "$vms | sort_by(.id)" >"$tmp/after"
+flyrpc list --json | jq "$vms | sort_by(.id)" >"$tmp/after"
 cmp -s "$tmp/before" "$tmp/after" || fail "the list is another: $(diff "$tmp/before" "$tmp/after" | head)"
 
 step "an allocation whose time is up is destroyed by itself, also after -9"

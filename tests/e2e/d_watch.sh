@@ -112,10 +112,10 @@ whole() { # both edges are in step with the owners that live
 
 # picture EDGE - what it thinks of the living slices and their regions
 picture() {
-    jq -cS '[.[] | select(.state == "serving") | del(.stale_ms)] | sort_by(.slice)' \
+    jq -c '[.[] | select(.state == "serving") | del(.stale_ms)] | sort_by(.slice)' \
         "$tmp/slices.$1"
     FLYRPC_ADDR=127.0.0.1:${node_port[$1]} flyrpc regions --json --timeout 2s 2>/dev/null \
-        </dev/null | jq -cS 'map(select(.region != "NRT" and .code != "NRT") | del(.stale_ms))'
+        </dev/null | jq -c 'map(select(.region != "NRT" and .code != "NRT") | del(.stale_ms))'
 }
 
 # --- the load ---

@@ -30,6 +30,12 @@ export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$root/tests/lsan.supp:print_sup
 unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYNODE_FAILPOINTS
 # a door of its own, and HAProxy, would take a port that another script chose
 tmp=$(mktemp -d "${TMPDIR:-/tmp}/fly-e2e.XXXXXX")
+# Scripts start these thousands of times. jq 1.6 takes ten times as long to start as gojq, and so does a python3
+# behind a version manager.
+mkdir "$tmp/tools"
+ln -s /usr/bin/gojq "$tmp/tools/jq"
+ln -s /usr/bin/python3 "$tmp/tools"
+PATH=$tmp/tools:$PATH
 export XDG_CONFIG_HOME=$tmp/config
 export FLYNODE_NNG=off FLYNODE_NAMES=off
 # where logs are is what a script says, however long it takes
