@@ -1,8 +1,12 @@
-# Labels: unit, sim, fuzz (corpus replay), e2e, lint. `tests/run` says which run in which preset.
+# Labels: unit, sim, fuzz (corpus replay), e2e, lint; slow: only for `tests/run --ci`.
 
 add_library(fly_everything INTERFACE)
 target_link_libraries(fly_everything INTERFACE fly_node fly_keeper fly_commands fly_options fly_sanitize)
 target_compile_definitions(fly_everything INTERFACE FLY_SOURCE="${CMAKE_SOURCE_DIR}")
+# hundreds of programs: gold links them in a third of the time
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=gold FLY_HAS_GOLD)
+target_link_options(fly_everything INTERFACE $<$<BOOL:${FLY_HAS_GOLD}>:-fuse-ld=gold>)
 
 set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/vectors)
 file(GLOB unit_tests CONFIGURE_DEPENDS unit/test_*.c)
@@ -19,6 +23,7 @@ foreach(source ${unit_tests})
     # cmocka goes on after a failure, and the threads that the failed test left would hang the next
     set_tests_properties(unit.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)
 endforeach()
+set_tests_properties(unit.test_journal unit.test_journal_disk unit.test_segment PROPERTIES COST 50)
 foreach(name test_client_image test_client_image_run) # which write images
     target_link_libraries(${name} PRIVATE PkgConfig::ARCHIVE)
 endforeach()

@@ -10,7 +10,9 @@ if(FLY_SANITIZE) # a seed takes ten times as long
     add_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 1)
     set(all sim.gossip)
 else()
-    add_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 20)
+    add_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 4)
+    add_test(NAME sim.gossip_sweep COMMAND sim_gossip --seed 5 --seeds 16)
+    set_tests_properties(sim.gossip_sweep PROPERTIES LABELS "sim;slow" COST 40)
     add_test(NAME sim.gossip_replay COMMAND sim_gossip --seed 500 --seeds 1 --twice)
     add_test(NAME sim.gossip_today COMMAND bash -c
         "exec $<TARGET_FILE:sim_gossip> --seed $(date -u +%Y%m%d)00 --seeds 4")
