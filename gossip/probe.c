@@ -270,10 +270,13 @@ static bool refused_by_all(const struct swim_probe *p)
 
 static void step(struct gossip *g, struct swim_probe *p)
 {
+    /* who waits longer for its own health's sake may stand still all that while, unnoticed */
+    const bool limps = g->health > 0 && p->stage == SWIM_INDIRECT;
+
     if (p->deadline_ms > g->now.ms) {
         return;
     }
-    if (g->now.ms - p->deadline_ms > GRACE_MS && !p->graced) {
+    if (!p->graced && (g->now.ms - p->deadline_ms > GRACE_MS || limps)) {
         p->graced = true;
         p->deadline_ms = g->now.ms + GRACE_MS;
     } else if (p->stage == SWIM_DIRECT && !p->to_dead) {
