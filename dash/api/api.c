@@ -30,7 +30,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm"},
     {HTTP_GET, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "getLogs"},
     {HTTP_DELETE, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "deleteLog"},
-    {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_RUN, "getStats"},
+    {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_READ, "getStats"},
     {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps"},
     {HTTP_POST, "/v1/apps", CHANGES_APPS | TOKEN_SCOPE_EXEC, "deployApp"},
     {HTTP_POST, "/v1/apps/plan", CHANGES_APPS | TOKEN_SCOPE_EXEC, "planApp"},

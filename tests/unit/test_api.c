@@ -490,14 +490,14 @@ static void test_program(void **state)
     assert_int_equal(f->edge.vms[0].want, FLY__V1__VM_WANT__VM_WANT_RESTART);
 
     (void)snprintf(line, sizeof line, "GET /v1/vms/%s/stats?limit=1", f->edge.vms[0].id);
-    answer = api_ask(f->dash, "run", line, "", "");
+    answer = api_ask(f->dash, "read", line, "", "");
     json_t *newest = json_pack("[{s:s,s:f,s:i}]", "time", "1970-01-01T00:00:03.000Z", "cores", 0.5,
                                "memory", 2000000);
     assert_true(json_equal(json_object_get(answer.body, "samples"), newest));
     json_decref(newest);
     answer_fini(&answer);
-    answer = api_ask(f->dash, "read", line, "", "");
-    check_error("without the scope", &answer, 403, "SCOPE_MISSING", "run");
+    answer = api_ask(f->dash, "run", line, "", "");
+    check_error("without the scope", &answer, 403, "SCOPE_MISSING", "read");
     answer_fini(&answer);
 }
 
