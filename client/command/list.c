@@ -29,7 +29,7 @@ static const struct argp_option options[] = {
     {"subject", KEY_SUBJECT, "NAME", 0, "Only of this person", 0},
     {"label", KEY_LABEL, "WORD", 0, "Only with this label", 0},
     {"state", KEY_STATE, "STATE", 0,
-     "Only in this state: creating, started, stopping, stopped, destroying, destroyed, failed", 0},
+     "Only in this state: creating, started, stopping, stopped, destroyed, failed", 0},
     {0},
 };
 
@@ -56,7 +56,7 @@ static void take(int key, const char *value, void *user)
     if (key == KEY_STATE) {
         if (!shape_vm_state_find(value, &input->state)) {
             command_usage("--state: '%.40s' is not one of creating, started, stopping, stopped, "
-                          "destroying, destroyed, failed",
+                          "destroyed, failed",
                           value);
         }
         return;
