@@ -219,9 +219,11 @@ static int deploy(struct deploy *d)
 {
     struct deploy_rollout *r = &d->rollout;
     const struct fly_bytes workload = deploy_plan_pack(&d->plan, &d->command);
+    const char *wish = d->plan.input.arch;
 
     (void)crypto_generichash(r->of.made_of, sizeof r->of.made_of, workload.data, workload.size,
-                             NULL, 0);
+                             (const uint8_t *)wish,
+                             wish != NULL ? strnlen(wish, FLY_ARCH_SIZE) : 0);
     deploy_source_tell(&d->plan.source, r->of.source);
     if (d->command.word_count > 0 && deploy_source_is_open(d->command.words[0])) {
         const char *branch = d->plan.branch != NULL ? d->plan.branch : "";

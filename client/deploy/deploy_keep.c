@@ -44,7 +44,7 @@ void deploy_keep(struct deploy_rollout *r, const struct release *release, struct
     launch.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
     launch.region = input->region;
     launch.name = (char *)(uintptr_t)input->name;
-    launch.arch = (char *)(uintptr_t)(input->arch != NULL ? input->arch : "");
+    launch.arch = (char *)(uintptr_t)(input->program.arch != NULL ? input->program.arch : "");
     launch.cores = input->cores;
     launch.memory_bytes = input->memory_bytes;
     request.launch = &launch;

@@ -29,9 +29,11 @@ struct packages {
     struct deploy_plan *plan;
     struct command *command;
     char root[SCRATCH_PATH_SIZE];
-    bool once;             /* that goes afterwards */
-    char cache[PATH_SIZE]; /* where they stay */
-    char fresh[PATH_SIZE]; /* beside it, what a VM made */
+    bool once;                /* that goes afterwards */
+    char cache[PATH_SIZE];    /* where they stay */
+    char fresh[PATH_SIZE];    /* beside it, what a VM made */
+    char note[PATH_SIZE];     /* beside it too, a link whose text is … */
+    char arch[FLY_ARCH_SIZE]; /* … the processor that they were made on, as native ones must be */
     bool cached;
 };
 
@@ -58,11 +60,13 @@ static bool names_own_files(const char *text)
     return text[0] == '-';
 }
 
-static void make_key(const struct deploy_plan *plan, char out[static 2 * KEY_SIZE + 1])
+static void make_key(const struct packages *p, char out[static 2 * KEY_SIZE + 1])
 {
+    const Fly__V1__HelloReply *hello = p->command->session.hello;
+    const struct deploy_plan *plan = p->plan;
     const struct app *app = &plan->app;
     const struct dir *dir = &plan->input.program.dir;
-    const char *const told[] = {app->npm, app->pip,
+    const char *const told[] = {app->npm, app->pip, hello != NULL ? hello->cluster : "",
                                 plan->input.arch != NULL ? plan->input.arch : ""};
     char *text = malloc(APP_FILE_MAX);
     crypto_generichash_state state;
@@ -125,20 +129,23 @@ static bool find_cache(struct packages *p)
     if (!find_root(p)) {
         return false;
     }
-    make_key(p->plan, key);
+    make_key(p, key);
     (void)snprintf(p->cache, sizeof p->cache, "%s/%s", p->root, key);
     (void)snprintf(p->fresh, sizeof p->fresh, "%s.%d", p->cache, (int)getpid());
+    (void)snprintf(p->note, sizeof p->note, "%s.arch", p->cache);
     p->cached = utimensat(AT_FDCWD, p->cache, NULL, 0) == 0;
+    if (p->cached && utimensat(AT_FDCWD, p->note, NULL, AT_SYMLINK_NOFOLLOW) == 0 &&
+        readlink(p->note, p->arch, sizeof p->arch - 1) > 0) {
+        p->plan->input.program.arch = p->arch;
+    }
     scratch_remove_old(p->root, UNUSED_DAYS);
     return p->cached || mkdir(p->fresh, 0700) == 0;
 }
 
 /* --- the VM that makes them --- */
 
-/* Native packages are for the processor that they were made on. */
 static void keep_arch(struct packages *p, char *machine)
 {
-    static char arch[FLY_ARCH_SIZE];
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
@@ -148,8 +155,8 @@ static void keep_arch(struct packages *p, char *machine)
         for (size_t i = 0; i < told->n_machines; i++) {
             const Fly__V1__Machine *one = told->machines[i];
             if (strcmp(one->name, machine) == 0 && one->host != NULL &&
-                fly_copy_string(arch, sizeof arch, one->host->arch) && arch[0] != '\0') {
-                p->plan->input.program.arch = arch;
+                fly_copy_string(p->arch, sizeof p->arch, one->host->arch) && p->arch[0] != '\0') {
+                p->plan->input.program.arch = p->arch;
             }
         }
     }
@@ -208,6 +215,9 @@ static void keep(struct packages *p)
     }
     if (rename(made, p->cache) != 0) {
         scratch_remove(made);
+    } else {
+        (void)unlink(p->note);
+        (void)!symlink(p->arch, p->note);
     }
 }
 

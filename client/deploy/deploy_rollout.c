@@ -39,8 +39,7 @@ void deploy_rollout_like(struct deploy_rollout *r, const struct deploy_release *
     struct launch_input *input = r->input;
 
     r->of = *release;
-    input->arch = r->of.arch[0] != '\0' ? r->of.arch : NULL;
-    input->program.arch = input->arch;
+    input->program.arch = r->of.arch[0] != '\0' ? r->of.arch : NULL;
     (void)snprintf(input->region, sizeof input->region, "%s", r->of.region);
 }
 
@@ -113,8 +112,8 @@ static void digest(const struct deploy_rollout *r, char out[static RELEASE_DIGES
     crypto_generichash_state state;
     char size[256];
 
-    (void)snprintf(size, sizeof size, "%s %u %llu %s", input->region, input->cores,
-                   (unsigned long long)input->memory_bytes, input->arch != NULL ? input->arch : "");
+    (void)snprintf(size, sizeof size, "%s %u %llu ", input->region, input->cores,
+                   (unsigned long long)input->memory_bytes);
     (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
     (void)crypto_generichash_update(&state, (const uint8_t *)size, strlen(size));
     (void)crypto_generichash_update(&state, r->of.made_of, sizeof r->of.made_of);
@@ -146,7 +145,7 @@ static struct fly_bytes pack(struct deploy_rollout *r, struct release *release)
     of.source = r->of.source;
     of.made_of = (ProtobufCBinaryData){sizeof r->of.made_of, r->of.made_of};
     of.region = input->region;
-    of.arch = (char *)(uintptr_t)(input->arch != NULL ? input->arch : "");
+    of.arch = (char *)(uintptr_t)(input->program.arch != NULL ? input->program.arch : "");
     of.address = r->of.address;
     of.branch = r->of.branch;
     of.cores = input->cores;

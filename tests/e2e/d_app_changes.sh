@@ -61,6 +61,10 @@ says old secret
 step "secrets change, and later releases have them"
 changes secrets set shop SECRET=new OTHER=1
 says new secret
+if [ -e "$app/requirements.txt" ]; then # packages from the cache, too, hold its copies to their kind of processor
+    expect_exit 0 flyrpc rpc call --json fly.v1.Edge/Releases '{"app":"shop"}'
+    expect_json '[.releases[].release.arch] == [$a, $a, $a]' --arg a "$(dpkg --print-architecture)"
+fi
 echo 'SECRET="from a file"' >"$tmp/env"
 expect_exit 0 sh -c 'flyrpc secrets set shop <"$1"' - "$tmp/env"
 expect_exit 64 sh -c 'flyrpc secrets set shop </dev/null'
