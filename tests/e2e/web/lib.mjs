@@ -111,6 +111,10 @@ export async function pressAt(one, selector) {
 export async function lookAt(one, name) {
   const wide = await one.evaluate(() => document.documentElement.scrollWidth - window.innerWidth)
   check(wide <= 0, `${name} is ${wide} px wider than the screen`)
+  const small = await one.evaluate(() =>
+    [...document.querySelectorAll('input, select')].some((field) => innerWidth < 760 && parseFloat(getComputedStyle(field).fontSize) < 16),
+  )
+  check(!small, `${name} has a field that a phone would zoom in on`)
   for (const colorScheme of ['light', 'dark']) {
     await one.emulateMedia({ colorScheme })
     const { serious } = await axe(one)

@@ -20,13 +20,15 @@
 
   $effect(() => {
     void now
+    let latest = true // an earlier question may be answered later
     void releases(app).then(
       (found) => {
-        all = found
+        all = latest ? found : all
         says = 'None is kept.'
       },
       (thrown: unknown) => (says = thrown instanceof Error ? thrown.message : String(thrown)),
     )
+    return () => (latest = false)
   })
 </script>
 

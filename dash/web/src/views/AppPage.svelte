@@ -143,7 +143,7 @@
           </select>
         {/if}
         <a href="/v1/vms/{shown.id}/logs" download="{name}-{shown.id}.log" target="_self" data-download>Download the log</a>
-        <button class="button" onclick={() => void ask('log')}>Delete it…</button>
+        <button class="button" onclick={() => void ask('log')}>Delete the log…</button>
       </div>
       {#key `${shown.id} ${String(deleted)}`}
         {#if shown.state === 'started'}<Usage vm={shown} />{/if}

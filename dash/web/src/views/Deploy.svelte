@@ -92,7 +92,7 @@
       spellcheck="false"
       bind:value={source}
     />
-    <input class="field branch" placeholder="branch" aria-label="Branch, or its own choice" autocomplete="off" spellcheck="false" bind:value={branch} />
+    <input class="field branch" placeholder="branch" aria-label="Branch, or its own choice" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={branch} />
     <button class="button" class:main={plan === null} disabled={busy || lacks.length > 0}>{plan === null ? 'Check it' : 'Check again'}</button>
   </div>
 </form>

@@ -12,6 +12,7 @@
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
   import { vmLook, whyText } from '../lib/status'
+  import { vmTrouble } from '../lib/trouble'
   import { vms } from '../lib/vms.svelte'
   import Controls from '../parts/Controls.svelte'
   import Destroy from '../parts/Destroy.svelte'
@@ -40,7 +41,7 @@
     heard.find((change) => change.type === 'vm_destroyed')?.timeMs ?? (vm?.destroyedMs || destroyedMs),
   )
   const status = $derived(gone > 0 ? 'destroyed' : (vm?.state ?? ''))
-  const look = $derived(vmLook(status))
+  const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status))
   const ended = $derived(status === 'stopped' || status === 'failed')
   const launchedHere = $derived(launcher.state === 'launched' && launcher.message.startsWith(vm?.id ?? ' '))
   const runs = $derived(vm !== null && vm.program !== null && gone === 0)
