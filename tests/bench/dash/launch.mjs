@@ -34,7 +34,7 @@ try {
     await route.fulfill({ response: answer, json: { ...(await answer.json()), cooldown_success_ms: 0, cooldown_failure_ms: 0 } })
   })
   await signIn(one)
-  await one.keyboard.press('2')
+  await one.keyboard.press('3')
   await one.locator('[data-launch]:enabled').waitFor()
   await one.waitForTimeout(1500) // the VM page's chunk has come
 
@@ -129,7 +129,7 @@ try {
   const whileClicking = await taking()
 
   // row 3 by itself: the fleet is looked at, launches and ends come from elsewhere, ten a second
-  await one.keyboard.press('3')
+  await one.keyboard.press('4')
   await one.waitForTimeout(1500)
   await taking()
   const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }

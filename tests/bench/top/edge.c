@@ -357,7 +357,7 @@ static void say_truth(void)
     uint64_t cordoned = 0;
 
     for (uint32_t i = 0; i < edge.machine_count; i++) {
-        cores_free += edge.machines[i].cores_free;
+        cores_free += edge.machines[i].cordoned ? 0 : edge.machines[i].cores_free;
         cordoned += edge.machines[i].cordoned ? 1 : 0;
     }
     (void)printf("{\"cores_free\":%llu,\"cordoned\":%llu,\"told\":%llu}\n",
