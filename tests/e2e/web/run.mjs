@@ -42,7 +42,7 @@ try {
 
   step('its machine says what it is')
   await press('.is a[href^="/machine/"]')
-  await one.locator('[data-host]', { hasText: /Memory\s+[\d.]+ GB of/ }).waitFor()
+  await one.locator('[data-host]', { hasText: /Memory\s+[\d.]+ [MG]B of/ }).waitFor()
   await look('machine')
   await one.goBack()
   await one.locator('[data-state="started"]').waitFor()
