@@ -46,7 +46,8 @@ for name in SHOP.LocalHost "shop.localhost:$names" shop.localhost. shop.example.
     comes_to "$name" "$first" || fail "$name: $(cat "$out")"
 done
 for name in shop localhost a.shop.localhost shop.example.com xn--mller-kva.localhost 'müller.localhost' '<b>.localhost'; do
-    answers "$name" 404 || answers "$name" 400 || fail "$name was answered" # 400: HAProxy 3
+    # HAProxy 3 refuses a Host with such characters by itself
+    answers "$name" 404 || { [[ $name = *[^a-z.-]* ]] && answers "$name" 400; } || fail "$name was answered"
     refuse_text "$out" "<b>.localhost"
 done
 # flyrpc takes them as well

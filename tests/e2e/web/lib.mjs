@@ -42,7 +42,7 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
     const words = `${message.text()} ${message.location().url}`
     // 401 of the first look is how the page learns that nobody is signed in; and a VM or an app may be
     // destroyed while the page asks about it
-    const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms|apps)\/[\w-]+(\/|$)/
+    const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+\/releases)\b/
     if (message.type() === 'error' && !right.test(words)) {
       one.wrong.push(words)
     }
