@@ -215,9 +215,12 @@ static void keep(struct packages *p)
     }
     if (rename(made, p->cache) != 0) {
         scratch_remove(made);
-    } else {
-        (void)unlink(p->note);
-        (void)!symlink(p->arch, p->note);
+        return;
+    }
+    (void)unlink(p->note);
+    if (p->arch[0] != '\0' && symlink(p->arch, p->note) != 0) {
+        command_say(p->command, "%s: %s; give later deploys --arch %s", p->note, strerror(errno),
+                    p->arch);
     }
 }
 
