@@ -200,6 +200,7 @@ static const char script[] =
     "shift\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" setpriv --pdeathsig KILL \"$@\"\n";
 
+/* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
 static int run(struct member *m, int log)
 {
     char name[COUNCIL_NAME_SIZE] = "";
@@ -224,7 +225,7 @@ static int run(struct member *m, int log)
         "--initial-cluster", m->members,
         "--initial-cluster-state", m->way == FOUNDS ? "new" : "existing",
         "--pre-vote", "--heartbeat-interval", "100", "--election-timeout", election,
-        "--snapshot-count", "1000", "--quota-backend-bytes", "8589934592",
+        "--snapshot-count", "1000", "--quota-backend-bytes", "-1",
         "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "5m",
         "--logger", "zap", "--log-level", "warn",
         m->way == RESCUED ? "--force-new-cluster" : NULL, NULL};
