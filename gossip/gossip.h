@@ -84,7 +84,7 @@ struct gossip_meta {
     bool logs_together; /* logs belong there, else at home: who leads the root slice decides */
     uint16_t sync_ms;   /* of its disk, in whole GOSSIP_SYNC_STEP_MS; 0: quick, or not known */
     uint32_t seat;      /* number of its member; 0: none */
-    bool member_fails;  /* that ends each time it is started */
+    bool member_fails;  /* that keeps ending, or is stopped */
     bool hands_over;    /* it is about to stop: others are to lead what it leads */
 };
 

@@ -42,7 +42,7 @@ struct council_node {
     bool left;        /* it said good-bye */
     bool may_sit;     /* has the program, and may have a member */
     uint32_t seat;    /* of the member that it runs; 0: none */
-    bool fails;       /* that member ends each time it is started */
+    bool fails;       /* that member keeps ending, or is stopped */
     int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
     uint32_t sync_ms; /* of its disk; 0: quick */
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/council/doors.h"
@@ -62,22 +63,6 @@ struct member {
     void (*closed)(void *user);
     void *closed_user;
 };
-
-bool member_possible(void)
-{
-    const char *path = getenv("PATH");
-    char file[512];
-
-    while (path != NULL && *path != '\0') {
-        const size_t size = strcspn(path, ":");
-        (void)snprintf(file, sizeof file, "%.*s/etcd", (int)(size < 400 ? size : 0), path);
-        if (access(file, X_OK) == 0) {
-            return true;
-        }
-        path += size + (path[size] == ':');
-    }
-    return false;
-}
 
 /* --- sockets --- */
 
@@ -314,6 +299,13 @@ uint32_t member_seat(const struct member *m)
 
 bool member_fails(const struct member *m)
 {
+    const int only_look = WSTOPPED | WNOHANG | WNOWAIT;
+    siginfo_t stopped = {0};
+
+    if (m->runs && waitid(P_PID, (id_t)m->process.pid, &stopped, only_look) == 0 &&
+        stopped.si_pid != 0) {
+        return true;
+    }
     return m->ends >= FAILS &&
            (!m->runs || (int64_t)uv_now(m->config.loop) - m->began_ms < m->lived_ms + STARTED_MS);
 }

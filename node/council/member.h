@@ -29,9 +29,6 @@ struct member_config {
     void *user;
 };
 
-/* Whether etcd is installed. */
-bool member_possible(void);
-
 /* Starts its process if the folder says that it has a seat. */
 enum fly_status member_create(struct member **out, const struct member_config *config,
                               struct fly_error *error);
@@ -40,7 +37,7 @@ void member_close(struct member *m, void (*closed)(void *user), void *user);
 
 /* 0: none. */
 uint32_t member_seat(const struct member *m);
-/* Its process ends each time it is started: its data is damaged, or its disk full. */
+/* Its process ends each time it is started (damaged data, a full disk), or a signal stopped it. */
 bool member_fails(const struct member *m);
 /* This node founds the etcd, or did so ever: only once. */
 bool member_founded(const struct member *m);

@@ -1,7 +1,10 @@
 #include "node/council/seating.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "fly/v1/council.rpc.h"
 #include "node/council/seating_parts.h"
@@ -12,6 +15,22 @@ enum {
     TELL_MS = 2000,      /* until all have heard what a node says of itself */
     INSTALLED_MS = 5000, /* between two looks for an etcd that was missing */
 };
+
+static bool etcd_is_installed(void)
+{
+    const char *path = getenv("PATH");
+    char file[512];
+
+    while (path != NULL && *path != '\0') {
+        const size_t size = strcspn(path, ":");
+        (void)snprintf(file, sizeof file, "%.*s/etcd", (int)(size < 400 ? size : 0), path);
+        if (access(file, X_OK) == 0) {
+            return true;
+        }
+        path += size + (path[size] == ':');
+    }
+    return false;
+}
 
 /* --- connections --- */
 
@@ -86,7 +105,7 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
 
     FLY_CHECK(s != NULL);
     s->config = *config;
-    s->may_sit = config->members > 0 && member_possible();
+    s->may_sit = config->members > 0 && etcd_is_installed();
     s->listed_ms = INT64_MIN;
     s->began_ms = host_now().boot_ms;
     enum fly_status status = member_create(&s->member, &member, error);
@@ -166,7 +185,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     }
     if (!s->may_sit && s->config.members > 0 && now_ms >= s->sought_ms + INSTALLED_MS) {
         s->sought_ms = now_ms;
-        s->may_sit = member_possible();
+        s->may_sit = etcd_is_installed();
     }
     know_members(s);
     pace_turn(s, now_ms);

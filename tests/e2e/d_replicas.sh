@@ -54,12 +54,14 @@ expect_exit 0 launch
 told_home() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e 'all(.slices[]; .together | not)' >/dev/null; }
 wait_for 20 "everybody to know" told_home
 
-step "the member that p1 asks falls silent while no log needs it: another one is asked"
-pkill -STOP -P "${node_pid[p1]}" -x etcd || fail "p1 has no member"
-sleep 10 # until p1 wants a new list of members
+step "the member that p1 asks falls silent while no log needs it: another one is asked, and it is replaced"
+stopped=$(pgrep -P "${node_pid[p1]}" -x etcd) || fail "p1 has no member"
+kill -STOP "$stopped"
+missed() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e 'all(.replicas[]; .node != "p1" or (.up | not))' >/dev/null; }
+wait_for 20 "its copy not to count" missed
 expect_exit 0 flyrpc replicas together --addr "tcp://127.0.0.1:${node_port[p1]}"
 wait_for 60 "their logs to be together" shared 3
-pkill -CONT -P "${node_pid[p1]}" -x etcd
+! process_mark "$stopped" >/dev/null || fail "the stopped member is still there"
 expect_exit 0 launch
 vms=$((vms + 2))
 
