@@ -130,8 +130,7 @@ static uint32_t next_in_list(struct gossip *g)
     return SWIM_NONE;
 }
 
-/* Who comes behind us by id, past those whom we accuse already. */
-static uint32_t next_in_ring(const struct gossip *g)
+uint32_t swim_probe_next_in_ring(const struct gossip *g)
 {
     const struct node_id *self = &g->members[SWIM_SELF].seen.credential.id;
     uint32_t best = SWIM_NONE;
@@ -157,7 +156,7 @@ static uint32_t next_in_ring(const struct gossip *g)
 
 static void start_round(struct gossip *g)
 {
-    uint32_t slot = g->probe_next_in_ring ? next_in_ring(g) : SWIM_NONE;
+    uint32_t slot = g->probe_next_in_ring ? swim_probe_next_in_ring(g) : SWIM_NONE;
 
     g->probe_next_in_ring = !g->probe_next_in_ring;
     if (slot == SWIM_NONE) {

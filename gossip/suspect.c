@@ -139,12 +139,15 @@ static void refute(struct gossip *g, struct swim_arrival *a, const struct packet
     swim_claim_raise(g);
 }
 
-/* Who hears an accusation looks for itself, so that witnesses need not stumble upon it. */
-static void look(struct gossip *g, uint32_t slot)
+/* Who hears an accusation looks for itself, so that witnesses need not stumble upon it. Chance
+ * alone picks nobody in one case of 25, so the neighbours of accused and accuser always look. */
+static void look(struct gossip *g, uint32_t slot, uint32_t accuser)
 {
     uint32_t heard = heard_by_us(g);
+    uint32_t next = swim_probe_next_in_ring(g);
 
-    if (fly_rng_below(&g->rng, heard > 0 ? heard : 1) < SWIM_WITNESSES_ASKED) {
+    if (fly_rng_below(&g->rng, heard > 0 ? heard : 1) < SWIM_WITNESSES_ASKED || next == slot ||
+        next == accuser) {
         swim_probe_start(g, slot, false);
     }
 }
@@ -192,7 +195,7 @@ void swim_suspect_receive(struct gossip *g, struct swim_arrival *a,
     if (place != NULL) {
         store(g, slot, place, said);
         if (!swim_suspect_is_accused_by(m, self)) {
-            look(g, slot);
+            look(g, slot, accuser);
         }
     }
 }

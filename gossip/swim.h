@@ -339,6 +339,8 @@ void swim_suspect_postpone(struct gossip *g, int64_t ms);
 /* --- probe.c --- */
 
 void swim_probe_start(struct gossip *g, uint32_t slot, bool to_dead);
+/* Who comes behind us by id, past those whom we accuse already. */
+uint32_t swim_probe_next_in_ring(const struct gossip *g);
 void swim_probe_tick(struct gossip *g);
 int64_t swim_probe_deadline(const struct gossip *g);
 /* Forgets what goes on with the slot. */
