@@ -25,6 +25,7 @@ struct replicas_message {
     size_t led;               /* of those */
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
+    char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
     char summary[SEATING_SUMMARY_SIZE];
 };
 
@@ -58,6 +59,11 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     }
 }
 
+static bool slice_has_copies(const struct gossip_member *m)
+{
+    return m->meta.shares && !m->meta.log_at_home;
+}
+
 static void add_slice(struct replicas_message *m, const struct gossip_member *from)
 {
     if (!seats_count(from) || m->pb.n_slices == DIRECTORY_SLICES_MAX) {
@@ -69,8 +75,11 @@ static void add_slice(struct replicas_message *m, const struct gossip_member *fr
     slice_format(from->credential.slice_tag, m->tags[at]);
     s->slice = m->tags[at];
     s->node = (char *)from->credential.name;
-    s->together = from->meta.shares;
-    m->together += from->meta.shares;
+    s->together = slice_has_copies(from);
+    m->together += slice_has_copies(from);
+    if (!s->together && seats_lives(from)) {
+        add_name(m->alone, from->credential.name);
+    }
     m->led += from->meta.shares && seats_lives(from) ? from->meta.slice_count : 0;
     m->slice_pointers[m->pb.n_slices++] = s;
 }
@@ -105,6 +114,9 @@ static void sum_up(struct replicas_message *m)
         (void)snprintf(m->summary, sizeof m->summary,
                        "If one more node with a copy dies, slices wait until one is back%s%s.",
                        m->silent[0] != '\0' ? "; silent: " : "", m->silent);
+    } else if (m->alone[0] != '\0') {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "Some nodes keep their slices alone, which wait if they die: %s.", m->alone);
     } else {
         (void)snprintf(m->summary, sizeof m->summary, "Any %s may die.",
                        all / 2 == 1 ? "one node" : "two nodes");
@@ -151,7 +163,7 @@ const char *seating_note(const struct gossip_member *m)
     if (!seats_count(m) || m->state == GOSSIP_LEFT) {
         return "";
     }
-    if (!m->meta.shares) {
+    if (!slice_has_copies(m)) {
         return "its slice has no copy";
     }
     return m->meta.seat == 0                         ? "others keep copies of its slice"

@@ -221,6 +221,8 @@ bool seating_sits(const struct seating *s)
 void seating_tell(const struct seating *s, struct gossip_meta *meta)
 {
     if (s->member != NULL) {
+        const struct host *host = *s->config.host;
+
         meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
         meta->member_fails = member_fails(s->member);
         meta->hands_over = s->hands_over;
@@ -228,6 +230,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
         meta->shares = meta->shares || s->together;
+        meta->log_at_home = s->together && host != NULL && !host_shares(host);
     }
 }
 

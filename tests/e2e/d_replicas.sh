@@ -31,7 +31,9 @@ launches() {
 }
 launches &
 steady=$!
-wait_for 150 "their logs to be together" shared 3
+any_may_die() { flyrpc replicas 2>/dev/null </dev/null | grep -F "Any one node may die." >/dev/null; }
+wait_for 150 "their logs to be together" any_may_die
+shared 3 || fail "it is said that any node may die, and not all logs have moved"
 sleep 2
 touch "$tmp/enough"
 wait "$steady"
