@@ -142,7 +142,28 @@ static bool power(struct world *w)
     return expect_only_suspected(w, n, victim, -1) && expect_quiet(w);
 }
 
-/* The same with shells that ask the hosts. Many times, since witnesses are picked by chance. */
+/* Witnesses are picked by chance: it takes many deaths to meet one for which chance picks none. */
+static bool vanishes_often(struct world *w, int n, int victim)
+{
+    for (int turn = 0; turn < 40; turn++) {
+        world_restart(w, victim, (victim + 1) % n);
+        EXPECT(w, world_run_until(w, 3000, world_is_one, 0), "on again, and not one");
+        world_run(w, 3000 + (int64_t)fly_rng_below(&w->rng, 1000));
+        world_forget(w);
+        world_power_off(w, victim);
+        world_run(w, 1400);
+        EXPECT(w, !world_was_buried(w, victim), "silence was judged early");
+        world_run(w, 1400);
+        EXPECT(w, world_was_buried(w, victim), "off for 2.8 s, and no verdict among %d", n);
+        EXPECT(w, world_run_until(w, 2000, is_dead, victim), "dead for one, not for all of %d", n);
+        if (!expect_only_suspected(w, n, victim, -1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* As `power`, with shells that ask the hosts. */
 static bool power_asked(struct world *w)
 {
     static const int sizes[] = {2, 3, 5, 8, 16};
@@ -153,22 +174,12 @@ static bool power_asked(struct world *w)
     if (!world_mesh(w, n)) {
         return false;
     }
-    for (int turn = 0; turn < 40; turn++) {
-        world_power_off(w, victim);
-        world_run(w, 1400);
-        EXPECT(w, !world_was_buried(w, victim), "silence was judged early");
-        world_run(w, 1400);
-        EXPECT(w, world_was_buried(w, victim), "off for 2.8 s, and no verdict among %d", n);
-        EXPECT(w, world_run_until(w, 2000, is_dead, victim), "dead for one, not for all of %d", n);
-        if (!expect_only_suspected(w, n, victim, -1) || (turn == 0 && !expect_quiet(w))) {
-            return false;
-        }
-        world_restart(w, victim, (victim + 1) % n);
-        EXPECT(w, world_run_until(w, 3000, world_is_one, 0), "on again, and not one");
-        world_run(w, 3000 + (int64_t)fly_rng_below(&w->rng, 1000));
-        world_forget(w);
-    }
-    return true;
+    world_power_off(w, victim);
+    world_run(w, 1500);
+    EXPECT(w, !world_was_buried(w, victim), "silence was judged early");
+    EXPECT(w, world_run_until(w, 2000, is_dead, victim), "off for 3.5 s, and not dead of %d", n);
+    return expect_only_suspected(w, n, victim, -1) && expect_quiet(w) &&
+           vanishes_often(w, n, victim);
 }
 
 /* Acceptance 4: a stopped process is suspect soon, not dead, and returns without a hand. */
@@ -391,7 +402,7 @@ const struct scenario scenarios_life[] = {
     {"crash", "4: a killed process is dead for all within 5 s; nobody else is suspected", crash},
     {"crash-two", "4: two at once, also of three", crash_two},
     {"power", "4: a silent host is dead for all within 10 s, and not before 6", power},
-    {"power-asked", "a verdict within 2.8 s if its host is silent in TCP, too", power_asked},
+    {"power-asked", "dead within 3.5 s if its host is silent in TCP, too", power_asked},
     {"stopped", "acceptance 4: stopped is suspect, not dead; it returns by itself", stopped},
     {"stopped-long", "acceptance 4: a host that acknowledges: stopped for up to 60 s",
      stopped_long},
