@@ -11,11 +11,12 @@
 
 enum { TIMES = 4, FANOUT_MAX = 8 };
 
+/* Few members have few tellers: with one round of TIMES, one of eight would often hear nothing. */
 uint8_t swim_spread_limit(const struct gossip *g)
 {
-    unsigned limit = TIMES;
+    unsigned limit = 2 * TIMES;
 
-    for (uint32_t n = g->count; n >= 10; n /= 10) {
+    for (uint32_t n = g->count; n >= 100; n /= 10) {
         limit += TIMES;
     }
     return (uint8_t)limit;
