@@ -54,7 +54,14 @@ static void ping(struct gossip *g, const struct swim_probe *p)
 
 void swim_probe_start(struct gossip *g, uint32_t slot, bool to_dead)
 {
-    if (g->leaving || slot == SWIM_SELF || find_probe(g, slot) != NULL) {
+    struct swim_probe *begun = find_probe(g, slot);
+
+    if (g->leaving || slot == SWIM_SELF) {
+        return;
+    }
+    if (begun != NULL) {
+        /* A mere PING that is under way becomes the probe, or the round would be lost. */
+        begun->to_dead = begun->to_dead && to_dead;
         return;
     }
     for (unsigned i = 0; i < SWIM_PROBES_MAX; i++) {

@@ -150,6 +150,24 @@ static bool freeze_grid(struct world *w)
     return expect_quiet(w);
 }
 
+/* A node that nobody answers has only one round in 2.5 s to learn that in. */
+static bool cut_off(struct world *w)
+{
+    enum { N = 16 };
+
+    if (!world_mesh(w, N)) {
+        return false;
+    }
+    world_split(w, 1, true);
+    world_run(w, 60000);
+    for (int b = 1; b < N; b++) {
+        EXPECT(w, world_view(w, 0, b) == GOSSIP_DEAD, "alone for 60 s, and still waits for %d", b);
+    }
+    world_split(w, 1, false);
+    EXPECT(w, world_run_until(w, 10000, world_is_one, 0), "healed for 10 s, and not one");
+    return expect_quiet(w);
+}
+
 /* 17 */
 static bool partition(struct world *w)
 {
@@ -264,6 +282,7 @@ const struct scenario scenarios_fault[] = {
     {"loss", "13: loss of 5 to 50 %; no false death up to 20 %", loss},
     {"flip-flop", "15: one-way cuts of one member, 20 s on and off", flip_flop},
     {"freeze-grid", "16: several stop at once; no healthy one is suspected", freeze_grid},
+    {"cut-off", "who is cut off from 15 calls them all dead within 60 s", cut_off},
     {"partition", "17: two halves for up to an hour; one again within 10 s", partition},
     {"lone", "18: one without a network for ten minutes", lone},
     {"meta-storm", "25: all change their words while one dies", meta_storm},
