@@ -175,9 +175,12 @@ static bool power_asked(struct world *w)
         return false;
     }
     world_power_off(w, victim);
-    world_run(w, 1500);
+    int64_t under_way_ms =
+        w->delay_max_ms + 1; /* the first unanswered PING may have left already */
+    world_run(w, 1500 - under_way_ms);
     EXPECT(w, !world_was_buried(w, victim), "silence was judged early");
-    EXPECT(w, world_run_until(w, 2000, is_dead, victim), "off for 3.5 s, and not dead of %d", n);
+    EXPECT(w, world_run_until(w, 2000 + under_way_ms, is_dead, victim),
+           "off for 3.5 s, and not dead of %d", n);
     return expect_only_suspected(w, n, victim, -1) && expect_quiet(w) &&
            vanishes_often(w, n, victim);
 }
