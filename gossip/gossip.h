@@ -86,6 +86,7 @@ struct gossip_meta {
     uint32_t seat;      /* number of its member; 0: none */
     bool member_fails;  /* that keeps ending, or is stopped */
     bool hands_over;    /* it is about to stop: others are to lead what it leads */
+    bool member_learns; /* or is not known to have its vote yet */
     bool log_at_home;   /* though it says that it shares: that is told before the log moves */
 };
 

@@ -18,6 +18,7 @@ enum {
     META_MEMBER_FAILS = 1 << 0, /* of the bits behind the seat */
     META_HANDS_OVER = 1 << 1,
     META_LOG_AT_HOME = 1 << 2,
+    META_MEMBER_LEARNS = 1 << 3,
 };
 
 static bool text_ok(const char *text, size_t max)
@@ -88,10 +89,11 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
                                 m->sync_ms / GOSSIP_SYNC_STEP_MS << META_SYNC_SHIFT));
         fly_put_u32(w, m->seat);
     }
-    if (has_seat(m) && (m->member_fails || m->hands_over || m->log_at_home)) {
-        fly_put_u8(w, (uint8_t)((m->member_fails ? META_MEMBER_FAILS : 0) |
-                                (m->hands_over ? META_HANDS_OVER : 0) |
-                                (m->log_at_home ? META_LOG_AT_HOME : 0)));
+    const int passing =
+        (m->member_fails ? META_MEMBER_FAILS : 0) | (m->hands_over ? META_HANDS_OVER : 0) |
+        (m->log_at_home ? META_LOG_AT_HOME : 0) | (m->member_learns ? META_MEMBER_LEARNS : 0);
+    if (has_seat(m) && passing != 0) {
+        fly_put_u8(w, (uint8_t)passing);
     }
 }
 
@@ -153,6 +155,7 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->member_fails = (bits & META_MEMBER_FAILS) != 0;
         m->hands_over = (bits & META_HANDS_OVER) != 0;
         m->log_at_home = (bits & META_LOG_AT_HOME) != 0;
+        m->member_learns = (bits & META_MEMBER_LEARNS) != 0;
     }
     return packet_meta_ok(m);
 }

@@ -462,6 +462,11 @@ enum fly_status member_create(struct member **out, const struct member_config *c
     m->doors = doors_create(&(struct doors_config){
         .loop = config->loop, .dir = m->folder.fd, .wanted = config->wanted, .user = config->user});
     if (m->seat != 0) {
+        char data[COUNCIL_NAME_SIZE];
+
+        /* without its data it is no copy, unless it turns out to run */
+        council_name(&config->node, m->seat, data);
+        m->ends = folder_has(&m->folder, data) ? 0 : FAILS;
         start(m);
     }
     *out = m;

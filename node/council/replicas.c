@@ -26,6 +26,7 @@ struct replicas_message {
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
     char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
+    char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
     char summary[SEATING_SUMMARY_SIZE];
 };
 
@@ -56,6 +57,8 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     m->replica_pointers[m->pb.n_replicas++] = r;
     if (!up) {
         add_name(m->silent, from->credential.name);
+    } else if (from->meta.member_learns) {
+        add_name(m->unready, from->credential.name);
     }
 }
 
@@ -114,6 +117,10 @@ static void sum_up(struct replicas_message *m)
         (void)snprintf(m->summary, sizeof m->summary,
                        "If one more node with a copy dies, slices wait until one is back%s%s.",
                        m->silent[0] != '\0' ? "; silent: " : "", m->silent);
+    } else if (m->unready[0] != '\0') {
+        (void)snprintf(m->summary, sizeof m->summary,
+                       "If a node dies now, slices may wait: the copy on %s is not ready yet.",
+                       m->unready);
     } else if (m->alone[0] != '\0') {
         (void)snprintf(m->summary, sizeof m->summary,
                        "Some nodes keep their slices alone, which wait if they die: %s.", m->alone);

@@ -160,6 +160,31 @@ static void hear(struct seating *s)
     }
 }
 
+/* As etcd has last listed it. */
+static bool member_learns(const struct seating *s)
+{
+    const uint32_t seat = member_seat(s->member);
+
+    for (size_t i = 0; i < s->member_count; i++) {
+        if (council_is_node(&s->members[i].node, &s->config.node) && s->members[i].seat == seat) {
+            return s->members[i].learns;
+        }
+    }
+    return seat != 0;
+}
+
+/* Who is not the chair lists the members only until its own has a vote. Should it become the chair,
+ * it lists them anew. */
+static void await_vote(struct seating *s, int64_t now_ms)
+{
+    if (!member_learns(s)) {
+        s->listed_ms = INT64_MIN;
+    } else if (s->asks == SEATING_IDLE && now_ms >= s->next_ms &&
+               now_ms >= s->listed_ms + SEATING_STEP_MS) {
+        ask_list(s, now_ms);
+    }
+}
+
 /* A member of an older era is cut off, but keeps its data until the chair unseats it: a rescue may
  * fail, and then this is the copy to go on from. */
 static void know_members(struct seating *s)
@@ -204,6 +229,9 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
         chair_decide(s, now_ms);
     } else {
         hear(s);
+        if (!s->leaves) {
+            await_vote(s, now_ms);
+        }
     }
     /* all know that others may lead the slice here before any can: this node may die at once */
     s->together_ms = !s->together ? 0 : s->together_ms == 0 ? now_ms : s->together_ms;
@@ -225,6 +253,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
 
         meta->may_sit = s->may_sit && (s->unfit_ms == 0 || host_now().boot_ms >= s->unfit_ms);
         meta->member_fails = member_fails(s->member);
+        meta->member_learns = member_learns(s);
         meta->hands_over = s->hands_over;
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);
         meta->seat = member_seat(s->member);

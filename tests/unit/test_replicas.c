@@ -1,0 +1,81 @@
+/* replicas: what people are told that may die, from what three nodes say of themselves. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "node/council/council.h"
+#include "node/council/seating.h"
+
+enum { NODES = 3 };
+
+static struct gossip_member members[NODES];
+static const struct directory directory = {.members = members, .member_count = NODES};
+
+static int three_copies(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        members[i] = (struct gossip_member){
+            .state = GOSSIP_ALIVE,
+            .credential = {.slice_tag = i + 1, .roles = NODE_ROLE_PEER},
+            .meta = {.roles = NODE_ROLE_PEER,
+                     .may_sit = true,
+                     .shares = true,
+                     .slice_count = 1,
+                     .seat = 1U << COUNCIL_ERA_SHIFT | (i + 1)},
+        };
+        (void)snprintf(members[i].credential.name, sizeof members[i].credential.name, "n%u", i + 1);
+    }
+    return 0;
+}
+
+static void expect_summary(const char *expected)
+{
+    char summary[SEATING_SUMMARY_SIZE];
+
+    seating_summary(&directory, summary);
+    assert_string_equal(summary, expected);
+}
+
+static void three_votes_survive_a_death(void **state)
+{
+    (void)state;
+    expect_summary("Any one node may die.");
+}
+
+static void a_learner_is_no_copy(void **state)
+{
+    (void)state;
+    members[1].meta.member_learns = true;
+    expect_summary("If a node dies now, slices may wait: the copy on n2 is not ready yet.");
+}
+
+static void a_member_that_fails_is_no_copy(void **state)
+{
+    (void)state;
+    members[1].meta.member_fails = true;
+    expect_summary("If one more node with a copy dies, slices wait until one is back; silent: n2.");
+}
+
+static void a_log_at_home_has_no_copy(void **state)
+{
+    (void)state;
+    members[2].meta.log_at_home = true;
+    expect_summary("Some nodes keep their slices alone, which wait if they die: n3.");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(three_votes_survive_a_death, three_copies),
+        cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
+        cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
+        cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
