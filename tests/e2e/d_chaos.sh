@@ -366,6 +366,8 @@ for node in "${peers[@]}"; do
     states+=("$(node_state "$node")")
     expect_exit 0 flynode check --state "$(node_state "$node")"
 done
+[ -z "$own" ] || [ "$SECONDS" -le 900 ] ||
+    step "the same, but after 15 minutes: what snapshots have forgotten in order may be called lost"
 call_s=300
 expect_exit 0 fly_audit --complete "${states[@]}" "$tmp"/h/history.*
 expect_json '.findings == 0 and .slices == $slices and .acknowledged >= $n and .running == $running' \
