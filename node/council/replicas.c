@@ -126,7 +126,7 @@ static void sum_up(struct replicas_message *m)
                        "Some nodes keep their slices alone, which wait if they die: %s.", m->alone);
     } else {
         (void)snprintf(m->summary, sizeof m->summary, "Any %s may die.",
-                       all / 2 == 1 ? "one node" : "two nodes");
+                       m->up - 2 <= all / 2 ? "one node" : "two nodes");
     }
 }
 

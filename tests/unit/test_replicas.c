@@ -1,4 +1,4 @@
-/* replicas: what people are told that may die, from what three nodes say of themselves. */
+/* replicas: what people are told that may die, from what nodes say of themselves. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,14 +10,15 @@
 #include "node/council/council.h"
 #include "node/council/seating.h"
 
-enum { NODES = 3 };
+enum { NODES = 5 };
 
 static struct gossip_member members[NODES];
-static const struct directory directory = {.members = members, .member_count = NODES};
+static struct directory directory = {.members = members};
 
 static int three_copies(void **state)
 {
     (void)state;
+    directory.member_count = 3;
     for (uint32_t i = 0; i < NODES; i++) {
         members[i] = (struct gossip_member){
             .state = GOSSIP_ALIVE,
@@ -47,6 +48,17 @@ static void three_votes_survive_a_death(void **state)
     expect_summary("Any one node may die.");
 }
 
+static void only_five_that_are_there_survive_two(void **state)
+{
+    (void)state;
+    directory.member_count = 4;
+    expect_summary("Any one node may die.");
+    directory.member_count = 5;
+    expect_summary("Any two nodes may die.");
+    members[4].state = GOSSIP_DEAD;
+    expect_summary("Any one node may die.");
+}
+
 static void a_learner_is_no_copy(void **state)
 {
     (void)state;
@@ -72,6 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(three_votes_survive_a_death, three_copies),
+        cmocka_unit_test_setup(only_five_that_are_there_survive_two, three_copies),
         cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
