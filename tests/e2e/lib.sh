@@ -261,7 +261,8 @@ ports_of() {
 launch_member() {
     local name=$1
     shift
-    serving_seen[$name]=$(grep -c ' node\.serving ' "$tmp/$name/log" 2>/dev/null) || true
+    : >>"$tmp/$name/log"
+    serving_seen[$name]=$(grep -c ' node\.serving ' "$tmp/$name/log") || true
     setsid flynode run --state "$tmp/$name/state" --rpc "127.0.0.1:${node_port[$name]}" \
         --gossip "127.0.0.1:${node_gossip[$name]}" --pub "127.0.0.1:${node_pub[$name]}" \
         --regions-file "${FLY_REGIONS:-$root/data/regions.csv}" --beacon=off --http off \
