@@ -137,6 +137,19 @@ void node_forget_word(struct node *n, struct rpc_call *call)
 
 /* --- an admin says it --- */
 
+/* Whether the slice's own node serves it or may in a moment: it starts, or stalls. Only one in
+ * quarantine will not, and its note says so. */
+static bool in_use(const struct node *n, uint32_t tag)
+{
+    const struct gossip_member *host = directory_host(&n->directory, tag);
+
+    if (tag == n->tag) {
+        return n->standing_applied != STANDING_QUARANTINED;
+    }
+    return host != NULL && host->state == GOSSIP_ALIVE &&
+           (host->meta.serving || host->meta.note[0] == '\0');
+}
+
 /* The slice that is named, or 0: refused here. */
 static uint32_t read_slice(struct node *n, struct rpc_call *call)
 {
@@ -155,10 +168,8 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
         refuse(call, FLY_NOT_FOUND, "this node knows no such slice", "`flyrpc slice list`");
         return 0;
     }
-    const struct gossip_member *host = directory_host(&n->directory, tag);
-    if (tag == n->tag ? atomic_load(&n->serving) : host != NULL && directory_serves(host)) {
-        refuse(call, FLY_FAILED_PRECONDITION,
-               "the slice is not lost: its owner lives and serves it",
+    if (in_use(n, tag)) {
+        refuse(call, FLY_FAILED_PRECONDITION, "the slice is not lost: its owner lives",
                "destroy its VMs and stop its node first");
         return 0;
     }

@@ -72,7 +72,15 @@ stop_node p2
 wait_for 20 "another to lead $slice" led_by_another p2 "$slice"
 expect_exit 1 launch --key "$key"
 expect_json '.id == $vm and .state == "destroyed"' --arg vm "$vm"
-peer start_member 2
+
+step "a slice whose node is still starting is not lost"
+kill -STOP "${etcd_pid[@]}"
+peer launch_member 2
+FLYRPC_ADDR=127.0.0.1:${node_port[p1]} wait_for "$ready_s" "p1 to hear of p2" members_are stalled p2
+expect_exit 1 flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}"
+expect_text "$err" "its owner lives"
+kill -CONT "${etcd_pid[@]}"
+wait_for "$ready_s" "all to serve" members_are alive p1 p2 p3
 wait_for 20 "p2 to lead $slice" leads p2 "$slice"
 
 step "a slice whose node will not return is forgotten, though another leads it"
