@@ -14,6 +14,19 @@ peer() { # VERB NAME K
     "$1" "$2" --roles peer --machines "$tmp/machines.csv" --share "$3/3"
 }
 
+# serving N - the edge in use follows so many slices
+serving() {
+    flyrpc slice list --json </dev/null | jq -e --argjson n "$1" 'map(select(.state == "serving")) | length == $n' \
+        >/dev/null
+}
+
+# spread N - one more queue, and whether so many slices have one. Slices' ids are random, and with them where a
+# name is at home.
+spread() {
+    expect_exit 0 flyrpc work put "r$RANDOM" --data x
+    flyrpc work stats --json | jq -e --argjson n "$1" '[.[].slice] | unique | length == $n' >/dev/null
+}
+
 step "two peers and two edges"
 cluster_init p1 --region SIN
 peer start_member p1 1
@@ -23,8 +36,11 @@ done
 peer launch_member p2 2
 launch_member e1 --roles edge
 launch_member e2 --roles edge
-use_edges run,read e1
-wait_for "$ready_s" "all to be alive" members_are alive p1 p2 e1 e2
+for name in e2 e1; do
+    use_edges run,read "$name"
+    wait_for "$ready_s" "all to be alive" members_are alive p1 p2 e1 e2
+    wait_for "$ready_s" "$name to follow both slices" serving 2
+done
 
 step "queues are spread over the peers, and each edge serves each queue"
 for i in 0 1 2 3 4 5 6 7 8 9; do
@@ -32,7 +48,8 @@ for i in 0 1 2 3 4 5 6 7 8 9; do
 done
 use_edges run,read e2
 expect_exit 0 flyrpc work stats --json
-expect_json 'length == 10 and ([.[].slice] | unique | length == 2)'
+expect_json 'length == 10'
+wait_for 30 "both slices to have a queue" spread 2
 for i in 0 1 2 3 4 5 6 7 8; do
     expect_exit 0 flyrpc work run "q$i" --once -- cat
 done
@@ -79,6 +96,7 @@ peer start_member p1 1
 sleep 1 # where the queue is its own, it has asked for the copy in vain by now
 peer start_member p2 2
 wait_for 60 "two copies" two_copies
+wait_for "$ready_s" "the edge to follow both again" serving 2
 
 step "a job of a queue whose node is away: try again, and nothing is lost"
 home=$(flyrpc work stats --json | jq -r '.[] | select(.queue == "q9") | .slice')
@@ -101,11 +119,7 @@ for i in 0 1 2 3 4 5 6 7 8 9; do
 done
 cluster_join p3
 peer start_member p3 3
-three_have() {
-    expect_exit 0 flyrpc work put "r$RANDOM" --data x
-    flyrpc work stats --json | jq -e '[.[].slice] | unique | length == 3' >/dev/null
-}
-wait_for 30 "the third slice to have a queue" three_have
+wait_for 30 "the third slice to have a queue" spread 3
 for i in 0 1 2 3 4 5 6 7 8 9; do
     flyrpc work run "q$i" -- cat >>"$tmp/workers" 2>&1 &
 done
