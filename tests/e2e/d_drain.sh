@@ -15,8 +15,9 @@ wait_for 30 "the regions to add up" adds_up "$root/data/machines.csv"
 expect_exit 0 flyrpc members --json
 slice=$(json_get '.[] | select(.name == "b") | .slices[0].slice')
 
-expect_exit 0 flyrpc machines --json
-machines=$(jq -s --arg s "$slice" 'flatten | map(select(.slice == $s)) | length' "$out")
+# As b says: an edge may hear of a new peer's machines a second later than the edge that added them up.
+machines=$(sed -n 's/.* inventory\.applied added=\([0-9]*\) .*/\1/p' "$tmp/b/log")
+[ "$machines" -gt 0 ] || fail "b has no machines"
 
 # there - how many VMs are on b's machines
 there() {
