@@ -109,7 +109,7 @@ int command_say_unheard(const struct command *command, char *const *slices, size
 {
     for (size_t i = 0; i < count; i++) {
         command_say(command,
-                    "not complete: the owner of slice %.15s cannot be asked, its machines "
+                    "not complete: the owner of slice %.15s has not answered, its machines "
                     "are missing here",
                     slices[i]);
     }

@@ -32,14 +32,14 @@ bool catalog_slice_reachable(const struct catalog *c, uint32_t slice)
 
 static bool unheard(const struct slice *s)
 {
-    return s->sums.machines == 0 && s->state.stale_ms == INT64_MAX;
+    return s->sums.machines == 0 && (s->state.stale_ms == INT64_MAX || s->state.changing);
 }
 
 bool catalog_slice_unheard(const struct catalog *c, uint32_t slice)
 {
     const struct slice *s = catalog_slice_find(c, slice);
 
-    return s != NULL && !s->state.placeable && unheard(s);
+    return s != NULL && unheard(s);
 }
 
 uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i)

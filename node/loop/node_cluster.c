@@ -448,7 +448,7 @@ static bool may_be_changing(struct stream *st, const struct gossip_member *owner
         return false;
     }
     if (owner->meta.serving && owner->generation != st->served) {
-        if (st->served != 0) {
+        if (st->served != 0 || !st->follow.asking) {
             follow_moved(&st->follow, now_ms);
         }
         st->served = owner->generation;
