@@ -11,7 +11,7 @@
 #include "node/links/answer.h"
 #include "proto/base/check.h"
 
-enum { NAMES_SIZE = 200 };
+enum { NAMES_SIZE = 200, SOFTWARE_SEATS = 9 << 8 };
 
 struct replicas_message {
     Fly__V1__ReplicasReply pb;
@@ -25,6 +25,7 @@ struct replicas_message {
     size_t led;               /* of those */
     char silent[NAMES_SIZE];  /* nodes with a member that are not heard */
     char without[NAMES_SIZE]; /* nodes that could have none */
+    char old[NAMES_SIZE];     /* nodes whose version has none */
     char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
     char summary[SEATING_SUMMARY_SIZE];
@@ -42,7 +43,7 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     const bool up = seats_lives(from) && !from->meta.member_fails;
 
     if (seats_count(from) && up && !from->meta.may_sit) {
-        add_name(m->without, from->credential.name);
+        add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without, from->credential.name);
     }
     if (from->meta.seat == 0 || council_era(from->meta.seat) != era || from->state == GOSSIP_LEFT ||
         m->pb.n_replicas > COUNCIL_SEATS_MAX) {
@@ -95,12 +96,13 @@ static void sum_up(struct replicas_message *m)
         (void)snprintf(m->summary, sizeof m->summary,
                        "Each node keeps its slice alone: if it dies, its VMs cannot be asked until "
                        "it is back.");
-        if (m->pb.n_slices >= COUNCIL_LEAST && m->without[0] != '\0') {
+        if (m->pb.n_slices >= COUNCIL_LEAST && (m->old[0] != '\0' || m->without[0] != '\0')) {
             const size_t used = strlen(m->summary);
-            (void)snprintf(
-                m->summary + used, sizeof m->summary - used,
-                " Three nodes with etcd keep copies for each other: apt install etcd-server on %s.",
-                m->without);
+            const bool old = m->old[0] != '\0';
+            (void)snprintf(m->summary + used, sizeof m->summary - used,
+                           " Three nodes with etcd keep copies for each other: %s on %s.",
+                           old ? "upgrade flynode" : "apt install etcd-server",
+                           old ? m->old : m->without);
         }
     } else if (all == 0 && m->led > 0) {
         (void)snprintf(m->summary, sizeof m->summary,

@@ -24,6 +24,7 @@ static int three_copies(void **state)
             .state = GOSSIP_ALIVE,
             .credential = {.slice_tag = i + 1, .roles = NODE_ROLE_PEER},
             .meta = {.roles = NODE_ROLE_PEER,
+                     .software = 9 << 8,
                      .may_sit = true,
                      .shares = true,
                      .slice_count = 1,
@@ -80,6 +81,23 @@ static void a_log_at_home_has_no_copy(void **state)
     expect_summary("Some nodes keep their slices alone, which wait if they die: n3.");
 }
 
+static void what_a_node_lacks_for_a_copy_is_named(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        members[i].meta.shares = false;
+        members[i].meta.seat = 0;
+    }
+    members[2].meta.may_sit = false;
+    expect_summary(
+        "Each node keeps its slice alone: if it dies, its VMs cannot be asked until it is back. "
+        "Three nodes with etcd keep copies for each other: apt install etcd-server on n3.");
+    members[2].meta.software = 8 << 8;
+    expect_summary(
+        "Each node keeps its slice alone: if it dies, its VMs cannot be asked until it is back. "
+        "Three nodes with etcd keep copies for each other: upgrade flynode on n3.");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -88,6 +106,7 @@ int main(void)
         cmocka_unit_test_setup(a_learner_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_member_that_fails_is_no_copy, three_copies),
         cmocka_unit_test_setup(a_log_at_home_has_no_copy, three_copies),
+        cmocka_unit_test_setup(what_a_node_lacks_for_a_copy_is_named, three_copies),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
