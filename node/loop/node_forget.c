@@ -137,8 +137,8 @@ void node_forget_word(struct node *n, struct rpc_call *call)
 
 /* --- an admin says it --- */
 
-/* Whether the slice's own node serves it or may in a moment: it starts, or stalls. Only one in
- * quarantine will not, and its note says so. */
+/* Whether the slice's own node serves it or may in a moment: it starts, stalls or is suspect.
+ * Only one in quarantine will not: no other note begins with the slice. */
 static bool in_use(const struct node *n, uint32_t tag)
 {
     const struct gossip_member *host = directory_host(&n->directory, tag);
@@ -146,8 +146,8 @@ static bool in_use(const struct node *n, uint32_t tag)
     if (tag == n->tag) {
         return n->standing_applied != STANDING_QUARANTINED;
     }
-    return host != NULL && host->state == GOSSIP_ALIVE &&
-           (host->meta.serving || host->meta.note[0] == '\0');
+    return host != NULL && (host->state == GOSSIP_ALIVE || host->state == GOSSIP_SUSPECT) &&
+           (host->meta.serving || strncmp(host->meta.note, "slice ", strlen("slice ")) != 0);
 }
 
 /* The slice that is named, or 0: refused here. */

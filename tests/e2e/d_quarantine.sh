@@ -184,6 +184,11 @@ peer launch_member p2 2
 wait_for "$ready_s" "the log to say so" log_says p2 slice.quarantined
 log_says p2 slice.loss_word_void || fail "the word of another log counts"
 log_says p2 slice.loss_accepted && fail "a loss was accepted that nobody spoke of"
+
+step "a slice in quarantine can be declared lost while its node lives"
+use_edges read,admin p1
+wait_for 30 "p1 to know" slice_state quarantined
+expect_exit 0 flyrpc slice forget "$slice" --yes
 for name in p2 e1 p1; do
     stop_node "$name"
 done
