@@ -191,5 +191,9 @@ uint32_t catalog_choose(const struct catalog *c, const char *region, uint32_t co
 uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32_t cores,
                              uint64_t memory_bytes, bool least, uint32_t home, struct fly_rng *rng,
                              uint32_t *out, uint32_t count);
+/* Puts behind the `chosen` slices in `out` the others that have machines in the region and are
+ * heard, full or cordoned as they seem. Returns how many `out` has then, at most `max`. */
+uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_t *out,
+                            uint32_t chosen, uint32_t max);
 
 #endif

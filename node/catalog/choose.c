@@ -327,3 +327,23 @@ uint32_t catalog_choose_best(const struct catalog *c, const char *region, uint32
     }
     return chosen;
 }
+
+uint32_t catalog_add_others(const struct catalog *c, const char *region, uint32_t *out,
+                            uint32_t chosen, uint32_t max)
+{
+    uint32_t place = catalog_region_place(c, region);
+    uint32_t count = chosen;
+
+    for (uint32_t i = place < c->region_count ? c->region_shards[place] : CATALOG_NONE;
+         i != CATALOG_NONE && count < max; i = c->shards[i].region_next) {
+        const struct slice *s = &c->slices[c->shards[i].slice];
+        uint32_t at = 0;
+        while (at < chosen && out[at] != s->tag) {
+            at++;
+        }
+        if (at == chosen && slice_trust(s) == LIVE) {
+            out[count++] = s->tag;
+        }
+    }
+    return count;
+}

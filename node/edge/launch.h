@@ -87,6 +87,7 @@ struct launch_region {
     /* Slices to try after home, in order, by the catalog; home itself is skipped. */
     uint32_t candidates[LAUNCH_CANDIDATES_MAX];
     uint32_t candidate_count;
+    uint32_t unlikely_count; /* the last so many of them seem to have no room */
 };
 
 struct launch_spec {

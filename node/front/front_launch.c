@@ -362,10 +362,21 @@ static void choose_slices(struct front *f, const struct launch_spec *spec,
                                   region->candidates, max);
 }
 
+/* The catalog lags behind a destroy or an uncordon that has been answered, so the other slices are
+ * asked before a region counts as full: a few for the whole launch, whose calls are bounded. */
 void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
+    uint32_t left = LAUNCH_CANDIDATES_MAX;
+
     for (uint32_t i = 0; i < spec->region_count; i++) {
-        choose_slices(f, spec, &spec->regions[i]);
+        struct launch_region *r = &spec->regions[i];
+        choose_slices(f, spec, r);
+        const uint32_t likely = r->candidate_count;
+        r->candidate_count = catalog_add_others(
+            f->config.catalog, r->code, r->candidates, likely,
+            likely + left < LAUNCH_CANDIDATES_MAX ? likely + left : LAUNCH_CANDIDATES_MAX);
+        r->unlikely_count = r->candidate_count - likely;
+        left -= r->unlikely_count;
     }
 }
 

@@ -65,8 +65,9 @@ static void turn_candidates(struct launch_spec *spec, uint32_t by)
     for (uint32_t i = 0; i < spec->region_count; i++) {
         struct launch_region *region = &spec->regions[i];
         const struct launch_region old = *region;
-        for (uint32_t k = 0; k < old.candidate_count; k++) {
-            region->candidates[k] = old.candidates[(k + by) % old.candidate_count];
+        const uint32_t likely = old.candidate_count - old.unlikely_count;
+        for (uint32_t k = 0; k < likely; k++) {
+            region->candidates[k] = old.candidates[(k + by) % likely];
         }
     }
 }

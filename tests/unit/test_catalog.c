@@ -174,6 +174,13 @@ static void test_choice(void **state)
         assert_in_range(seen[slice], 1800, 2200);
     }
     assert_int_equal(catalog_choose(c, "NRT", 1, 1, &rng, (uint32_t[2]){0}, 2), 0);
+
+    uint32_t asked[8] = {1, 2, 3};
+    assert_int_equal(catalog_add_others(c, "NRT", asked, 3, 8), 3);
+    assert_int_equal(catalog_add_others(c, "SIN", asked, 3, 4), 4);
+    catalog_set_slice(c, 4, &(struct catalog_slice_state){.placeable = true, .doubtful = true});
+    assert_int_equal(catalog_add_others(c, "SIN", asked, 3, 8), 4);
+    assert_int_equal(asked[3], 5);
     free(memory);
 }
 
