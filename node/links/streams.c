@@ -18,6 +18,7 @@ struct streams {
     struct hearsay *hearsay; /* NULL: there are no others (dev) */
     struct stream *slots[STREAMS_MAX];
     uint32_t count;
+    uint32_t answers;
     uint64_t refused;
     int64_t now_ms; /* of the call under way: for the callbacks of follow */
 };
@@ -58,6 +59,11 @@ void streams_destroy(struct streams *s)
 uint32_t streams_count(const struct streams *s)
 {
     return s->count;
+}
+
+uint32_t streams_version(const struct streams *s)
+{
+    return s->count + s->answers;
 }
 
 struct stream *streams_at(struct streams *s, uint32_t i)
@@ -326,6 +332,7 @@ static void replay_done(void *user, uint64_t context, struct rpc_reply *reply)
     struct fly_error error;
 
     st->asking = false;
+    s->answers++;
     if (st->forgotten) { /* since it was asked */
         rpc_reply_fini(reply);
         return;
@@ -386,6 +393,7 @@ static void machines_done(void *user, uint64_t context, struct rpc_reply *reply)
     const Fly__V1__MachinesReply *r = (const Fly__V1__MachinesReply *)reply->message;
 
     st->asking = false;
+    s->answers++;
     if (reply->status != FLY_OK || st->forgotten) {
         follow_failed(&st->follow, st->question, s->now_ms);
         st->asked_incarnation = 0;

@@ -108,6 +108,8 @@ enum fly_status streams_snapshot_put(struct streams *s, uint32_t tag,
 void streams_snapshot_end(struct streams *s, uint32_t tag, uint64_t incarnation, uint64_t seq);
 
 uint32_t streams_count(const struct streams *s);
+/* Moves on when a slice is added, and when an owner that was asked has answered. */
+uint32_t streams_version(const struct streams *s);
 struct stream *streams_at(struct streams *s, uint32_t i);
 struct stream *streams_find(struct streams *s, uint32_t tag);
 /* The ring begins anew behind event `last` of this log. */

@@ -625,9 +625,9 @@ void node_cluster_turn(struct node *n, struct owner_now now)
     }
     publish_all(n, now);
     node_forget_turn(n, now.boot_ms);
-    /* a slice that somebody told of may have any machine, from the first call on */
-    if (now.boot_ms >= n->look_ms || n->slices_judged != streams_count(n->streams)) {
-        n->slices_judged = streams_count(n->streams);
+    /* a slice that somebody told of may have any machine, until its owner has answered */
+    if (now.boot_ms >= n->look_ms || n->streams_judged != streams_version(n->streams)) {
+        n->streams_judged = streams_version(n->streams);
         n->look_ms = now.boot_ms + LOOK_MS - node_into_round_ms(now, LOOK_MS);
         judge_slices(n, now);
         node_standby_look(n, now.boot_ms);

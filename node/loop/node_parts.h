@@ -212,7 +212,7 @@ struct node {
     struct peers *peers;
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
-    uint32_t slices_judged;        /* so many slices stood in the last look */
+    uint32_t streams_judged;       /* their version at the last look */
     struct admitting *admitting;   /* NULL: this node admits nobody */
     struct renewing *renewing;     /* NULL in dev */
     struct duplicate duplicate;
