@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -73,7 +74,9 @@ static bool open_pipes(struct exec_pipes *pipes, int theirs[static ENDS_MAX])
         }
         *ours[i] = ends[i == 0 ? 1 : 0];
         theirs[i] = ends[i == 0 ? 0 : 1];
-        if (fcntl(*ours[i], F_SETFL, O_NONBLOCK) != 0) {
+        /* Programs open /dev/stderr anew, as a user of their VM; a pipe has no other name. */
+        if (fcntl(*ours[i], F_SETFL, O_NONBLOCK) != 0 ||
+            fchmod(theirs[i], i == 0 ? 0644 : 0622) != 0) {
             return false;
         }
     }

@@ -43,6 +43,10 @@ expect_text "$err" "No such file"
 expect_exit 3 flyrpc exec --json "$vm" -- sh -c 'exit 3'
 expect_equal "$(cat "$err")" '{"exit_code":3}'
 
+step "its input and output can be opened by their names"
+echo words | flyrpc exec "$vm" -- sh -ec 'cat /dev/stdin >/dev/stdout; echo more >/dev/stderr' >"$out" 2>"$err"
+expect_equal "$(cat "$out" "$err")" $'words\nmore'
+
 step "50 MB go in and come out as they are"
 head -c 50000000 /dev/urandom >"$tmp/blob"
 flyrpc exec "$vm" -- sh -c 'cat >/data/blob' <"$tmp/blob" || fail "cat ended with $?"
