@@ -6,11 +6,17 @@
 
 #include "client/lib/running.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/clock.h"
 #include "proto/wire/failover.h"
 #include "proto/wire/token.h"
 #include "proto/wire/token_chain.h"
 
-enum { PAGE_SIZE = 1000, RESTARTS_MAX = 3 /* without ever being well */ };
+enum {
+    PAGE_SIZE = 1000,
+    RESTARTS_MAX = 3, /* without ever being well */
+    LINGER_MS = 5000, /* for the edge to hear that copies have ended */
+    LINGER_PAUSE_MS = 5,
+};
 
 enum rollout_state deploy_state(const Fly__V1__Vm *vm)
 {
@@ -163,6 +169,20 @@ int deploy_copies_end_one(struct command *command, const char *id)
     return code;
 }
 
+/* The edge still sends requests to this copy. */
+static bool lingers(struct command *command, const char *id)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.vm = (char *)(uintptr_t)id;
+    const bool told = command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK;
+    const Fly__V1__Vm *vm = told ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
+    const bool does = vm != NULL && vm->url_lingers;
+    rpc_reply_fini(&reply);
+    return does;
+}
+
 int deploy_copies_end(struct deploy_copies *found, struct command *command)
 {
     int code = EXIT_DONE;
@@ -171,6 +191,12 @@ int deploy_copies_end(struct deploy_copies *found, struct command *command)
         if (found->copies[i].ends) {
             const int ended = deploy_copies_end_one(command, found->copies[i].id);
             code = ended != EXIT_DONE ? ended : code;
+        }
+    }
+    const int64_t until_ms = fly_clock_boot_ms() + LINGER_MS;
+    for (size_t i = 0; i < found->count && code == EXIT_DONE; i++) {
+        while (found->copies[i].ends && fly_clock_boot_ms() < until_ms &&
+               lingers(command, found->copies[i].id) && session_pause(LINGER_PAUSE_MS)) {
         }
     }
     return code;

@@ -36,7 +36,8 @@ int deploy_copies_find(struct deploy_copies *found, struct command *command, con
 /* Where a browser finds what runs in a copy: by name if it can; "": nowhere. */
 enum { DEPLOY_ADDRESS_SIZE = 256 };
 void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE]);
-/* Ends those that are marked. EXIT_DONE, or the last failure's code after it was shown. */
+/* Ends those that are marked, and waits until the edge sends them no requests. EXIT_DONE, or the
+ * last failure's code after it was shown. */
 int deploy_copies_end(struct deploy_copies *found, struct command *command);
 int deploy_copies_end_one(struct command *command, const char *id);
 

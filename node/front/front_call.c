@@ -97,6 +97,7 @@ void front_vm_fill_place(const struct front *f, struct vm_message *m, const stru
     m->pb.url = place->url;
     m->pb.url_lack = place->lack;
     m->pb.url_waits = place->waits;
+    m->pb.url_lingers = place->lingers;
 }
 
 void front_refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,

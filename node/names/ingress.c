@@ -228,7 +228,12 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
     bool runs = vm->state == VM_CREATING || vm->state == VM_STARTED;
 
     *out = (struct ingress_place){.url = ""};
-    if (i == NULL || !i->config.haproxy.names.on || !runs || vm->seen.port == 0) {
+    if (i == NULL || !i->config.haproxy.names.on) {
+        return;
+    }
+    const enum haproxy_state state = haproxy_state(i->haproxy);
+    if (!runs || vm->seen.port == 0) {
+        out->lingers = !runs && state == HAPROXY_SERVES && haproxy_serves(i->haproxy, vm->id);
         return;
     }
     const struct config_names *names = &i->config.haproxy.names;
@@ -245,7 +250,6 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
                        i->config.node, address);
         return;
     }
-    const enum haproxy_state state = haproxy_state(i->haproxy);
     switch (state) {
     case HAPROXY_MISSING:
         (void)snprintf(out->lack, sizeof out->lack, "HAProxy is missing on %s: apt install haproxy",

@@ -47,6 +47,7 @@ struct ingress_place {
     char url[256];  /* "": it does not */
     bool waits;     /* it will in a moment */
     char lack[256]; /* then, what a person can do about it; "": nothing is amiss */
+    bool lingers;   /* it has ended, and is still found for a moment */
 };
 void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out);
 

@@ -38,6 +38,13 @@ says site "the second"
 expect_exit 0 flyrpc apps --json
 expect_json '. == [{name: "site", release: 2, copies: 1, well: 1, state: "running", url: $url}]' \
     --arg url "http://site.localhost:$names/"
+
+step "when a deploy has returned, the release before gets no request"
+for round in 1 2 3 4 5; do
+    echo "round $round" | file site/index.html
+    deploy site
+    expect_equal "$(curl -sS -m 20 -H "Host: site.localhost" "http://$at/?[1-4]" | sort -u)" "round $round"
+done
 ends site
 expect_exit 1 flyrpc apps destroy site
 
