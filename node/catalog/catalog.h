@@ -170,6 +170,8 @@ uint32_t catalog_region_unreachable(const struct catalog *c, uint32_t i);
 /* Of any region, known or not. O(machines of the region + slices): for refusals only. */
 struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *region,
                                           uint32_t cores, uint64_t memory_bytes);
+/* Its status is operational or degraded. */
+bool catalog_region_open(const struct catalog_region *region);
 /* The region nearest to this one that is open and where some machine seems to have room for the
  * spec; NULL: none. O(regions + shards). */
 const struct catalog_region *catalog_nearest_fit(const struct catalog *c, const char *region,

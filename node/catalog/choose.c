@@ -94,10 +94,10 @@ struct catalog_sizes catalog_region_sizes(const struct catalog *c, const char *r
     return out;
 }
 
-/* Its status is operational or degraded. A word for people, by this node's own file: hints leave
- * other regions out, but who names one is placed there. What may not be placed on is told of
- * machines: a key that has its VM already must be answered with it, so an edge cannot refuse. */
-static bool region_open(const struct catalog_region *region)
+/* A word for people, by this node's own file: hints leave other regions out, but who names one is
+ * placed there. What may not be placed on is told of machines: a key that has its VM already must
+ * be answered with it, so an edge cannot refuse. */
+bool catalog_region_open(const struct catalog_region *region)
 {
     return strcmp(region->status, "maintenance") != 0 && strcmp(region->status, "offline") != 0;
 }
@@ -198,7 +198,7 @@ uint32_t catalog_near(const struct catalog *c, const char *region, uint32_t core
         while (at > 0 && from != NULL && distance(from, r) < distance(from, out[at - 1])) {
             at--;
         }
-        if (at == max || r == from || r->cores_free < cores || !region_open(r) ||
+        if (at == max || r == from || r->cores_free < cores || !catalog_region_open(r) ||
             !region_fits(c, i, cores, memory_bytes)) {
             continue;
         }

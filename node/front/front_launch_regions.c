@@ -7,7 +7,7 @@
 #include "node/front/front_parts.h"
 #include "proto/base/bytes.h"
 
-enum { NEAR_MAX = 64 };
+enum { NEAR_MAX = 64, UNLIKELY_MAX = 4 };
 
 /* Each region once, as many as there is room for. */
 static void add(struct launch_spec *spec, const char *code)
@@ -22,11 +22,28 @@ static void add(struct launch_spec *spec, const char *code)
     }
 }
 
+/* Regions that seem full, since the catalog lags behind a destroy: a few, for calls are bounded. */
+static void add_unlikely(const struct front *f, struct launch_spec *spec)
+{
+    const struct catalog *c = f->config.catalog;
+    const uint32_t max = spec->region_count + UNLIKELY_MAX;
+
+    for (uint32_t i = 0; i < catalog_region_count(c) && spec->region_count < max; i++) {
+        const struct catalog_region *r = catalog_region_at(c, i);
+        if (r->cores_total >= spec->cores && r->memory_total_bytes >= spec->memory_bytes &&
+            catalog_region_open(r) &&
+            (!workload_given(&spec->workload) || front_has_host(f, r->code))) {
+            add(spec, r->code);
+        }
+    }
+}
+
 /* Every region: that of the key's home first, where one call is enough, then the nearest ones. */
 static void add_any(const struct front *f, struct launch_spec *spec)
 {
     const struct catalog *c = f->config.catalog;
     const bool runs = workload_given(&spec->workload);
+    const uint32_t named = spec->region_count;
     const struct catalog_region *near[NEAR_MAX];
     const struct catalog_region *home = catalog_slice_fits(
         c, key_home(&spec->key, f->config.root_tag), spec->cores, spec->memory_bytes);
@@ -43,6 +60,9 @@ static void add_any(const struct front *f, struct launch_spec *spec)
         if (!runs || front_has_host(f, near[i]->code)) {
             add(spec, near[i]->code);
         }
+    }
+    if (spec->region_count == named) {
+        add_unlikely(f, spec);
     }
     for (uint32_t i = 0; spec->region_count == 0 && i < catalog_region_count(c); i++) {
         if (catalog_region_at(c, i)->machines > 0) { /* full as it seems; the key may have its VM */

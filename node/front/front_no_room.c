@@ -234,9 +234,10 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
     enum why end = OF_NO_MACHINES;
 
     for (uint32_t i = 0; i <= l->result.region; i++) {
-        enum why why = OF_SIZE;
-        const char *said = workload_given(&l->spec.workload) ? host_words(f, l, i, &why)
-                                                             : room_words(f, l, i, &why);
+        enum why why = OF_VMS;
+        const char *said = l->result.full[i].apart ? "has room only beside a VM of --not-with"
+                           : workload_given(&l->spec.workload) ? host_words(f, l, i, &why)
+                                                               : room_words(f, l, i, &why);
         met[why] = true;
         size += (size_t)snprintf(words + size, sizeof words - size, "%s%s %s", i > 0 ? ", " : "",
                                  l->spec.regions[i].code, said);
