@@ -68,6 +68,14 @@ use_edges "$all" e1
 expect_exit 1 flyrpc slice forget "$slice" --yes
 expect_text "$err" "p1"
 
+step "nor while it stands still and is suspect"
+use_edges "$all" p1
+freeze p3
+wait_for 30 "p3 to be suspect" members_are suspect p3
+expect_exit 1 flyrpc slice forget "$slice" --yes
+expect_text "$err" "not lost"
+use_edges "$all" e1
+
 step "p3 dies; a list waits for it, a launch with a key at home there does not know"
 kill9_node p3
 wait_for 30 "p3 to be dead" members_are dead p3
