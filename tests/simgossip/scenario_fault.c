@@ -70,7 +70,18 @@ static bool buddy(struct world *w)
     return expect_only_buried(w, n, -1, -1);
 }
 
-/* 13 */
+static bool is_dead_but_for_one(struct world *w, int identity)
+{
+    int unsure = 0;
+
+    for (int p = 0; p < w->count; p++) {
+        unsure += w->processes[p].up && world_view(w, p, identity) != GOSSIP_DEAD;
+    }
+    return unsure <= 1;
+}
+
+/* 13. Where every other packet is lost, a member may never hear a second witness, and then it takes
+ * its own word only after a minute. */
 static bool loss(struct world *w)
 {
     static const int rates[] = {50, 100, 200, 500};
@@ -91,7 +102,9 @@ static bool loss(struct world *w)
         return false;
     }
     world_power_off(w, 3);
-    EXPECT(w, world_run_until(w, rate <= 200 ? 12000 : 40000, is_dead, 3),
+    EXPECT(w, rate <= 200 || world_run_until(w, 40000, is_dead_but_for_one, 3),
+           "at a loss of %d a dead host is not dead for most", rate);
+    EXPECT(w, world_run_until(w, rate <= 200 ? 12000 : 70000, is_dead, 3),
            "at a loss of %d a dead host is not dead", rate);
     return rate > 200 || expect_only_buried(w, n, 3, -1);
 }
