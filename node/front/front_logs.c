@@ -142,7 +142,7 @@ static void ask(struct front *f, struct log_reader *r)
     struct fly_error error;
     bool here = front_is_here(f, r->next.vm);
 
-    r->next.wait = r->follow && r->next.last_lines == 0;
+    r->next.wait = r->follow;
     if (here && front_runs_program(f, r->next.vm, &error)) {
         log_pages_ask(f->config.logs, &r->next, on_page, f, r->id);
     } else if (here) {

@@ -185,7 +185,7 @@ static void on_time(uv_timer_t *timer)
 
     if (page->fd < 0 && fly_clock_boot_ms() < page->until_ms) {
         dial(page);
-    } else if (page->want.wait) {
+    } else if (page->want.wait && page->starts == NULL) {
         finish(page, NULL);
     } else {
         finish_unavailable(page, "the VM's keeper does not answer");

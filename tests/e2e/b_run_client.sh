@@ -3,7 +3,9 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-start_node a --host --region SIN
+free_port
+http=127.0.0.1:$port
+start_node a --host --region SIN --http "$http"
 use a launch,run,read,destroy,watch
 small=(--region SIN --memory 100MB --cores 1)
 serve=(python3 -u -m http.server --bind 127.0.0.1 8080)
@@ -51,6 +53,18 @@ expect_exit 0 flyrpc logs "$id" --since "$next" --json
 jq -se --argjson next "$next" 'all(.next > $next)' "$out" >/dev/null || fail "it shows again what was before $next"
 expect_exit 0 flyrpc logs "$id" --since 1h
 expect_text "$out" "GET / HTTP"
+
+step "who follows the last lines, as the page does, waits for a keeper that does not listen yet"
+ctl=$(vms_of a)/$id/ctl
+mv "$ctl" "$ctl.away" || fail "its keeper has no socket"
+curl -sN -D "$tmp/head" -H "Authorization: Bearer $FLYRPC_TOKEN" "http://$http/v1/vms/$id/logs?follow=true&lines=9" \
+    >"$tmp/lines" &
+follower=$!
+wait_for 30 "the answer's head" test -s "$tmp/head"
+mv "$ctl.away" "$ctl"
+expect_text "$tmp/head" "200 OK"
+wait_for 30 "its lines" grep -q "GET / HTTP" "$tmp/lines"
+kill "$follower"
 
 step "a log that is followed ends with its token"
 FLYRPC_TOKEN=$(token_of a run 2s) expect_exit 77 flyrpc logs "$id" --follow
