@@ -40,6 +40,8 @@ class Vms {
   #launched: Vm | null = null
   /** Destroyed while a list was under way: it may still name them. */
   #gone = new Set<string>()
+  /** States that the stream told while a list was under way: it may have older ones. */
+  #told = new Map<string, Vm['state']>()
   #seen = new Map<string, number>()
   #timer = 0
   #publishTimer = 0
@@ -97,6 +99,9 @@ class Vms {
 
   #apply(change: Change): boolean {
     const known = this.#byId.get(change.vm)
+    if (this.#busy && change.type === 'vm_changed') {
+      this.#told.set(change.vm, change.state)
+    }
     if (change.type === 'vm_started' || (change.type === 'vm_changed' && known !== undefined)) {
       this.put({
         id: change.vm,
@@ -243,7 +248,7 @@ class Vms {
       const listed = new Map<string, Vm>()
       for (const vm of page.vms) {
         if (!this.#gone.has(vm.id) && vm.state !== 'destroyed') {
-          listed.set(vm.id, vm)
+          listed.set(vm.id, { ...vm, state: this.#told.get(vm.id) ?? vm.state })
         }
       }
       // started while the list was under way, and not yet in it; and what slices that did not
@@ -267,6 +272,7 @@ class Vms {
       }
     } finally {
       this.#busy = false
+      this.#told.clear()
     }
     if (this.#again && this.watched) {
       this.refresh(this.error === null ? GAP_MS : AGAIN_MS * 2)
