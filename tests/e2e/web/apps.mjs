@@ -3,7 +3,7 @@
  * one's code, and the command DASH_COMMIT changes that. With SHOTS pictures go there.
  */
 import { execFileSync } from 'node:child_process'
-import { browser, check, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
+import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
 
 let now = ''
 function step(words) {
@@ -96,8 +96,7 @@ try {
   check(one.outside.length === 0, `requests to others: ${one.outside.join(' ')}`)
   step('done')
 } catch (error) {
-  console.error(`while: ${now}\n${error.stack}`)
-  process.exitCode = 1
+  await failed(chrome, now, error)
 } finally {
   await chrome.close()
 }

@@ -85,6 +85,16 @@ export async function axe(one) {
   }
 }
 
+/** Fails the script, with what its pages show and have complained of. */
+export async function failed(chrome, step, error) {
+  console.error(`while: ${step}\n${error.stack}`)
+  process.exitCode = 1
+  for (const one of chrome.contexts().flatMap((context) => context.pages())) {
+    const shown = await one.innerText('body', { timeout: 5000 }).catch(String)
+    console.error(`${one.url()} complained of [${one.wrong ?? ''}] and shows: ${shown.replace(/\s+/g, ' ')}`)
+  }
+}
+
 export function check(condition, words) {
   if (!condition) {
     throw new Error(words)

@@ -2,7 +2,7 @@
  * run - what a person does with programs in VMs on a phone's screen, with nothing but the keyboard.
  * DASH_VM failed once, answers HTTP and prints each request; in DASH_EMPTY nothing runs. With SHOTS pictures go there.
  */
-import { browser, check, lookAt, page, pressAt, signIn, until, url } from './lib.mjs'
+import { browser, check, failed, lookAt, page, pressAt, signIn, until, url } from './lib.mjs'
 
 const vm = process.env.DASH_VM
 const GONE_MS = 150_000 // a useless machine lives for a minute after its first visitor
@@ -97,8 +97,7 @@ try {
   check(outside.length === 0, `requests to others: ${outside.join(' ')}`)
   step('done')
 } catch (error) {
-  console.error(`while: ${now}\n${error.stack}`)
-  process.exitCode = 1
+  await failed(chrome, now, error)
 } finally {
   await chrome.close()
 }

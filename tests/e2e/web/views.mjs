@@ -2,7 +2,7 @@
  * views - every view at 200 % of a small screen, where nothing may be wider than that, with reduced motion,
  * in both colours through axe; how a machine is added; and that signing in says who one is and leads back.
  */
-import { axe, browser, check, page, signIn, tabTo, token, url } from './lib.mjs'
+import { axe, browser, check, failed, page, signIn, tabTo, token, url } from './lib.mjs'
 
 const chrome = await browser()
 let now = ''
@@ -79,8 +79,7 @@ try {
   await one.locator('#token-error', { hasText: 'used already' }).waitFor()
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
 } catch (error) {
-  console.error(`while: ${now}\n${error.stack}`)
-  process.exitCode = 1
+  await failed(chrome, now, error)
 } finally {
   await chrome.close()
 }
