@@ -145,7 +145,7 @@ bool catalog_slice_read(const struct catalog *c, uint32_t slice, struct catalog_
 /* By what was set last a living member leads the slice, serves, and was heard of lately. A slice
  * that is not in here has nobody who could be asked. */
 bool catalog_slice_reachable(const struct catalog *c, uint32_t slice);
-/* None of its machines is known here, and its owner has not said that it has none. */
+/* Its machines are still on their way here, or none is known and its owner has not said so. */
 bool catalog_slice_unheard(const struct catalog *c, uint32_t slice);
 /* Wall time of the slice's founding; 0: not known. */
 int64_t catalog_slice_founded_ms(const struct catalog *c, uint32_t slice);

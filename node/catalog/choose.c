@@ -32,7 +32,9 @@ bool catalog_slice_reachable(const struct catalog *c, uint32_t slice)
 
 static bool unheard(const struct slice *s)
 {
-    return s->sums.machines == 0 && (s->state.stale_ms == INT64_MAX || s->state.changing);
+    const bool never = s->state.stale_ms == INT64_MAX;
+
+    return s->sums.machines == 0 ? never || s->state.changing : never && s->state.changing;
 }
 
 bool catalog_slice_unheard(const struct catalog *c, uint32_t slice)

@@ -593,7 +593,9 @@ static void test_never_heard(void **state)
     assert_int_equal(catalog_region_sizes(c, "SIN", 33, 1).silent, 5);
     assert_true(catalog_region_sizes(c, "nowhere", 1, 1).changing);
     assert_false(catalog_slice_unheard(c, 5));
-    catalog_drop_slice(c, 5); /* declared lost */
+    catalog_set_slice(c, 5, &(struct catalog_slice_state){.changing = true, .stale_ms = INT64_MAX});
+    assert_true(catalog_slice_unheard(c, 5)); /* only the first page of its machines has come */
+    catalog_drop_slice(c, 5);                 /* declared lost */
     assert_int_equal(catalog_region_sizes(c, "SIN", 1, 1).machines, 0);
     catalog_set_slice(c, 6, &state_of); /* a new peer, last heard before it had its machines */
     assert_true(catalog_slice_unheard(c, 6));
