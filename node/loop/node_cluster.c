@@ -11,6 +11,7 @@
 
 #include "gossip/packet.h"
 #include "node/links/answer.h"
+#include "node/links/hearsay.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -436,6 +437,9 @@ void node_members(struct node *n, struct owner_now now)
     ingress_members(n->ingress);
     if (settled) {
         streams_ask_others(n->streams, now.boot_ms);
+        if (n->await_until_ms == 0) {
+            n->await_until_ms = now.boot_ms + HEARSAY_WAIT_MS;
+        }
     }
     n->look_ms = now.boot_ms;
 }
@@ -612,6 +616,20 @@ static void bound_slice(struct node *n)
     }
 }
 
+bool node_knows_cluster(const struct node *n, int64_t now_ms)
+{
+    bool awaits = n->phase == STARTING;
+
+    for (uint32_t i = 0; i < streams_count(n->streams) && now_ms < n->await_until_ms; i++) {
+        const struct stream *st = streams_at(n->streams, i);
+        const struct gossip_member *owner = directory_owner(&n->directory, st->tag);
+        awaits |= !stream_told(st) && !st->forgotten && owner != NULL &&
+                  owner->state == GOSSIP_ALIVE &&
+                  (owner->meta.serving || owner->meta.note[0] == '\0');
+    }
+    return streams_complete(n->streams) && (!awaits || now_ms >= n->await_until_ms);
+}
+
 void node_cluster_turn(struct node *n, struct owner_now now)
 {
     atomic_fetch_add(&n->beat, 1);
@@ -620,9 +638,6 @@ void node_cluster_turn(struct node *n, struct owner_now now)
         return;
     }
     streams_tick(n->streams, now.boot_ms);
-    if (streams_complete(n->streams)) {
-        front_open(n->front);
-    }
     publish_all(n, now);
     node_forget_turn(n, now.boot_ms);
     /* a slice that somebody told of may have any machine, until its owner has answered */

@@ -52,9 +52,6 @@ static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
-    if (n->run == NULL) {
-        front_open(n->front); /* `dev` is all the cluster there is */
-    }
     if (may_speak && !n->inventory_applied && !n->reconcile.active && host_owner(n->host) != NULL) {
         reconcile_begin(&n->reconcile, &n->inventory, n->host);
         n->reconcile.keep_cordons = true;
@@ -66,6 +63,9 @@ static void step_phase(struct node *n, struct owner_now now)
     node_programs_turn(n, now);
     if (n->phase == STARTING && (n->tag != 0 ? n->inventory_applied : atomic_load(&n->settled))) {
         begin_serving(n);
+    }
+    if (n->run == NULL || node_knows_cluster(n, now.boot_ms)) { /* `dev` is its own cluster */
+        front_open(n->front);
     }
     if (atomic_load(&n->twin) && n->phase < DRAINING) {
         fly_log_error("node.twin",

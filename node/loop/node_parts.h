@@ -213,6 +213,7 @@ struct node {
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
     uint32_t streams_judged;       /* their version at the last look */
+    int64_t await_until_ms;        /* users are served by then, whoever is silent */
     struct admitting *admitting;   /* NULL: this node admits nobody */
     struct renewing *renewing;     /* NULL in dev */
     struct duplicate duplicate;
@@ -293,6 +294,8 @@ void node_take_feed(struct node *n, void *what, struct owner_now now);
 void node_tell(struct node *n);
 /* This node as a member, for `dev`, which has no gossip. */
 void node_self_member(const struct node *n, struct gossip_member *out);
+/* It has the machines of every owner that serves or starts, its own too, or has waited enough. */
+bool node_knows_cluster(const struct node *n, int64_t now_ms);
 void node_cluster_turn(struct node *n, struct owner_now now);
 int64_t node_cluster_deadline(const struct node *n);
 /* Says good-bye and stops their threads; waits for them. */

@@ -28,7 +28,7 @@ wait_for 30 "the regions to add up" adds_up "$root/data/machines.csv"
 # one WORDS... - a request; what went wrong is written down
 one() {
     flyrpc "$@" --timeout 3s --json >"$tmp/answer$worker" 2>"$tmp/words$worker" </dev/null && return 0
-    printf '%s %s: %s: %s\n' "$(date -u +%T.%3N)" "$?" "$*" "$(head -n 1 "$tmp/words$worker")" >>"$tmp/failed"
+    printf '%s at %s: %s: %s\n' "$?" "$(date -u +%T.%3N)" "$*" "$(head -n 1 "$tmp/words$worker")" >>"$tmp/failed"
     return 1
 }
 work() {
@@ -61,3 +61,26 @@ sleep 1
 wait "${workers[@]}"
 printf '%s: %s requests, %s failed\n' "$script" $((4 * $(cat "$tmp"/done? | wc -l))) "$(wc -l <"$tmp/failed")"
 [ ! -s "$tmp/failed" ] || fail "$(head -n 20 "$tmp/failed")"
+
+step "the first answer of a node that has just started has all machines"
+{
+    head -n 1 "$root/data/machines.csv"
+    seq 50000 | sed 's/.*/many-&,SIN,many-&.internal:8500,4,8000000000,available/'
+} >"$tmp/many.csv"
+all=$(($(wc -l <"$root/data/machines.csv") - 1 + 50000))
+cluster_join d
+cluster_join e --roles edge
+start_member d --machines "$tmp/many.csv"
+wait_for 30 "d to be known" members_are alive d
+use_edges regions e
+for _ in 1 2 3; do
+    began=$SECONDS
+    launch_member e
+    # Short tries, since flyrpc's own pauses would miss the first moment.
+    until flyrpc rpc call fly.v1.Edge/Regions '{}' --timeout "$((100 * (1 + SECONDS - began)))ms" >"$out" 2>"$err"; do
+        [ $((SECONDS - began)) -lt "$ready_s" ] || fail "it does not answer"
+    done
+    # After 3 s a node waits no longer, and names the slices that it lacks.
+    expect_json "(.regions | map(.machines) | add) == $all or ($((SECONDS - began)) >= 3 and (.unheard | length) > 0)"
+    stop_node e
+done
