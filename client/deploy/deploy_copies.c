@@ -131,24 +131,28 @@ int deploy_copies_find(struct deploy_copies *found, struct command *command, con
     return code;
 }
 
-void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE])
+/* The VM lies in `reply`. NULL: the edge did not tell of it. */
+static const Fly__V1__Vm *ask_status(struct command *command, const char *id,
+                                     struct rpc_reply *reply)
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
 
-    out[0] = '\0';
     request.vm = (char *)(uintptr_t)id;
-    if (command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
-        const char *place = vm != NULL ? command_place(command, vm) : NULL;
-        if (place != NULL) {
-            (void)snprintf(out, DEPLOY_ADDRESS_SIZE, "%s", place);
-        } else if (vm != NULL) {
-            char url[RUNNING_URL_SIZE];
-            (void)running_url(vm, url);
-            (void)snprintf(out, DEPLOY_ADDRESS_SIZE, "%s", url);
-        }
+    const bool told = command_try(command, &rpc_edge_status, &request.base, reply, NULL) == FLY_OK;
+    return told ? ((const Fly__V1__StatusReply *)reply->message)->vm : NULL;
+}
+
+void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE])
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = ask_status(command, id, &reply);
+    const char *place = vm != NULL ? command_place(command, vm) : NULL;
+    char url[RUNNING_URL_SIZE] = "";
+
+    if (vm != NULL && place == NULL) {
+        (void)running_url(vm, url);
     }
+    (void)snprintf(out, DEPLOY_ADDRESS_SIZE, "%s", place != NULL ? place : url);
     rpc_reply_fini(&reply);
 }
 
@@ -172,12 +176,8 @@ int deploy_copies_end_one(struct command *command, const char *id)
 /* The edge still sends requests to this copy. */
 static bool lingers(struct command *command, const char *id)
 {
-    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
     struct rpc_reply reply = {0};
-
-    request.vm = (char *)(uintptr_t)id;
-    const bool told = command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK;
-    const Fly__V1__Vm *vm = told ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
+    const Fly__V1__Vm *vm = ask_status(command, id, &reply);
     const bool does = vm != NULL && vm->url_lingers;
     rpc_reply_fini(&reply);
     return does;
@@ -195,8 +195,13 @@ int deploy_copies_end(struct deploy_copies *found, struct command *command)
     }
     const int64_t until_ms = fly_clock_boot_ms() + LINGER_MS;
     for (size_t i = 0; i < found->count && code == EXIT_DONE; i++) {
-        while (found->copies[i].ends && fly_clock_boot_ms() < until_ms &&
-               lingers(command, found->copies[i].id) && session_pause(LINGER_PAUSE_MS)) {
+        while (found->copies[i].ends && lingers(command, found->copies[i].id) &&
+               session_pause(LINGER_PAUSE_MS)) {
+            if (fly_clock_boot_ms() >= until_ms) {
+                command_say(command, "the edge may still send requests to the ended copy %s",
+                            found->copies[i].id);
+                return code;
+            }
         }
     }
     return code;

@@ -45,6 +45,13 @@ for round in 1 2 3 4 5; do
     deploy site
     expect_equal "$(curl -sS -m 20 -H "Host: site.localhost" "http://$at/?[1-4]" | sort -u)" "round $round"
 done
+
+step "and if the edge's HAProxy stands still meanwhile, that is said"
+expect_exit 0 flyrpc scale site 2
+proxies one | xargs kill -STOP
+expect_exit 0 flyrpc scale site 1
+proxies one | xargs -r kill -CONT
+expect_text "$err" "may still send requests to the ended copy"
 ends site
 expect_exit 1 flyrpc apps destroy site
 
