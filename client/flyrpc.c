@@ -1,14 +1,14 @@
 /*
  * flyrpc - the client: a table of subcommands, one file each, over libflyrpc (client/lib).
  *
- * Exit codes: client/lib/exits.h. An interrupt ends the call under way; the command then says what
- * is known about it and leaves with 130.
+ * Exit codes: client/lib/output/exits.h. An interrupt ends the call under way; the command then
+ * says what is known about it and leaves with 130.
  */
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "client/command/command.h"
+#include "client/cli/command.h"
 #include "client/work/work.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"

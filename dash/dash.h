@@ -17,8 +17,8 @@
 #include "dash/core/picture.h"
 #include "dash/core/shared.h"
 #include "proto/base/status.h"
-#include "proto/wire/event.h"
-#include "proto/wire/host_facts.h"
+#include "proto/events/event.h"
+#include "proto/model/host_facts.h"
 
 struct dash;
 struct dash_state;

@@ -8,8 +8,8 @@
 #include "dash/api/api.h"
 #include "dash/http/server_internal.h"
 #include "dash/live/live.h"
+#include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
-#include "proto/wire/token_claims.h"
 
 enum { ANSWER_MS = 30000 };
 

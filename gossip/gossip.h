@@ -9,7 +9,7 @@
  * signed by the accuser). A member is dead here when the suspicion time is over and at least two
  * members, or all that could, accuse it; probes and acks carry a short pairwise MAC, so that one
  * stolen node key can neither answer for another nor evict it. A credential
- * (proto/wire/credential.h) travels once to who does not know it yet.
+ * (proto/auth/credential.h) travels once to who does not know it yet.
  *
  * Sources: SWIM (Das, Gupta, Motivala, DSN 2002); Lifeguard (Dadgar, Phillips, Currey, arXiv
  * 1707.00788): dynamic suspicion, local health, buddy. DESIGN 3.5, 9.
@@ -24,9 +24,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/auth/credential.h"
+#include "proto/auth/seal.h"
 #include "proto/base/status.h"
-#include "proto/wire/credential.h"
-#include "proto/wire/seal.h"
 
 struct gossip;
 
@@ -73,7 +73,7 @@ struct gossip_meta {
     /* Of other members that do not share, only what their credential names (decision 15). */
     struct gossip_slice slices[GOSSIP_SLICES_MAX];
     char note[GOSSIP_NOTE_SIZE]; /* for people: "slice 0a1b2c is quarantined: ..." */
-    /* Of its host's agent, if it runs programs: for their variables (proto/wire/env.h). Zero: none
+    /* Of its host's agent, if it runs programs: for their variables (proto/model/env.h). Zero: none
      * yet. */
     uint8_t env_key[GOSSIP_ENV_KEY_SIZE];
     /* Other nodes reach its VMs there, over TLS; 0: at their own ports alone. Only told with a key

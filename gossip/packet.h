@@ -1,7 +1,7 @@
 /*
  * packet - the bytes of gossip: a header, a body by type, and records that ride in any packet.
  *
- *   plain    header ‖ body ‖ records ‖ [MAC (8)]        sealed as a whole (proto/wire/seal.h)
+ *   plain    header ‖ body ‖ records ‖ [MAC (8)]        sealed as a whole (proto/auth/seal.h)
  *   header   format (1) type (1) flags (1) from (16) boot (8) to (16) sequence (4)
  *   record   kind (1) size (2) bytes; a kind that nobody here knows is passed over
  *

@@ -1,14 +1,14 @@
 # node/: the peer. slice, replica, catalog, edge, names and agent_core are pure; the journal and the loop are
 # shells.
 
-fly_library(fly_slice GLOB slice/*.c EXCEPT slice/journal LINK fly_wire)
+fly_library(fly_slice GLOB slice/*/*.c journal/segment/*.c LINK fly_wire)
 fly_library(fly_replica GLOB replica/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
 fly_library(fly_council GLOB council/council.c LINK fly_wire)
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
-fly_library(fly_journal GLOB slice/journal*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
+fly_library(fly_journal GLOB journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
 fly_library(fly_images GLOB images/sources.c LINK fly_wire)
 # A slice's log in etcd.
 fly_proto_messages(etcd_messages ${CMAKE_CURRENT_BINARY_DIR}/gen ROOT ${CMAKE_CURRENT_SOURCE_DIR}/etcd
@@ -22,8 +22,8 @@ fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgCo
 fly_library(fly_agent GLOB agent/*.c folder/folder.c EXCEPT agent/agent_core.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
-    GLOB *.c config/*.c council/*.c folder/*.c front/*.c host/*.c images/fetch.c inventory/*.c join/*.c links/*.c
-        loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
+    GLOB *.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
+        join/*.c links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c folder/folder.c names/names.c names/plan.c
     LINK fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
         fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
@@ -37,7 +37,8 @@ add_executable(flyagent agent/main.c)
 target_link_libraries(flyagent PRIVATE fly_agent fly_options fly_sanitize)
 
 # One process for each VM, and the VM's process 1.
-fly_library(fly_keeper GLOB keeper/*.c guest/user.c EXCEPT keeper/main.c LINK fly_log PkgConfig::JANSSON)
+fly_library(fly_keeper GLOB keeper/*.c keeper/*/*.c guest/user.c EXCEPT keeper/main.c
+    LINK fly_log PkgConfig::JANSSON)
 add_executable(flykeeper keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
 add_executable(flyinit guest/init.c guest/env.c guest/session.c guest/told.c guest/user.c)

@@ -30,8 +30,9 @@ target_link_libraries(protoc-gen-flyrpc PRIVATE fly_options PkgConfig::PROTOBUF_
 fly_library(fly_plugin GLOB plugin/*.c EXCEPT plugin/main.c LINK fly_proto fly_base)
 target_sources(fly_plugin PRIVATE ${plugin_messages})
 
-fly_library(fly_wire GLOB wire/*.c LINK fly_base fly_proto PkgConfig::SODIUM PkgConfig::MSGPACK
-    PkgConfig::JANSSON)
+include(package/forwarding_headers.cmake)
+fly_library(fly_wire GLOB wire/*.c auth/*.c events/*.c model/*.c
+    LINK fly_base fly_proto PkgConfig::SODIUM PkgConfig::MSGPACK PkgConfig::JANSSON)
 fly_library(fly_feed GLOB feed/*.c LINK fly_wire fly_log ${NNG_LIBRARY} Threads::Threads)
 fly_library(fly_rpc GLOB rpc/*.c LINK fly_wire fly_log PkgConfig::SSL Threads::Threads)
 fly_proto_services(services ${generated} ROOT ${CMAKE_CURRENT_SOURCE_DIR} PREFIX rpc PROTOS ${protos})
@@ -46,9 +47,9 @@ if(PROJECT_IS_TOP_LEVEL)
     set(archives fly_rpc fly_wire fly_proto fly_log fly_base) # in the order of linking
     install(TARGETS ${archives} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/flylight COMPONENT dev)
     install(TARGETS protoc-gen-flyrpc RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT dev)
-    install(DIRECTORY base wire rpc DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight/proto
+    install(DIRECTORY auth base events model wire rpc DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight/proto
         COMPONENT dev FILES_MATCHING PATTERN "*.h" PATTERN "*_internal.h" EXCLUDE)
-    install(DIRECTORY ${generated}/fly DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight
+    install(DIRECTORY ${generated}/fly ${generated}/proto DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight
         COMPONENT dev FILES_MATCHING PATTERN "*.h")
     install(DIRECTORY ${generated}/google DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/flylight
         COMPONENT dev FILES_MATCHING PATTERN "*.h")

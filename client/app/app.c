@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
-#include "client/lib/nametext.h"
+#include "client/lib/input/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
 

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "proto/base/status.h"
-#include "proto/wire/placement.h"
+#include "proto/model/placement.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
 

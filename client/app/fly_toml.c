@@ -13,8 +13,8 @@
 #include "client/app/app_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
-#include "proto/wire/app_cron.h"
-#include "proto/wire/cron.h"
+#include "proto/model/app_cron.h"
+#include "proto/model/cron.h"
 
 enum { PORT_MAX = 65535, CORES_MAX = 1024, COUNT_MAX = 1000 };
 

@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum { RELEASE_DIGEST_SIZE = 17, RELEASE_LABEL_SIZE = 40 };
 

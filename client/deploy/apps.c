@@ -6,9 +6,9 @@
 #include "client/deploy/deploy_copies.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"
-#include "client/lib/running.h"
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/running.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "proto/base/check.h"
 
 struct app_copy {

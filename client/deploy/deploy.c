@@ -18,11 +18,11 @@
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
 #include "fly/v1/council.rpc.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
-#include "proto/wire/failover.h"
-#include "proto/wire/token.h"
+#include "proto/model/failover.h"
 
 enum {
     KEY_PLAN = 0x200,

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/running.h"
+#include "client/lib/output/running.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/clock.h"
-#include "proto/wire/failover.h"
-#include "proto/wire/token.h"
-#include "proto/wire/token_chain.h"
+#include "proto/model/failover.h"
 
 enum {
     PAGE_SIZE = 1000,

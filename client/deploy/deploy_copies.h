@@ -3,8 +3,8 @@
 #define FLY_CLIENT_DEPLOY_COPIES_H
 
 #include "client/app/rollout.h"
-#include "client/command/command.h"
-#include "proto/wire/token_claims.h"
+#include "client/cli/command.h"
+#include "proto/auth/token_claims.h"
 
 enum { DEPLOY_COPIES_MAX = 4000, DEPLOY_SLICE_SIZE = 32 };
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/work/work_plans.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
-#include "proto/wire/token_chain.h"
 
 bool deploy_queue(const struct command *command, const char *prefix, const char *app,
                   char out[static APP_QUEUE_SIZE])

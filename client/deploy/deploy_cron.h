@@ -1,14 +1,14 @@
 /*
  * deploy_cron - the [cron] of an app as variables of its release, and as plans of its queue
- * (proto/wire/app_cron.h).
+ * (proto/model/app_cron.h).
  */
 #ifndef FLY_CLIENT_DEPLOY_CRON_H
 #define FLY_CLIENT_DEPLOY_CRON_H
 
 #include "client/app/app.h"
-#include "client/command/command.h"
-#include "client/command/variables.h"
-#include "proto/wire/app_cron.h"
+#include "client/cli/command.h"
+#include "client/spec/variables.h"
+#include "proto/model/app_cron.h"
 
 /* The user's queue for this app, behind `prefix`. False: their names are too long for one. */
 bool deploy_queue(const struct command *command, const char *prefix, const char *app,

@@ -4,7 +4,7 @@
 #ifndef FLY_CLIENT_DEPLOY_FOLLOW_H
 #define FLY_CLIENT_DEPLOY_FOLLOW_H
 
-#include "client/command/command.h"
+#include "client/cli/command.h"
 
 /* `argv`: of `flyrpc deploy --follow BRANCH REPOSITORY …`, each time as one of --branch. Goes on
  * until it is interrupted; the exit code. */

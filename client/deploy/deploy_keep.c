@@ -4,7 +4,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 /* The slice of its copies; 0: of several, or of none. */
 static uint32_t only_slice(const struct deploy_copies *copies, const struct release *release)

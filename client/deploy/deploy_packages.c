@@ -14,9 +14,9 @@
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/token.h"
 
 enum { KEY_SIZE = 16, PATH_SIZE = SCRATCH_PATH_SIZE + 128, UNUSED_DAYS = 30 };
 

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "client/deploy/deploy_cron.h"
+#include "client/lib/output/text.h"
 #include "client/lib/scratch.h"
-#include "client/lib/text.h"
 #include "proto/base/check.h"
 
 enum { PORT = 8080, WORDS_MAX = 128 };

@@ -6,8 +6,8 @@
 #define FLY_CLIENT_DEPLOY_PLAN_H
 
 #include "client/app/app.h"
-#include "client/command/launch_options.h"
 #include "client/deploy/deploy_source.h"
+#include "client/spec/launch_options.h"
 
 struct deploy_plan {
     struct launch_input input; /* begins with what the command line says */

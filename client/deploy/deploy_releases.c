@@ -7,7 +7,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/wire/env.h"
+#include "proto/model/env.h"
 
 static void take(struct deploy_releases *out, const Fly__V1__HostRelease *host)
 {

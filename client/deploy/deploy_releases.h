@@ -5,10 +5,10 @@
 #ifndef FLY_CLIENT_DEPLOY_RELEASES_H
 #define FLY_CLIENT_DEPLOY_RELEASES_H
 
-#include "client/command/command.h"
-#include "client/command/launch_options.h"
+#include "client/cli/command.h"
 #include "client/deploy/deploy_copies.h"
-#include "proto/wire/workload.h"
+#include "client/spec/launch_options.h"
+#include "proto/model/workload.h"
 
 enum { DEPLOY_KEPT = 3, DEPLOY_RELEASES_MAX = 100 };
 

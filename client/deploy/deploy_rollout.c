@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/command/launch_wait.h"
+#include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/failover.h"
+#include "proto/model/failover.h"
 
 enum {
     WAIT_MS = 60000,

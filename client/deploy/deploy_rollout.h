@@ -5,15 +5,15 @@
 #ifndef FLY_CLIENT_DEPLOY_ROLLOUT_H
 #define FLY_CLIENT_DEPLOY_ROLLOUT_H
 
-#include "client/command/launch_options.h"
 #include "client/deploy/deploy_copies.h"
 #include "client/deploy/deploy_releases.h"
+#include "client/spec/launch_options.h"
 
 struct deploy_rollout {
     struct command *command;
     struct launch_input *input; /* name, regions, size and count; its program has all that runs */
     struct deploy_release of;   /* `made_of` and `source` are told, the rest is found */
-    uint32_t failover_s;        /* proto/wire/failover.h; 0: copies stay with their hosts */
+    uint32_t failover_s;        /* proto/model/failover.h; 0: copies stay with their hosts */
     bool installs;              /* copies take their time before they are well */
     /* Called before the first copy begins, for what takes long; the exit code. NULL: nothing. */
     int (*prepare)(void *user);

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/command/launch_wait.h"
+#include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_copies.h"
 #include "proto/base/check.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
-#include "client/command/command.h"
+#include "client/cli/command.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
 #include "proto/base/bytes.h"

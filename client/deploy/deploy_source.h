@@ -5,9 +5,9 @@
 #ifndef FLY_CLIENT_DEPLOY_SOURCE_H
 #define FLY_CLIENT_DEPLOY_SOURCE_H
 
-#include "client/command/command.h"
-#include "proto/wire/placement.h"
-#include "proto/wire/workload.h"
+#include "client/cli/command.h"
+#include "proto/model/placement.h"
+#include "proto/model/workload.h"
 
 enum deploy_kind { DEPLOY_FOLDER, DEPLOY_IMAGE };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/deploy/deploy_rollout.h"
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"

@@ -7,8 +7,8 @@
 
 #include <pthread.h>
 
-#include "client/command/command.h"
-#include "proto/wire/vmid.h"
+#include "client/cli/command.h"
+#include "proto/model/vmid.h"
 
 struct run_job {
     struct session session;

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/image/libarchive.h"
-#include "client/lib/progress.h"
+#include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
 #include "proto/base/check.h"
 

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "proto/base/status.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum { IMAGE_DIGEST_SIZE = 32, IMAGE_ORIGIN_SIZE = 512 };
 

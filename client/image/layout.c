@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "client/image/files.h"
-#include "client/lib/progress.h"
+#include "client/lib/output/progress.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 

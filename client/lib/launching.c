@@ -10,7 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/region_list.h"
+#include "proto/model/region_list.h"
 
 enum { TAGS_TIMEOUT_MS = 2000 };
 

@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/lib/keytext.h"
-#include "client/lib/outcome.h"
-#include "client/lib/session.h"
-#include "proto/wire/key.h"
-#include "proto/wire/placement.h"
+#include "client/lib/input/keytext.h"
+#include "client/lib/session/outcome.h"
+#include "client/lib/session/session.h"
+#include "proto/model/key.h"
+#include "proto/model/placement.h"
 
 struct launching_spec {
     const char *region; /* codes as the server writes them, in the order of wish: "SIN,NRT,any" */

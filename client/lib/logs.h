@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 
 enum { LOGS_LINE_MAX = 16384 }; /* longer ones are cut into several */
 

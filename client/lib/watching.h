@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/lib/session.h"
-#include "proto/wire/cursors.h"
+#include "client/lib/session/session.h"
+#include "proto/events/cursors.h"
 
 enum { WATCHING_PAUSE_MS = 100, WATCHING_PAUSE_MAX_MS = 5000 };
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "fly/v1/reflection.rpc.h"
 #include "proto/base/check.h"
 

@@ -7,7 +7,7 @@
 #ifndef FLY_CLIENT_RPC_H
 #define FLY_CLIENT_RPC_H
 
-#include "client/command/command.h"
+#include "client/cli/command.h"
 #include "client/rpc/schema.h"
 
 command_main command_rpc_list;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "client/rpc/dynamic.h"
 #include "client/rpc/rpc.h"
 #include "client/rpc/transcode.h"

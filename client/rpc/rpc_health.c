@@ -1,8 +1,8 @@
 /* flyrpc rpc health - whether a server, or one service of it, serves; once, or at each change. */
 #include <stdio.h>
 
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "client/rpc/rpc.h"
 #include "fly/v1/health.rpc.h"
 #include "proto/base/program.h"

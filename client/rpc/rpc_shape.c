@@ -1,5 +1,5 @@
 /* A schema as JSON: a contract with programs. */
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "client/rpc/rpc.h"
 #include "proto/base/check.h"
 

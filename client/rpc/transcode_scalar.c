@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "client/rpc/transcode_parts.h"
 
 /* --- what is wrong --- */

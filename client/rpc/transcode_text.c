@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "client/rpc/transcode.h"
+#include "proto/auth/base64.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
-#include "proto/wire/base64.h"
 
 enum { NUMBER_TEXT = 32, INDENT = 2 };
 

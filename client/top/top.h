@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/command/command.h"
+#include "client/cli/command.h"
 #include "client/top/top_feed.h"
 #include "client/top/top_screen.h"
 

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "client/top/top_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "client/lib/watching.h"
 #include "client/top/top_poll.h"
 #include "fly/v1/admin.rpc.h"

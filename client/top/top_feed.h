@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 #include "client/top/top_model.h"
 #include "client/top/top_screen.h"
 

@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/lib/running.h"
+#include "client/lib/output/running.h"
 #include "fly/v1/admin.pb-c.h"
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/work.pb-c.h"

@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "client/top/top_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

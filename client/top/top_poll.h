@@ -7,7 +7,7 @@
 
 #include <pthread.h>
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 
 enum { POLL_TIMEOUT_MS = 2500 };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "client/top/top_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

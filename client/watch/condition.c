@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/keytext.h"
-#include "client/lib/text.h"
+#include "client/lib/input/keytext.h"
+#include "client/lib/output/text.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"

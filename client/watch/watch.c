@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"

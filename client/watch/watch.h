@@ -5,7 +5,7 @@
 #ifndef FLY_CLIENT_WATCH_H
 #define FLY_CLIENT_WATCH_H
 
-#include "client/command/command.h"
+#include "client/cli/command.h"
 #include "client/lib/watching.h"
 #include "client/watch/condition.h"
 

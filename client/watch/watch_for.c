@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "client/watch/watch.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum {
     LOOK_PAUSE_MS = 200,

@@ -11,8 +11,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "client/watch/watch.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

@@ -4,8 +4,8 @@
 #ifndef FLY_CLIENT_WORK_H
 #define FLY_CLIENT_WORK_H
 
-#include "client/command/command.h"
-#include "client/lib/shape_work.h"
+#include "client/cli/command.h"
+#include "client/lib/output/shape_work.h"
 #include "fly/v1/work.pb-c.h"
 
 enum { WORK_DATA_MAX = 1000000, WORK_WAIT_MS = 30000 };

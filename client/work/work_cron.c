@@ -1,8 +1,8 @@
 /* flyrpc work cron - plans: they put a job into a queue at each of their times. */
 #include <string.h>
 
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "client/work/work_plans.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
-#include "client/lib/text.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
 #include "client/work/work.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"

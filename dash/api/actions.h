@@ -12,7 +12,7 @@
 #ifndef FLY_DASH_ACTIONS_H
 #define FLY_DASH_ACTIONS_H
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 #include "dash/http/http.h"
 #include "proto/base/list.h"
 

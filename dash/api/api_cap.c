@@ -17,7 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum { LIST_FRESH_MS = 2000, LIST_OLD_MS = 60000, PAGE = 1000 };
 

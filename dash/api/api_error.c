@@ -1,6 +1,6 @@
 /* api_error - what an edge's refusal is in HTTP. Semantics: RFC 9110; for keys, IETF draft
  * idempotency-key-header 2.7 (422: used for another request, 409: the first is under way). */
-#include "client/lib/exits.h"
+#include "client/lib/output/exits.h"
 #include "dash/api/api_internal.h"
 
 static unsigned of_status(enum fly_status status)

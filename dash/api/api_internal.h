@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <pthread.h>
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 #include "dash/api/actions.h"
 #include "dash/api/api.h"
 #include "dash/api/limits.h"

@@ -5,7 +5,7 @@
 #ifndef FLY_DASH_API_KEY_H
 #define FLY_DASH_API_KEY_H
 
-#include "client/lib/keytext.h"
+#include "client/lib/input/keytext.h"
 #include "dash/api/task.h"
 
 /* Idempotency-Key; *given false: it did not come. False: it is no key; answered. */

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/nametext.h"
-#include "client/lib/shape.h"
+#include "client/lib/input/nametext.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"

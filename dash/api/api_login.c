@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/sign_in.h"
+#include "client/lib/config/sign_in.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/check.h"
 

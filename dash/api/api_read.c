@@ -8,12 +8,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
-#include "proto/wire/machine.h"
+#include "proto/model/machine.h"
 
 enum {
     SCAN_MAX = 1 << 17, /* indices that one request looks at: then its page ends early */

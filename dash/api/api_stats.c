@@ -1,5 +1,5 @@
 /* api_stats - GET /v1/vms/{id}/stats: what a VM takes, now and in the last minutes. */
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/task.h"
 #include "fly/v1/edge.pb-c.h"
 #include "proto/base/check.h"

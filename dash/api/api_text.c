@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/exits.h"
-#include "client/lib/shape.h"
+#include "client/lib/output/exits.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

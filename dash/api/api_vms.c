@@ -4,13 +4,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 void api_submit(struct http_call *call, struct task *task)
 {

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"
-#include "proto/wire/cursors.h"
+#include "proto/events/cursors.h"
 
 enum { TYPES_SIZE = 256, HISTORY_DEFAULT = 100, HISTORY_MAX = 500 };
 

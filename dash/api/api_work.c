@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/shape_work.h"
+#include "client/lib/output/shape_work.h"
 #include "dash/api/ask.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

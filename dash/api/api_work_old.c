@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/lib/shape_work.h"
+#include "client/lib/output/shape_work.h"
 #include "dash/api/ask.h"
 #include "proto/base/check.h"
 

@@ -8,7 +8,7 @@
 
 #include "dash/api/api_internal.h"
 #include "fly/v1/work.pb-c.h"
-#include "proto/wire/token.h"
+#include "proto/auth/token.h"
 
 enum { ASK_TEXT_SIZE = 64 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "dash/api/autospawn.h"
 #include "dash/api/task.h"
 #include "proto/base/check.h"

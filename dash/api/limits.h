@@ -23,10 +23,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/auth/token_claims.h"
 #include "proto/base/status.h"
-#include "proto/wire/event.h"
-#include "proto/wire/key.h"
-#include "proto/wire/token_claims.h"
+#include "proto/events/event.h"
+#include "proto/model/key.h"
 
 enum {
     LIMITS_PER_MINUTE_DEFAULT = 30,

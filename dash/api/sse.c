@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "dash/api/sse_internal.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/wire/token.h"
 
 enum {
     FIRST_MS = 200,  /* so long an edge has to refuse, before the answer is 200 */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/lib/logs.h"
-#include "client/lib/text.h"
+#include "client/lib/output/text.h"
 #include "dash/api/sse_internal.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/shape.h"
+#include "client/lib/output/shape.h"
 #include "dash/api/sse_internal.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -6,7 +6,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum {
     USELESS_BYTES_MAX = 32,

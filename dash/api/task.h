@@ -10,8 +10,8 @@
 #include "client/lib/launching.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"
-#include "proto/wire/region_list.h"
-#include "proto/wire/token.h"
+#include "proto/auth/token.h"
+#include "proto/model/region_list.h"
 
 enum task_kind {
     TASK_LIST,

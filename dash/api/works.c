@@ -14,13 +14,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/lib/exits.h"
+#include "client/lib/output/exits.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/text.h"
-#include "proto/wire/token.h"
 
 enum {
     KEPT_MS = 600000,

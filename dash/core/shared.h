@@ -8,9 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/auth/token_claims.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/wire/token_claims.h"
 
 enum {
     DASH_CONNECTIONS_MAX = 8192,

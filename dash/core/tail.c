@@ -7,10 +7,10 @@
 
 #include <msgpack/pack.h>
 
+#include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/token_claims.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum {
     TEXT_MAX = 255,

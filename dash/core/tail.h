@@ -20,7 +20,7 @@
 #include "dash/core/member.h"
 #include "dash/core/picture.h"
 #include "proto/base/bytes.h"
-#include "proto/wire/event.h"
+#include "proto/events/event.h"
 
 enum {
     DASH_TAIL_EVENTS_MAX = 64,        /* in one tail; with more, the newest */

@@ -3,8 +3,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "proto/auth/base64.h"
 #include "proto/base/check.h"
-#include "proto/wire/base64.h"
 
 enum {
     ADDRESS_WAYS = 8,

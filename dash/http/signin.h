@@ -15,8 +15,8 @@
 #include <stdint.h>
 
 #include "dash/core/shared.h"
+#include "proto/auth/token.h"
 #include "proto/base/bytes.h"
-#include "proto/wire/token.h"
 
 enum {
     SIGNIN_ID_SIZE = 24, /* when it began, then random bits: ids sort by age */

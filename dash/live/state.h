@@ -13,8 +13,8 @@
 #include "dash/core/member.h"
 #include "dash/core/picture.h"
 #include "dash/core/shared.h"
-#include "proto/wire/event.h"
-#include "proto/wire/host_facts.h"
+#include "proto/events/event.h"
+#include "proto/model/host_facts.h"
 
 enum { DASH_EVENTS_MAX = 1024 }; /* the latest, kept for who comes */
 

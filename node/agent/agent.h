@@ -14,7 +14,7 @@
  *   folders/HEX/    what workloads name as their folder, and who may (folders.c)
  *   images/         layers of images (layers.c)
  *   volumes/        disks that outlive VMs (volumes.c)
- *   links           the socket at which keepers ask the node for a link (node/keeper/links.h)
+ *   links           the socket at which keepers ask the node for a link (node/keeper/net/links.h)
  *
  * Shell. The functions below never wait for a disk, and any thread may call them.
  *
@@ -30,7 +30,7 @@
 #include "node/agent/agent_core.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/wire/env.h"
+#include "proto/model/env.h"
 
 /* Where flyagent listens, for the user that it was told. */
 #define AGENT_SOCKET "/run/flyagent/socket"
@@ -102,7 +102,7 @@ enum agent_phase {
     AGENT_LOST, /* for good: destroy it, make another one, and tell that everything */
 };
 
-/* A part of a folder's archive (proto/wire/archive.h), as it comes from a user. */
+/* A part of a folder's archive (proto/model/archive.h), as it comes from a user. */
 struct agent_upload {
     char subject[FLY_SUBJECT_SIZE];
     struct fly_workload digest; /* of the whole archive: the folder's name */
@@ -126,7 +126,7 @@ void agent_destroy(struct agent *a);
 
 /* What follows is for one that is READY. */
 enum agent_phase agent_phase(struct agent *a);
-/* What variables of programs are sealed for (proto/wire/env.h). */
+/* What variables of programs are sealed for (proto/model/env.h). */
 void agent_env_key(struct agent *a, uint8_t out[static ENV_KEY_SIZE]);
 /* The log has this record of a VM with a workload, now or since long ago. False: AGENT_VMS_MAX. */
 bool agent_want(struct agent *a, const struct agent_vm *vm);

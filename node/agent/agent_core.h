@@ -30,8 +30,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/wire/key.h"
-#include "proto/wire/placement.h"
+#include "proto/model/key.h"
+#include "proto/model/placement.h"
 
 enum {
     AGENT_VMS_MAX = 2048, /* a machine has at most 1,024 cores; the rest is being removed */

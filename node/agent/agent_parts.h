@@ -14,12 +14,12 @@
 #include "node/agent/agent.h"
 #include "node/agent/remote.h"
 #include "node/folder/folder.h"
-#include "node/keeper/loop.h"
-#include "node/keeper/state.h"
+#include "node/keeper/base/loop.h"
+#include "node/keeper/base/state.h"
 #include "proto/base/arena.h"
 #include "proto/base/list.h"
-#include "proto/wire/env.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/env.h"
+#include "proto/model/vmid.h"
 
 /* --- programs.c --- */
 

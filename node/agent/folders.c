@@ -1,10 +1,9 @@
 /*
  * folders - what users sent for their VMs, below `folders` in the state folder:
  *
- *   HEX/          a folder, by the digest of its archive (proto/wire/archive.h); VMs see it at /app
- *   HEX-SUBJECT   empty: this subject sent all of it, and may name it
- *   new-N/        as far as an archive has come
- *   gone/         being removed
+ *   HEX/          a folder, by the digest of its archive (proto/model/archive.h); VMs see it at
+ * /app HEX-SUBJECT   empty: this subject sent all of it, and may name it new-N/        as far as an
+ * archive has come gone/         being removed
  *
  * An archive is unpacked while it comes, and is itself kept nowhere. One that was broken off, by
  * the death of this process too, begins anew: its sender is told how many bytes are here.
@@ -25,8 +24,8 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/archive.h"
-#include "proto/wire/workload.h"
+#include "proto/model/archive.h"
+#include "proto/model/workload.h"
 
 enum {
     UPLOADS_MAX = 32,     /* at a time; one more ends the one that rests longest */

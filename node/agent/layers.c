@@ -24,8 +24,8 @@
 #include "node/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/archive.h"
-#include "proto/wire/workload.h"
+#include "proto/model/archive.h"
+#include "proto/model/workload.h"
 
 enum {
     UNPACKED_AT_ONCE = 2,

@@ -1,6 +1,6 @@
 /*
- * link_socket - where keepers ask for links (node/keeper/links.h). The node answers them: here each
- * connection is only handed on.
+ * link_socket - where keepers ask for links (node/keeper/net/links.h). The node answers them: here
+ * each connection is only handed on.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "node/agent/agent_parts.h"
-#include "node/keeper/cgroup.h"
+#include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 /* Users and groups from here on are nobody's on most hosts. */
 #define IDS_MIN UINT32_C(0x70000000)
@@ -24,7 +24,7 @@
 enum {
     LOOK_AGAIN_MS = 250,
     FILE_SIZE = 1 << 20,
-    IDS_EACH = 65536, /* as VM_IDS of node/keeper/vm.h */
+    IDS_EACH = 65536, /* as VM_IDS of node/keeper/base/vm.h */
     IDS_COUNT = 32768,
     PATH_SIZE = PATH_MAX + 64,
 };

@@ -4,7 +4,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum { CORES_MAX = 1024, ID_BITS = 60, PORT_MIN = 1024 };
 

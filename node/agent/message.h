@@ -18,7 +18,7 @@
 #include "node/agent/agent.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/wire/archive.h"
+#include "proto/model/archive.h"
 
 enum {
     MESSAGE_VERSION = 2,

@@ -13,7 +13,7 @@
 #include "node/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 bool agent_find_program(const char *name, char out[static PATH_MAX])
 {

@@ -18,7 +18,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum {
     KEPT = 3,       /* of an app */

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "node/agent/message.h"
-#include "node/keeper/loop.h"
-#include "node/keeper/packet.h"
+#include "node/keeper/base/loop.h"
+#include "node/keeper/base/packet.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/base/log.h"

@@ -8,9 +8,9 @@
 
 #include "node/agent/agent.h"
 #include "node/agent/message.h"
-#include "node/keeper/packet.h"
+#include "node/keeper/base/packet.h"
 #include "proto/base/log.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 struct served {
     int fd;

@@ -10,7 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum { NAME_SIZE = 2 * FLY_WORKLOAD_SIZE + 1 };
 

@@ -1,5 +1,5 @@
 /*
- * unpack - an archive (proto/wire/archive.h) becomes files in a fresh folder while it comes, and
+ * unpack - an archive (proto/model/archive.h) becomes files in a fresh folder while it comes, and
  * nowhere else. Shell.
  */
 #ifndef FLY_AGENT_UNPACK_H
@@ -7,7 +7,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/wire/archive.h"
+#include "proto/model/archive.h"
 
 /* Caller's memory. */
 struct unpack {

@@ -1,5 +1,5 @@
 /*
- * variables - the environment variables of programs, on their host (proto/wire/env.h): stored as
+ * variables - the environment variables of programs, on their host (proto/model/env.h): stored as
  * they were sealed, and in the clear only below /run, for as long as their VM has a keeper.
  */
 #include <errno.h>
@@ -17,7 +17,7 @@
 #include "node/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/env.h"
+#include "proto/model/env.h"
 
 enum { NAME_SIZE = 2 * FLY_WORKLOAD_SIZE + sizeof ".env" };
 

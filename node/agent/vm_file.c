@@ -5,7 +5,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 /* --- vm.json --- */
 

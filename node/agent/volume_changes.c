@@ -214,7 +214,7 @@ static struct local *find_local(const struct agent *a, uint64_t vm)
     return NULL;
 }
 
-/* Where its VM has it mounted (node/keeper/root.h), seen from here; "": it has not. */
+/* Where its VM has it mounted (node/keeper/fs/root.h), seen from here; "": it has not. */
 static void find_mount(const struct agent *a, const struct volume *v, char out[static PATH_SIZE])
 {
     char path[VMID_TEXT_SIZE + 8];

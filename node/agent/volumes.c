@@ -1,7 +1,7 @@
 /*
  * volumes - disks of a host that outlive its VMs, below `volumes` in the state folder. Each is a
  * file system in a file, whose users have the numbers of an image: the keeper of a VM mounts it
- * with the VM's own (node/keeper/root.h).
+ * with the VM's own (node/keeper/fs/root.h).
  *
  *   OWNER/NAME/disk         the volume, with all of its blocks set aside
  *   OWNER/NAME/vm           the VM that has it, or had it last: "ID SIZE PLACE NAME"
@@ -23,7 +23,7 @@
 
 #include "node/agent/agent_parts.h"
 #include "proto/base/check.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 enum { HOLDER_SIZE = 160 };
 

@@ -20,7 +20,7 @@
 
 #include "proto/base/rng.h"
 #include "proto/base/status.h"
-#include "proto/wire/event.h"
+#include "proto/events/event.h"
 
 struct catalog;
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/key.h"
+#include "proto/model/key.h"
 
 enum {
     VERSION = 1,

@@ -11,8 +11,8 @@
 #define FLY_CATALOG_FORGET_H
 
 #include "node/catalog/peers.h"
+#include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
-#include "proto/wire/credential.h"
 
 enum { FORGET_SIZE_MAX = PEERS_WORD_SIZE_MAX };
 

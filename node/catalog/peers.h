@@ -20,8 +20,8 @@
 #include <stdint.h>
 
 #include "node/catalog/seen.h"
+#include "proto/auth/credential.h"
 #include "proto/base/status.h"
-#include "proto/wire/credential.h"
 
 struct peers;
 

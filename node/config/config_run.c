@@ -9,11 +9,11 @@
 #include "node/config/config.h"
 
 #include "node/etcd/etcd.h"
+#include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
-#include "proto/wire/credential.h"
 
 enum {
     GOSSIP_PORT = 7400,

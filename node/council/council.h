@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/wire/credential.h"
+#include "proto/auth/credential.h"
 
 enum {
     COUNCIL_SEATS_MAX = 5,

@@ -25,9 +25,9 @@
 
 #include "node/edge/rates.h"
 #include "node/edge/token_book.h"
+#include "proto/auth/token.h"
+#include "proto/auth/token_chain.h"
 #include "proto/base/status.h"
-#include "proto/wire/token.h"
-#include "proto/wire/token_chain.h"
 
 enum {
     GATE_ISSUERS_MAX = 4,

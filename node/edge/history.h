@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/wire/cursors.h"
-#include "proto/wire/retain.h"
+#include "proto/events/cursors.h"
+#include "proto/events/retain.h"
 
 struct history_slice {
     uint32_t tag;

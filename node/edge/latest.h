@@ -25,7 +25,7 @@
 #include <stdint.h>
 
 #include "proto/base/index.h"
-#include "proto/wire/event.h"
+#include "proto/events/event.h"
 
 /* One kind of objects: of each a key, what was said of it, and its hash. Private. */
 struct latest_table {

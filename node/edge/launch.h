@@ -32,8 +32,8 @@
 #include <stdint.h>
 
 #include "proto/base/rng.h"
-#include "proto/wire/placement.h"
-#include "proto/wire/region_list.h"
+#include "proto/model/placement.h"
+#include "proto/model/region_list.h"
 
 enum {
     LAUNCH_CANDIDATES_MAX = 8, /* of each region */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 void sweep_init(struct sweep *s, uint32_t tag, uint32_t root_tag, uint64_t first_ticket,
                 uint64_t seed, int64_t now_ms)

@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "node/edge/launch.h"
-#include "proto/wire/placement.h"
+#include "proto/model/placement.h"
 
 enum {
     SWEEP_AGE_MS = 15 * 60 * 1000,

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/auth/token_claims.h"
 #include "proto/base/status.h"
-#include "proto/wire/token_claims.h"
 
 enum {
     TOKEN_BOOK_MAX = 8192,

@@ -10,7 +10,7 @@
 
 #include "node/exec/ends.h"
 #include "proto/base/check.h"
-#include "proto/wire/app_cron.h"
+#include "proto/model/app_cron.h"
 
 enum { LINE_SIZE = 1024 };
 

@@ -9,7 +9,7 @@
 #include "node/exec/exec_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum { GIVE_MAX = 16 };
 

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/auth/cluster.h"
 #include "proto/base/bytes.h"
-#include "proto/wire/cluster.h"
 
 static enum fly_status system_error(struct fly_error *error, const char *dir, const char *name,
                                     const char *what)

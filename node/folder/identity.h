@@ -28,10 +28,10 @@
 #include "node/folder/folder.h"
 #include "node/folder/settings.h"
 #include "node/folder/x509.h"
+#include "proto/auth/cluster.h"
+#include "proto/auth/credential.h"
+#include "proto/auth/seal.h"
 #include "proto/base/status.h"
-#include "proto/wire/cluster.h"
-#include "proto/wire/credential.h"
-#include "proto/wire/seal.h"
 
 #define IDENTITY_YEAR_MS (365 * INT64_C(86400000))
 

@@ -6,7 +6,7 @@
 #define FLY_NODE_IDENTITY_PARTS_H
 
 #include "node/folder/identity.h"
-#include "proto/wire/keyfile.h"
+#include "proto/auth/keyfile.h"
 
 #define IDENTITY_TLS_KEY "tls.key"
 #define IDENTITY_TLS_CERTIFICATE "tls.crt"

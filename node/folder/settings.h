@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/auth/credential.h"
 #include "proto/base/status.h"
-#include "proto/wire/credential.h"
 
 #define SETTINGS_FILE "node.json"
 

@@ -1,4 +1,4 @@
-#include "node/front/front.h"
+#include "node/front/core/front.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -9,13 +9,13 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/exec/cron_runs.h"
 #include "node/exec/exec.h"
-#include "node/front/front_failover.h"
-#include "node/front/front_quota.h"
-#include "node/front/front_settings.h"
-#include "node/front/front_uses.h"
-#include "node/front/front_watch_parts.h"
-#include "node/front/front_work.h"
-#include "node/front/steps.h"
+#include "node/front/admin/front_settings.h"
+#include "node/front/admin/front_uses.h"
+#include "node/front/apps/front_failover.h"
+#include "node/front/core/steps.h"
+#include "node/front/launch/front_quota.h"
+#include "node/front/queue/front_work.h"
+#include "node/front/watch/front_watch_parts.h"
 #include "node/host/history_store.h"
 #include "node/images/fetch.h"
 #include "proto/base/check.h"

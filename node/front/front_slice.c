@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/front/front_parts.h"
+#include "node/front/core/front_parts.h"
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
-#include "proto/wire/env.h"
-#include "proto/wire/failover.h"
+#include "proto/model/env.h"
+#include "proto/model/failover.h"
 
 enum {
     REPLAY_DEFAULT = 256,

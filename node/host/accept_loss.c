@@ -14,11 +14,11 @@
 #include "node/folder/peers_file.h"
 #include "node/host/check.h"
 #include "node/host/moved.h"
-#include "node/slice/segment_check.h"
+#include "node/journal/segment/segment_check.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 #include "proto/base/program.h"
-#include "proto/wire/key.h"
+#include "proto/model/key.h"
 
 enum { TEXT_MAX = 128 };
 

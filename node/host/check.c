@@ -14,7 +14,7 @@
 
 #include "node/folder/identity.h"
 #include "node/host/moved.h"
-#include "node/slice/snapshot.h"
+#include "node/slice/state/snapshot.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"

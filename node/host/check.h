@@ -7,8 +7,8 @@
 #include <argp.h>
 #include <stdbool.h>
 
-#include "node/slice/journal.h"
-#include "node/slice/state.h"
+#include "node/journal/journal.h"
+#include "node/slice/state/state.h"
 
 struct check_args {
     const char *state;

@@ -8,7 +8,7 @@
 #define FLY_NODE_ETCD_LOG_H
 
 #include "node/etcd/etcd.h"
-#include "node/slice/journal.h"
+#include "node/journal/journal.h"
 #include "proto/base/bytes.h"
 
 struct etcd_log;

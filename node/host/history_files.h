@@ -1,5 +1,6 @@
 /*
- * history_files - 90 days of a slice's events, in files of its node (proto/wire/history_blocks.h).
+ * history_files - 90 days of a slice's events, in files of its node
+ * (proto/events/history_blocks.h).
  *
  *   history/INCARNATION-FIRST      both in hex; "FLYHIST1", then blocks
  *
@@ -11,7 +12,7 @@
 
 #include <limits.h>
 
-#include "proto/wire/history_blocks.h"
+#include "proto/events/history_blocks.h"
 
 enum {
     HISTORY_DAYS = 90,

@@ -8,7 +8,7 @@
 #ifndef FLY_NODE_HISTORY_STORE_H
 #define FLY_NODE_HISTORY_STORE_H
 
-#include "node/slice/owner.h"
+#include "node/slice/leader/owner.h"
 
 struct history_store;
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "node/folder/folder.h"
-#include "node/slice/segment_check.h"
+#include "node/journal/segment/segment_check.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

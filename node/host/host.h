@@ -19,8 +19,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "node/slice/journal.h"
-#include "node/slice/owner.h"
+#include "node/journal/journal.h"
+#include "node/slice/leader/owner.h"
 
 struct host;
 

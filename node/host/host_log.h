@@ -6,7 +6,7 @@
 #define FLY_NODE_HOST_LOG_H
 
 #include "node/host/etcd_log.h"
-#include "node/slice/journal.h"
+#include "node/journal/journal.h"
 
 /* One of them, or none. */
 struct host_log {

@@ -6,7 +6,7 @@
 #include "node/host/host_parts.h"
 #include "node/host/owner_memory.h"
 #include "node/host/unproved.h"
-#include "node/slice/snapshot.h"
+#include "node/slice/state/snapshot.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

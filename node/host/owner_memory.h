@@ -2,7 +2,7 @@
 #ifndef FLY_NODE_OWNER_MEMORY_H
 #define FLY_NODE_OWNER_MEMORY_H
 
-#include "node/slice/owner.h"
+#include "node/slice/leader/owner.h"
 
 /* Pages come when they are touched. Where the kernel counts them all the same
  * (vm.overcommit_memory=2), config->slice.memory_max is lowered to what it gives. Free it with

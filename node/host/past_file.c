@@ -5,7 +5,7 @@
 #include "node/folder/folder.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/wire/past.h"
+#include "proto/events/past.h"
 
 static const char name[] = "past";
 

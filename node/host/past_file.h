@@ -1,13 +1,13 @@
 /*
  * past_file - a slice's retained events on the disk: a file beside the log, written with each
- * snapshot and read with it (proto/wire/past.h). Shell.
+ * snapshot and read with it (proto/events/past.h). Shell.
  */
 #ifndef FLY_NODE_PAST_FILE_H
 #define FLY_NODE_PAST_FILE_H
 
 #include <stdint.h>
 
-#include "proto/wire/retain.h"
+#include "proto/events/retain.h"
 
 /* The events up to the moment of a snapshot. */
 struct past_copy {

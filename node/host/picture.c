@@ -1,7 +1,7 @@
 #include "node/host/picture.h"
 
-#include "node/slice/journal.h"
-#include "node/slice/snapshot.h"
+#include "node/journal/journal.h"
+#include "node/slice/state/snapshot.h"
 
 void *picture_take(struct picture *p, struct owner *owner)
 {

@@ -6,7 +6,7 @@
 #define FLY_NODE_PICTURE_H
 
 #include "node/host/past_file.h"
-#include "node/slice/owner.h"
+#include "node/slice/leader/owner.h"
 
 struct picture {
     const char *dir;       /* of the slice; "": none, and no events */

@@ -15,7 +15,7 @@
 #include "node/host/host.h"
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_match.h"
-#include "node/slice/limits.h"
+#include "node/slice/base/limits.h"
 
 struct reconcile {
     const struct inventory *inventory;

@@ -6,7 +6,7 @@
 #define FLY_NODE_UNPROVED_H
 
 #include "proto/base/list.h"
-#include "proto/wire/placement.h"
+#include "proto/model/placement.h"
 
 /* Whether it says anything of the log that the log does not. */
 bool unproved_is(const struct owner_answer *answer);

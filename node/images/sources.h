@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "proto/base/status.h"
-#include "proto/wire/archive.h"
-#include "proto/wire/key.h"
+#include "proto/model/archive.h"
+#include "proto/model/key.h"
 
 enum {
     SOURCES_MAX = 64,      /* layers at a time; users of others ask again */

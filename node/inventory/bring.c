@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
-#include "proto/wire/credential.h"
 
 #define MB UINT64_C(1000000)
 #define GB UINT64_C(1000000000)

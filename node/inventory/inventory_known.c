@@ -7,8 +7,8 @@
 #include "node/folder/folder.h"
 #include "node/inventory/inventory.h"
 #include "node/inventory/inventory_parts.h"
+#include "proto/auth/cluster.h"
 #include "proto/base/id.h"
-#include "proto/wire/cluster.h"
 
 static const char file_name[] = "machines";
 static const char head[] = "flylight-machines-1\n";

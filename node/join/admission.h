@@ -17,8 +17,8 @@
 #include <stdint.h>
 
 #include "node/folder/folder.h"
+#include "proto/auth/jointoken.h"
 #include "proto/base/status.h"
-#include "proto/wire/jointoken.h"
 
 #define ADMISSION_FILE "join-tokens.json"
 #define ADMISSION_LIFE_MAX_MS (30 * INT64_C(86400000))

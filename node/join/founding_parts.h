@@ -8,8 +8,8 @@
 #include <jansson.h>
 
 #include "node/join/join.h"
+#include "proto/auth/invite.h"
 #include "proto/base/time.h"
-#include "proto/wire/invite.h"
 
 enum { FOUNDING_NEXT_SIZE = 4352 };
 
@@ -45,7 +45,7 @@ void founding_next(const struct founding_service *service, const char *dir, bool
 /* Starts the service, which takes the folder: it must be closed. The exit code. */
 int founding_end(const struct founding_service *service);
 
-/* A word with which the founder signs in from anywhere, as admin, once (proto/wire/invite.h). */
+/* A word with which the founder signs in from anywhere, as admin, once (proto/auth/invite.h). */
 enum fly_status founding_invite(const struct identity *identity, const char *edge, int64_t now_ms,
                                 char out[static INVITE_TEXT_MAX], struct fly_error *error);
 

@@ -34,14 +34,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/keeper/child.h"
-#include "node/keeper/inside.h"
-#include "node/keeper/lease.h"
-#include "node/keeper/loop.h"
-#include "node/keeper/output.h"
-#include "node/keeper/ring.h"
-#include "node/keeper/stats.h"
-#include "node/keeper/vm.h"
+#include "node/keeper/base/child.h"
+#include "node/keeper/base/lease.h"
+#include "node/keeper/base/loop.h"
+#include "node/keeper/base/vm.h"
+#include "node/keeper/log/output.h"
+#include "node/keeper/log/ring.h"
+#include "node/keeper/net/inside.h"
+#include "node/keeper/oci/stats.h"
 
 enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 100, CTL_FDS = 3, CTL_GRACE_MS = 10000 };
 

@@ -12,8 +12,8 @@
 
 #include "node/guest/session.h"
 #include "node/guest/told.h"
-#include "node/keeper/bundle.h"
 #include "node/keeper/ctl_parts.h"
+#include "node/keeper/oci/bundle.h"
 #include "proto/base/check.h"
 
 enum { EXIT_SIGNAL = 128, LOST_MS = 1000 };

@@ -14,10 +14,10 @@
 #include "node/catalog/catalog.h"
 #include "node/links/directory.h"
 #include "proto/base/log.h"
+#include "proto/events/event.h"
+#include "proto/model/placement.h"
+#include "proto/model/vmid.h"
 #include "proto/rpc/server.h"
-#include "proto/wire/event.h"
-#include "proto/wire/placement.h"
-#include "proto/wire/vmid.h"
 
 enum { SLICE_TEXT_SIZE = 7, ADDRESS_TEXT_SIZE = 48 };
 

@@ -4,7 +4,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "proto/base/check.h"
-#include "proto/wire/key.h"
+#include "proto/model/key.h"
 
 /* A member as it was asked last. */
 struct asked {

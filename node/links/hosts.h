@@ -9,7 +9,7 @@
 
 #include "node/links/directory.h"
 #include "node/links/links.h"
-#include "proto/wire/host_facts.h"
+#include "proto/model/host_facts.h"
 
 struct hosts;
 

@@ -4,10 +4,10 @@
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/folder/renewal.h"
+#include "proto/auth/hello.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/wire/hello.h"
 #include "proto/wire/validate.h"
 
 enum { ARENA_SIZE = 64 * 1024 };

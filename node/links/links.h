@@ -1,7 +1,7 @@
 /*
  * links - this node's connections to other nodes, opened when needed, one per node.
  *
- * Each proves both ends (proto/wire/hello.h) before a call leaves. A call that cannot leave now
+ * Each proves both ends (proto/auth/hello.h) before a call leaves. A call that cannot leave now
  * says so at once and the link opens behind it: whoever wanted it tries again after its pause.
  * Replies come on the loop's thread, through the mailbox, once each; a broken link ends its calls.
  * Shell.
@@ -12,9 +12,9 @@
 #include "node/folder/identity.h"
 #include "node/links/directory.h"
 #include "node/links/mailbox.h"
+#include "proto/auth/token.h"
 #include "proto/base/list.h"
 #include "proto/rpc/channel.h"
-#include "proto/wire/token.h"
 
 struct links;
 

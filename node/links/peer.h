@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 #include "node/edge/gate.h"
+#include "proto/auth/credential.h"
 #include "proto/rpc/method.h"
-#include "proto/wire/credential.h"
 
 enum { PEER_PRESENTED_MAX = 256 };
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/slice/limits.h"
+#include "node/slice/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 

@@ -10,9 +10,9 @@
 
 #include "fly/v1/slice.pb-c.h"
 #include "node/links/answer.h"
+#include "proto/auth/token.h"
 #include "proto/base/status.h"
-#include "proto/wire/placement.h"
-#include "proto/wire/token.h"
+#include "proto/model/placement.h"
 
 struct slice_call_message {
     Fly__V1__SliceCallRequest pb;

@@ -2,7 +2,7 @@
  * streams - every slice's numbered events as this node has them, its own slice's among them.
  *
  * A remote slice is followed: messages of the feed and repairs by RPC go through
- * proto/wire/follow.h, what is new goes into the catalog and into a ring that watchers read. A
+ * proto/events/follow.h, what is new goes into the catalog and into a ring that watchers read. A
  * slice that is led here is fed by its owner. Whoever asks for events that a ring does not keep
  * asks the slice's owner. Shell; the loop's thread.
  */
@@ -14,9 +14,9 @@
 #include "node/catalog/seen.h"
 #include "node/links/directory.h"
 #include "node/links/links.h"
+#include "proto/events/follow.h"
+#include "proto/events/retain.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/follow.h"
-#include "proto/wire/retain.h"
 
 struct streams;
 

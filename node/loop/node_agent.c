@@ -13,7 +13,7 @@
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 /* Of the connections to keepers: for a program in a VM, or a tunnel, not for a reader of its log.
  */

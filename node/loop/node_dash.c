@@ -7,16 +7,16 @@
 #include "dash/dash.h"
 #include "node/folder/sessions.h"
 #include "node/loop/node_parts.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/small_file.h"
-#include "proto/wire/token.h"
 
 enum {
     HEAR_MS = 500,  /* how old each slice's word is */
     LOOK_MS = 1000, /* round trips */
-    EDGES_MAX = 16, /* as many as a list of edges takes (client/lib/address.h) */
+    EDGES_MAX = 16, /* as many as a list of edges takes (client/lib/session/address.h) */
     EDGE_SIZE = DIRECTORY_URL_SIZE + 1,
     CLOCK_SET_MS = 1000, /* the wall clock was set when it moved so far against ours */
     PEM_MAX = 64 * 1024,

@@ -10,7 +10,7 @@
 #define FLY_NODE_NODE_DASH_H
 
 #include "node/links/streams.h"
-#include "node/slice/owner.h"
+#include "node/slice/leader/owner.h"
 #include "proto/base/status.h"
 
 struct node;

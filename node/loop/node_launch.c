@@ -10,8 +10,8 @@
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
-#include "proto/wire/failover.h"
-#include "proto/wire/workload.h"
+#include "proto/model/failover.h"
+#include "proto/model/workload.h"
 
 /* A call that waits for its workload to be on the disk. */
 struct run {

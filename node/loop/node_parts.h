@@ -21,7 +21,7 @@
 #include "node/exec/exec.h"
 #include "node/folder/identity.h"
 #include "node/folder/peers_file.h"
-#include "node/front/front.h"
+#include "node/front/core/front.h"
 #include "node/host/accept_loss.h"
 #include "node/host/descriptor_shares.h"
 #include "node/host/facts.h"
@@ -38,14 +38,14 @@
 #include "node/loop/node_dash.h"
 #include "node/loop/node_forget.h"
 #include "node/names/ingress.h"
-#include "node/slice/standing.h"
+#include "node/slice/leader/standing.h"
 #include "node/tunnel/tunnel.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/door/door.h"
+#include "proto/events/flush.h"
 #include "proto/feed/feed.h"
 #include "proto/rpc/builtin.h"
-#include "proto/wire/flush.h"
 
 enum {
     CONNECTIONS_MAX = 1024,

@@ -1,12 +1,12 @@
 /*
  * node_programs - what the agent is told of the slice's log: the VMs in which something runs, and
- * the leases of those that another host would start (proto/wire/failover.h).
+ * the leases of those that another host would start (proto/model/failover.h).
  */
-#include "node/front/front_failover.h"
+#include "node/front/apps/front_failover.h"
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/log.h"
-#include "proto/wire/failover.h"
+#include "proto/model/failover.h"
 
 enum { RENEWALS = 5 /* in the time of one lease */ };
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/front/front_failover.h"
+#include "node/front/apps/front_failover.h"
 #include "node/links/answer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"

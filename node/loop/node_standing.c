@@ -1,15 +1,15 @@
 /*
  * node_standing - may the slice hosted here speak? Asks the others what they saw (DESIGN 4.10).
  *
- * The machine is node/slice/standing.h; here it gets its members from gossip and the peers file,
- * its answers by RPC, and its verdict goes to the owner.
+ * The machine is node/slice/leader/standing.h; here it gets its members from gossip and the peers
+ * file, its answers by RPC, and its verdict goes to the owner.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/front/front_parts.h"
+#include "node/front/core/front_parts.h"
 #include "node/host/ticket.h"
 #include "node/links/slice_wire.h"
 #include "node/loop/node_parts.h"

@@ -6,7 +6,7 @@
 
 #include "node/names/plan.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum {
     CHANGE_MS = 20,      /* changes of so long go together */

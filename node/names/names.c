@@ -4,7 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 struct names {
     uint64_t seed;

@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "proto/base/index.h"
-#include "proto/wire/event.h"
-#include "proto/wire/placement.h"
+#include "proto/events/event.h"
+#include "proto/model/placement.h"
 
 enum { NAMES_VMS_MAX = 65536 };
 

@@ -26,7 +26,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/wire/placement.h"
+#include "proto/model/placement.h"
 
 enum {
     PLAN_NAMES_MAX = 1024,

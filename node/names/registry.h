@@ -11,7 +11,7 @@
 #include "node/links/links.h"
 #include "node/links/streams.h"
 #include "node/names/names.h"
-#include "node/slice/owner.h"
+#include "node/slice/leader/owner.h"
 
 struct registry;
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "node/keeper/relay.h"
+#include "node/keeper/net/relay.h"
 
 enum { MOVES_MAX = 16, GRANT_MIN = PUMP_WINDOW / 4 };
 

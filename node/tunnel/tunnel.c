@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "fly/v1/slice.rpc.h"
-#include "node/keeper/packet.h"
-#include "node/keeper/relay.h"
+#include "node/keeper/base/packet.h"
+#include "node/keeper/net/relay.h"
 #include "node/links/answer.h"
 #include "node/tunnel/bells.h"
 #include "node/tunnel/pump.h"
@@ -20,7 +20,7 @@
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
 #include "proto/base/list.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum { TEXT_MAX = 1024 }; /* of what a keeper says */
 

@@ -1,6 +1,6 @@
 /*
- * tunnel - connections between VMs: what the keepers here ask for (node/keeper/links.h), and what
- * other nodes do for theirs.
+ * tunnel - connections between VMs: what the keepers here ask for (node/keeper/net/links.h), and
+ * what other nodes do for theirs.
  *
  * The keeper of the VM that is meant makes the connection, in that VM's network. If both VMs are on
  * this host, the keeper that asked gets it, and lives on without the node. Otherwise the two nodes

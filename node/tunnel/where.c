@@ -5,7 +5,7 @@
 
 #include "node/tunnel/choose.h"
 #include "proto/base/bytes.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 /* NULL: there is no such VM here, or none is known yet, in words. */
 static const struct slice_record *record_of(const struct tunnels_config *node, uint64_t vm,

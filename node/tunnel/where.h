@@ -7,7 +7,7 @@
 
 #include "node/tunnel/tunnel.h"
 #include "proto/base/status.h"
-#include "proto/wire/placement.h"
+#include "proto/model/placement.h"
 
 struct tunnel_target {
     uint64_t vm;

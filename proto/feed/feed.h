@@ -1,12 +1,12 @@
 /*
- * feed - the stream between nodes: nng PUB and SUB with sealed messages of proto/wire/event.h.
+ * feed - the stream between nodes: nng PUB and SUB with sealed messages of proto/events/event.h.
  *
  * The publisher sends what it is given; a subscriber hands up what it could open. Neither repairs:
- * PUB drops silently, so nothing may rely on either; proto/wire/follow.h finds the gaps by number
+ * PUB drops silently, so nothing may rely on either; proto/events/follow.h finds the gaps by number
  * and the node fills them by RPC (DESIGN 6). What may be hung up on, and when it is dialled again,
  * is judged by proto/wire/pulse.h: a publisher speaks at least once a second.
  *
- *   message    sealed (proto/wire/seal.h, SEAL_FEED) EVENTS or HEARTBEAT
+ *   message    sealed (proto/auth/seal.h, SEAL_FEED) EVENTS or HEARTBEAT
  *
  * The wire is SP over TCP (sp.h), as nng speaks it. publisher.c has nng's PUB, and front.h the wire
  * before it; subscriber.c is the other end. Addresses are numeric and go to the kernel as they are:
@@ -19,9 +19,9 @@
 
 #include <stdint.h>
 
+#include "proto/auth/seal.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/wire/seal.h"
 
 enum {
     FEED_MESSAGE_MAX = (1 << 20) + SEAL_OVERHEAD,

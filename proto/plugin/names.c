@@ -1,5 +1,5 @@
 /*
- * Source: protobuf-c 1.4.1's behaviour; tests/unit/test_plugin.c compiles what is made here
+ * Source: protobuf-c 1.4.1's behaviour; tests/unit/rpc/test_plugin.c compiles what is made here
  * against what protoc-c makes.
  */
 #include "proto/plugin/names.h"

@@ -31,8 +31,8 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/model/key.h"
 #include "proto/rpc/channel.h"
-#include "proto/wire/key.h"
 #include "tests/bench/control.h"
 #include "tests/bench/figure.h"
 

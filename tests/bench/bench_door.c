@@ -17,10 +17,10 @@
 #include <time.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/rpc/channel.h"
-#include "proto/wire/token.h"
 
 enum { TOKENS_MAX = 64, CALLERS = 4, CALLS_MAX = 1 << 16, ROUNDS_MAX = 99, HELLO_MAX = 2304 };
 

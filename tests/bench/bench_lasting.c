@@ -20,8 +20,8 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/model/key.h"
 #include "proto/rpc/channel.h"
-#include "proto/wire/key.h"
 #include "tests/bench/figure.h"
 
 enum { IN_FLIGHT_MAX = 1024, CHANNEL_CALLS = 128, TIMEOUT_MS = 20000 };

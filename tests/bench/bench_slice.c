@@ -14,9 +14,9 @@
 #include <time.h>
 
 #include "node/catalog/catalog.h"
-#include "node/slice/owner.h"
-#include "node/slice/rooms.h"
-#include "node/slice/snapshot.h"
+#include "node/slice/leader/owner.h"
+#include "node/slice/leader/rooms.h"
+#include "node/slice/state/snapshot.h"
 #include "proto/base/check.h"
 
 enum { MACHINES = 65536, TAG = 7, BATCH = 200 };

@@ -2,7 +2,7 @@
 #ifndef FLY_TESTS_E2E_AUDIT_ETCD_H
 #define FLY_TESTS_E2E_AUDIT_ETCD_H
 
-#include "node/slice/journal.h"
+#include "node/journal/journal.h"
 
 /* As journal_check. */
 enum fly_status audit_etcd_read(const char *servers, const char *cluster, uint32_t tag,

@@ -5,7 +5,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 static const char *text_of(const json_t *line, const char *name)
 {

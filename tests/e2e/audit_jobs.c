@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 static void *grow(void *items, size_t *room, size_t size)
 {

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "node/slice/state.h"
+#include "node/slice/state/state.h"
 
 struct audit_job {
     uint64_t id;

@@ -6,7 +6,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 /* Room for one more; doubles at powers of two. */
 static void *grown(void *items, size_t count, size_t size)

@@ -23,9 +23,9 @@
 #include <stdint.h>
 
 #include "proto/base/status.h"
-#include "proto/wire/event.h"
-#include "proto/wire/key.h"
-#include "proto/wire/placement.h"
+#include "proto/events/event.h"
+#include "proto/model/key.h"
+#include "proto/model/placement.h"
 
 struct audit_machine {
     uint32_t slice;

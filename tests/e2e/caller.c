@@ -22,18 +22,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/nng_way.h"
+#include "client/lib/session/nng_way.h"
 #include "fly/v1/common.pb-c.h"
 #include "fly/v1/edge.pb-c.h"
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "node/folder/identity.h"
+#include "proto/auth/hello.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/channel.h"
 #include "proto/rpc/methods.h"
-#include "proto/wire/hello.h"
 
 enum { DAY_MS = 86400000, TIMEOUT_MS = 5000 };
 

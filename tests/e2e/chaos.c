@@ -23,7 +23,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/lib/settings.h"
+#include "client/lib/config/settings.h"
 #include "proto/base/check.h"
 #include "tests/e2e/chaos_client.h"
 

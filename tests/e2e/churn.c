@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/address.h"
 #include "client/lib/launching.h"
+#include "client/lib/session/address.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/lib/session.h"
+#include "client/lib/session/session.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -21,9 +21,9 @@
 #include "node/folder/identity.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/events/cursors.h"
+#include "proto/events/event.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/cursors.h"
-#include "proto/wire/event.h"
 
 enum { TARGETS_MAX = 16, TURN_MS = 3000, PAUSE_US = 2000, NOISE_SIZE = 200 };
 

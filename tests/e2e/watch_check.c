@@ -26,12 +26,12 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#include "node/slice/journal.h"
-#include "node/slice/snapshot.h"
-#include "node/slice/state.h"
+#include "node/journal/journal.h"
+#include "node/slice/state/snapshot.h"
+#include "node/slice/state/state.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 
 enum { SLICES_MAX = 16, RECORDS_MAX = 131072, SHOWN_MAX = 40, REGION_SIZE = 16 };
 

@@ -24,7 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/address.h"
+#include "client/lib/session/address.h"
 #include "client/lib/watching.h"
 #include "proto/base/check.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/archive.h"
+#include "proto/model/archive.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

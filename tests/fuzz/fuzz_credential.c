@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "proto/auth/credential.h"
 #include "proto/base/check.h"
-#include "proto/wire/credential.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  */
 #include "fly/v1/health.pb-c.h"
 #include "proto/base/rng.h"
-#include "tests/unit/door_world.h"
+#include "tests/unit/support/door_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 size_t fuzz_make(struct fly_rng *rng, uint8_t *out, size_t max);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/env.h"
+#include "proto/model/env.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,9 +3,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "client/lib/envfile.h"
+#include "client/lib/input/envfile.h"
 #include "proto/base/check.h"
-#include "proto/wire/env.h"
+#include "proto/model/env.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include <msgpack.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/event.h"
+#include "proto/events/event.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

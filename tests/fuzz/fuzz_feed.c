@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/events/follow.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/follow.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/cursors.h"
-#include "proto/wire/follow.h"
+#include "proto/events/cursors.h"
+#include "proto/events/follow.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/history_blocks.h"
+#include "proto/events/history_blocks.h"
 
 enum { HEAD_SIZE = 20, EVENTS = 64, BYTES = 4096 };
 

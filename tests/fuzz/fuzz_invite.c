@@ -6,9 +6,9 @@
 
 #include <sodium.h>
 
+#include "proto/auth/base64.h"
+#include "proto/auth/invite.h"
 #include "proto/base/check.h"
-#include "proto/wire/base64.h"
-#include "proto/wire/invite.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -13,8 +13,8 @@
 #include <sodium.h>
 
 #include "node/join/join.h"
+#include "proto/auth/keyfile.h"
 #include "proto/base/check.h"
-#include "proto/wire/keyfile.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,9 +4,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "client/lib/keytext.h"
+#include "client/lib/input/keytext.h"
 #include "proto/base/check.h"
-#include "proto/wire/key.h"
+#include "proto/model/key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -16,7 +16,7 @@
 
 #include <sodium.h>
 
-#include "tests/unit/gossip_fixture.h"
+#include "tests/unit/support/gossip_fixture.h"
 
 enum { KNOWN = 4, CHUNK_HEAD = 5, CHUNKS_MAX = 24 };
 

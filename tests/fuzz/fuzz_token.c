@@ -10,11 +10,11 @@
 #include <jansson.h>
 #include <sodium.h>
 
+#include "proto/auth/cluster.h"
+#include "proto/auth/token.h"
+#include "proto/auth/token_chain.h"
+#include "proto/auth/token_json.h"
 #include "proto/base/check.h"
-#include "proto/wire/cluster.h"
-#include "proto/wire/token.h"
-#include "proto/wire/token_chain.h"
-#include "proto/wire/token_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/workload.h"
+#include "proto/model/workload.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

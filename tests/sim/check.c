@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 #include "tests/sim/sim.h"
 
 /* ---- promises of edges ---- */

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "node/slice/owner_parts.h"
+#include "node/slice/leader/owner_parts.h"
 #include "proto/base/check.h"
 #include "tests/sim/sim.h"
 

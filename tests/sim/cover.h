@@ -8,8 +8,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "node/slice/state.h"
-#include "proto/wire/placement.h"
+#include "node/slice/state/state.h"
+#include "proto/model/placement.h"
 
 #define COVER_LIST(X)                                                                              \
     X(CALL_LOST, "call lost")                                                                      \

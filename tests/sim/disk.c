@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/wire/past.h"
+#include "proto/events/past.h"
 #include "tests/sim/sim.h"
 
 static struct sim_entry entry_copy(const uint8_t *data, size_t size)

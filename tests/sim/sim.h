@@ -14,13 +14,13 @@
 
 #include "node/edge/launch.h"
 #include "node/edge/sweep.h"
-#include "node/slice/owner.h"
-#include "node/slice/snapshot.h"
-#include "node/slice/standing.h"
+#include "node/slice/leader/owner.h"
+#include "node/slice/leader/standing.h"
+#include "node/slice/state/snapshot.h"
 #include "proto/base/rng.h"
 #include "tests/sim/cover.h"
-#include "tests/unit/oracle_slice.h"
-#include "tests/unit/oracle_work.h"
+#include "tests/unit/support/oracle_slice.h"
+#include "tests/unit/support/oracle_work.h"
 
 enum {
     SIM_SLICES_MAX = 4,

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "dash/core/picture.h"
-#include "proto/wire/seal.h"
+#include "proto/auth/seal.h"
 
 enum {
     CLUSTER_MACHINES_MAX = 1000000,

@@ -25,7 +25,7 @@
 #include "dash/core/frame.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/wire/mp.h"
+#include "proto/events/mp.h"
 #include "tests/bench/dash/process.h"
 #include "tests/bench/dash/socket.h"
 

@@ -12,7 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/vmid.h"
+#include "proto/model/vmid.h"
 #include "tests/bench/dash/cluster.h"
 
 enum { MESSAGE_EVENTS = 4000, HEARTBEAT_MS = 1000, CORDONS_A_MILLE = 1 };

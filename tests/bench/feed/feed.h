@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "proto/wire/event.h"
+#include "proto/events/event.h"
 
 enum { SUBSCRIBERS_MAX = 200, PROCESSES_MAX = 8, MESSAGE_EVENTS_MAX = 4000 };
 

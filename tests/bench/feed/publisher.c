@@ -9,9 +9,9 @@
 #include <sys/mman.h>
 
 #include "proto/base/check.h"
+#include "proto/events/flush.h"
+#include "proto/events/retain.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/flush.h"
-#include "proto/wire/retain.h"
 #include "tests/bench/feed/feed.h"
 
 enum { RING_EVENTS = 65536, RING_BYTES = 32 << 20, IN_FLIGHT_MAX = 6, WARM_MS = 20 };

@@ -12,8 +12,8 @@
 
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/events/follow.h"
 #include "proto/feed/feed.h"
-#include "proto/wire/follow.h"
 #include "tests/bench/feed/feed.h"
 
 enum { REPLAY_EVENTS = 1024, PATIENCE_S = 30 };

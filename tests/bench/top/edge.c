@@ -24,8 +24,8 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "proto/events/cursors.h"
 #include "proto/rpc/server.h"
-#include "proto/wire/cursors.h"
 
 enum {
     MACHINES_MAX = 1 << 20,

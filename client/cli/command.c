@@ -1,0 +1,422 @@
+#include "client/cli/command.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/config/context_renew.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/bytes.h"
+#include "proto/base/id.h"
+#include "proto/base/program.h"
+#include "proto/base/time.h"
+#include "proto/model/key.h"
+#include "proto/model/vmid.h"
+
+enum {
+    /* of all answers to a command: a million VMs need no more */
+    ANSWERS_MS = 60000,
+    ANSWERS_BYTES = 128 << 20,
+};
+
+/* Ten digits: a position to a centimetre, and 72.874245 stays what it was. */
+#define JSON_FORM (JSON_COMPACT | JSON_REAL_PRECISION(10))
+
+void command_did(struct command *command, const char *format, ...)
+{
+    char text[RPC_TEXT_SIZE];
+    char clean[RPC_TEXT_SIZE];
+    va_list args;
+
+    (void)command;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    text_clean(text, clean, sizeof clean);
+    fly_program_did("%s", clean);
+}
+
+int command_end(struct command *command, int code)
+{
+    free(command->copies);
+    /* first what the person waits for, then what only we care about */
+    code = fly_program_end(code);
+    if (command->session.hello != NULL) {
+        context_renew(&command->settings, command->session.ca_pem);
+    }
+    session_fini(&command->session);
+    explicit_bzero(&command->settings, sizeof command->settings);
+    return code;
+}
+
+void command_say(const struct command *command, const char *format, ...)
+{
+    char text[2 * RPC_TEXT_SIZE];
+    char clean[2 * RPC_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    text_clean(text, clean, sizeof clean);
+    (void)fprintf(stderr, "%s: %s\n", command->name, clean);
+}
+
+void command_take_flag(int key, const char *value, void *user)
+{
+    (void)key;
+    (void)value;
+    *(bool *)user = true;
+}
+
+uint32_t command_number(const char *text, size_t digits)
+{
+    const size_t size = strlen(text);
+
+    return size <= digits && strspn(text, "0123456789") == size ? (uint32_t)strtoul(text, NULL, 10)
+                                                                : 0;
+}
+
+/* The line to type, where the edge could not know it. */
+static void add_hint(struct failure *failure)
+{
+    if (failure->hint[0] != '\0') {
+        return;
+    }
+    if (failure->status == FLY_UNAUTHENTICATED) {
+        (void)fly_copy_string(
+            failure->hint, sizeof failure->hint,
+            "flyrpc login INVITE signs you in, with a word that an admin has from "
+            "flyrpc invite; where the cluster was founded: export "
+            "FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
+            "regions,launch,run,read,destroy,watch)");
+    } else if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
+        (void)fly_copy_string(failure->hint, sizeof failure->hint,
+                              "'flynode dev' starts a cluster here; --addr HOST:PORT names another "
+                              "one's edge");
+    }
+}
+
+int command_fail_as(const struct command *command, const struct failure *told, int code)
+{
+    struct failure hinted = *told;
+    const struct failure *failure = &hinted;
+
+    add_hint(&hinted);
+    const char *message =
+        failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
+
+    if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
+        const char *addr = command->settings.addr;
+        const bool named = strncmp(message, addr, strlen(addr)) == 0;
+        command_say(command, "no edge at %s%s%s", named ? "" : addr, named ? "" : ": ", message);
+    } else {
+        command_say(command, "%s", message);
+    }
+    if (failure->hint[0] != '\0') {
+        command_say(command, "hint: %s", failure->hint);
+    }
+    if (command->json) {
+        command_put_json(shape_error(failure));
+    }
+    return code;
+}
+
+int command_fail(const struct command *command, const struct failure *failure)
+{
+    int code = exit_code(failure->status, failure->reason);
+
+    if (session_interrupted()) {
+        code = EXIT_INTERRUPTED;
+    } else if (failure->connected && failure->sent && code == EXIT_NO_EDGE) {
+        code = EXIT_TRY_AGAIN; /* the edge was there and broke off */
+    }
+    return command_fail_as(command, failure, code);
+}
+
+int command_fail_text(const struct command *command, const char *message)
+{
+    struct failure failure = {.status = FLY_INTERNAL, .connected = true, .sent = true};
+
+    (void)fly_copy_string(failure.message, sizeof failure.message, message);
+    return command_fail(command, &failure);
+}
+
+static _Noreturn void no_memory(void)
+{
+    (void)fputs("flyrpc: no memory\n", stderr);
+    exit(EXIT_ERROR);
+}
+
+/* Without a newline; frees it. */
+static void put_json(json_t *value)
+{
+    char *text = shape_dump(value, JSON_FORM | JSON_ENCODE_ANY);
+
+    if (text == NULL) {
+        no_memory();
+    }
+    (void)fputs(text, stdout);
+    free(text);
+    json_decref(value);
+}
+
+void command_put_json(json_t *value)
+{
+    put_json(value);
+    (void)putchar('\n');
+}
+
+void command_put_json_lines(json_t *array)
+{
+    if (array == NULL) {
+        no_memory();
+    }
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        command_put_json_element(json_incref(json_array_get(array, i)), i);
+    }
+    command_end_json_elements(json_array_size(array));
+    json_decref(array);
+}
+
+void command_put_json_element(json_t *value, size_t index)
+{
+    (void)fputs(index == 0 ? "[\n  " : ",\n  ", stdout);
+    put_json(value);
+}
+
+void command_end_json_elements(size_t count)
+{
+    (void)puts(count == 0 ? "[]" : "\n]");
+}
+
+void command_limit(struct command *command)
+{
+    if (command->session.limits.time_ms == 0) {
+        session_limit(&command->session,
+                      command->timeout_given_ms != 0 ? command->timeout_given_ms : ANSWERS_MS,
+                      ANSWERS_BYTES);
+    }
+}
+
+enum fly_status command_try(struct command *command, const struct rpc_method *method,
+                            const ProtobufCMessage *request, struct rpc_reply *reply,
+                            struct failure *failure)
+{
+    command_limit(command);
+    return session_call_again(&command->session, method, request, command->timeout_ms, reply,
+                              failure);
+}
+
+bool command_need(struct command *command, unsigned minor, int *code)
+{
+    struct failure failure = {0};
+    enum fly_status status = session_need(&command->session, minor, command->timeout_ms, &failure);
+
+    if (status != FLY_OK) {
+        command_explain_old(command, &failure);
+        *code = command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return status == FLY_OK;
+}
+
+struct rpc_reply *command_next_page(struct rpc_reply **pages, size_t *count)
+{
+    struct rpc_reply *grown = realloc(*pages, (*count + 1) * sizeof *grown);
+
+    if (grown == NULL) {
+        no_memory();
+    }
+    *pages = grown;
+    grown[*count] = (struct rpc_reply){0};
+    return &grown[(*count)++];
+}
+
+void command_free_pages(struct rpc_reply *pages, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        rpc_reply_fini(&pages[i]);
+    }
+    free(pages);
+}
+
+/* A change whose answer was lost is neither done nor not done. */
+static int doubtful_code(const struct failure *failure)
+{
+    return failure->sent && failure->reason == FLY__V1__REASON__REASON_NONE &&
+                   (failure->status == FLY_DEADLINE_EXCEEDED || failure->status == FLY_UNAVAILABLE)
+               ? EXIT_TRY_AGAIN
+               : exit_code(failure->status, failure->reason);
+}
+
+enum fly_status command_call(struct command *command, const struct rpc_method *method,
+                             const ProtobufCMessage *request, bool doubtful,
+                             struct rpc_reply *reply, int *code)
+{
+    struct failure failure = {0};
+    enum fly_status status = command_try(command, method, request, reply, &failure);
+
+    *code = EXIT_DONE;
+    if (status != FLY_OK) {
+        command_explain_old(command, &failure);
+        *code = doubtful && !session_interrupted()
+                    ? command_fail_as(command, &failure, doubtful_code(&failure))
+                    : command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return status;
+}
+
+void command_put_line(const char *key, const char *value)
+{
+    char clean[RPC_TEXT_SIZE];
+
+    text_clean(value != NULL && value[0] != '\0' ? value : "<none>", clean, sizeof clean);
+    (void)printf("%-9s  %s\n", key, clean);
+}
+
+void command_put_note(const char *name, const char *note)
+{
+    char line[RPC_TEXT_SIZE];
+    char clean[RPC_TEXT_SIZE];
+
+    (void)snprintf(line, sizeof line, "%s: %s", name, note);
+    text_clean(line, clean, sizeof clean);
+    (void)puts(clean);
+}
+
+void command_age_text(uint64_t age_ms, char out[static COMMAND_AGE_TEXT])
+{
+    uint64_t s = age_ms / 1000;
+
+    if (age_ms >= INT64_MAX) {
+        (void)snprintf(out, COMMAND_AGE_TEXT, "ever");
+    } else {
+        (void)snprintf(out, COMMAND_AGE_TEXT, "%llu %s",
+                       (unsigned long long)(s < 120      ? s
+                                            : s < 7200   ? s / 60
+                                            : s < 172800 ? s / 3600
+                                                         : s / 86400),
+                       s < 120      ? "s"
+                       : s < 7200   ? "min"
+                       : s < 172800 ? "h"
+                                    : "d");
+    }
+}
+
+void command_size_text(uint32_t cores, uint64_t memory_bytes, char out[static COMMAND_SIZE_TEXT])
+{
+    char memory[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(memory_bytes, memory);
+    (void)snprintf(out, COMMAND_SIZE_TEXT, "%u core%s, %s", cores, cores == 1 ? "" : "s", memory);
+}
+
+const char *command_place(const struct command *command, const Fly__V1__Vm *vm)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789-.:/";
+    const struct choices *edges = &command->session.choices;
+    const char *url = vm->url;
+
+    /* nothing else from a server gets into a browser's line */
+    if (strncmp(url, "http", 4) != 0 || url[strspn(url, letters)] != '\0') {
+        return NULL;
+    }
+    /* everybody's localhost is his own */
+    bool here = edges->count > 0 && address_is_here(choices_url(edges));
+    return here || strstr(url, ".localhost") == NULL ? url : NULL;
+}
+
+void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
+{
+    char size[COMMAND_SIZE_TEXT];
+    char time[FLY_TIME_TEXT_SIZE];
+    char key[FLY_KEY_TEXT_SIZE] = "";
+    char state[SHAPE_VM_WORDS_SIZE];
+    char url[RUNNING_URL_SIZE];
+    const struct running running = running_of_vm(vm);
+
+    shape_vm_words(&running, state);
+    command_size_text(vm->cores, vm->memory_bytes, size);
+    command_put_line("id", vm->id);
+    command_put_line("name", vm->name);
+    command_put_line("machine", vm->machine);
+    command_put_line("region", vm->region);
+    command_put_line("size", size);
+    command_put_line("state", state);
+    if (running_url(vm, url)) {
+        command_put_line("url", url);
+    }
+    if (command_place(command, vm) != NULL) {
+        command_put_line("by name", command_place(command, vm));
+    } else if (vm->url_lack[0] != '\0') {
+        command_put_line("by name", vm->url_lack);
+    }
+    if (vm->labels[0] != '\0') {
+        command_put_line("labels", vm->labels);
+    }
+    fly_time_format(vm->created_at_ms, time);
+    command_put_line("created", time);
+    if (vm->ends_at_ms != 0) {
+        fly_time_format(vm->ends_at_ms, time);
+        command_put_line("ends", time);
+    }
+    if (vm->destroyed_at_ms != 0) {
+        fly_time_format(vm->destroyed_at_ms, time);
+        command_put_line("destroyed", time);
+    }
+    if (vm->key.len == FLY_KEY_SIZE) {
+        fly_hex_encode(vm->key.data, FLY_KEY_SIZE, key);
+    }
+    command_put_line("key", key);
+}
+
+int command_show_vm(const struct command *command, const Fly__V1__Vm *vm)
+{
+    if (vm == NULL || vm->id == NULL || vm->id[0] == '\0') {
+        return command_fail_text(command, "the edge answered OK without a VM");
+    }
+    if (command->json) {
+        command_put_json(shape_vm(vm));
+    } else {
+        command_put_vm(command, vm);
+        if (vm->want == FLY__V1__VM_WANT__VM_WANT_NONE) {
+            command_put_line("runs", "nothing: it is an allocation of cores and memory");
+        }
+    }
+    return EXIT_DONE;
+}
+
+void command_explain_old(const struct command *command, struct failure *failure)
+{
+    const Fly__V1__HelloReply *hello = command->session.hello;
+
+    if (failure->status == FLY_UNIMPLEMENTED && failure->refusal == NULL && hello != NULL) {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "the edge %.64s runs Flylight %.32s, which cannot do this", hello->node,
+                       hello->version);
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "upgrade it, or name a newer one with --addr");
+    }
+}
+
+int command_fail_vm(struct command *command, struct failure *failure, bool doubtful)
+{
+    command_explain_old(command, failure);
+    if (failure->status == FLY_NOT_FOUND && failure->reason == FLY__V1__REASON__REASON_NOT_FOUND &&
+        command->word_count > 0) { /* and not what was in it */
+        (void)snprintf(failure->message, sizeof failure->message, "no VM has the id%s '%.63s'",
+                       command->nameless ? "" : " or the name", command->words[0]);
+        if (command->nameless) {
+            (void)fly_copy_string(failure->hint, sizeof failure->hint,
+                                  "names are found with a token that has scope read");
+        }
+    }
+    return doubtful && !session_interrupted()
+               ? command_fail_as(command, failure, doubtful_code(failure))
+               : command_fail(command, failure);
+}

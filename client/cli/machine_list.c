@@ -1,0 +1,131 @@
+#include "client/cli/machine_list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+enum { PAGE_SIZE = 4000, PAGES_MAX = 250 };
+
+static void keep(struct machine_list *list, const Fly__V1__Machine *machine)
+{
+    if (list->count == list->max) {
+        list->max = list->max * 2 + PAGE_SIZE;
+        list->machines = realloc(list->machines, list->max * sizeof(const Fly__V1__Machine *));
+        FLY_CHECK(list->machines != NULL);
+    }
+    list->machines[list->count++] = machine;
+}
+
+static bool same(const Fly__V1__Machine *a, const Fly__V1__Machine *b)
+{
+    return strcmp(a->slice, b->slice) == 0 && strcmp(a->name, b->name) == 0;
+}
+
+/* A page that begins in a slice from its start again: what was told of that slice goes. */
+static void drop_told_again(struct machine_list *list, size_t first,
+                            const Fly__V1__ListMachinesReply *page)
+{
+    for (size_t i = list->count; page->n_machines > 0 && i > first; i--) {
+        if (strcmp(list->machines[i - 1]->slice, page->machines[0]->slice) != 0) {
+            return;
+        }
+        if (same(list->machines[i - 1], page->machines[0])) {
+            list->count = i - 1;
+            return;
+        }
+    }
+}
+
+int machine_list_fetch(struct command *command, const char *region, const char *prefix,
+                       uint32_t limit, struct machine_list *list)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    const size_t first = list->count;
+    int code = EXIT_DONE;
+
+    request.region = (char *)(uintptr_t)region;
+    request.name_prefix = (char *)(uintptr_t)prefix;
+    do {
+        struct rpc_reply *reply = command_next_page(&list->pages, &list->page_count);
+        size_t left = limit - (list->count - first);
+        request.limit = limit != 0 && left < PAGE_SIZE ? (uint32_t)left : PAGE_SIZE;
+        if (command_call(command, &rpc_edge_machines, &request.base, false, reply, &code) !=
+            FLY_OK) {
+            return code;
+        }
+        const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply->message;
+        if (page->n_machines > request.limit ||
+            (page->next[0] != '\0' && strcmp(page->next, request.after) == 0)) {
+            return command_fail_text(command, "the edge's pages make no sense: more than was asked "
+                                              "for, or the same place again");
+        }
+        drop_told_again(list, first, page);
+        for (size_t i = 0; i < page->n_machines; i++) {
+            keep(list, page->machines[i]);
+        }
+        request.after = page->next;
+        if (request.after[0] != '\0' && list->page_count >= PAGES_MAX) {
+            return command_fail_text(command, "the edge has more than 250 pages of machines: ask "
+                                              "for less, such as --region or --limit");
+        }
+    } while (request.after[0] != '\0' && (limit == 0 || list->count - first < limit));
+    return EXIT_DONE;
+}
+
+/* "sin-9" stands before "sin-10". */
+static int by_place(const void *a, const void *b)
+{
+    const Fly__V1__Machine *x = *(const Fly__V1__Machine *const *)a;
+    const Fly__V1__Machine *y = *(const Fly__V1__Machine *const *)b;
+    int order = strcmp(x->region, y->region);
+
+    return order != 0 ? order : strverscmp(x->name, y->name);
+}
+
+void machine_list_sort(const Fly__V1__Machine **machines, size_t count)
+{
+    if (count > 0) {
+        qsort(machines, count, sizeof(const Fly__V1__Machine *), by_place);
+    }
+}
+
+struct machine_room machine_room_text(const Fly__V1__Machine *machine)
+{
+    struct machine_room out;
+    char memory_free[FLY_TIME_TEXT_SIZE];
+    char memory_total[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(machine->memory_free_bytes, memory_free);
+    fly_size_format(machine->memory_bytes, memory_total);
+    (void)snprintf(out.cores, sizeof out.cores, "%u/%u", machine->cores_free, machine->cores);
+    (void)snprintf(out.memory, sizeof out.memory, "%s/%s", memory_free, memory_total);
+    return out;
+}
+
+int command_say_unheard(const struct command *command, char *const *slices, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        command_say(command,
+                    "not complete: the owner of slice %.15s has not answered, its machines "
+                    "are missing here",
+                    slices[i]);
+    }
+    return count > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
+}
+
+int machine_list_end(const struct command *command, const struct machine_list *list)
+{
+    const Fly__V1__ListMachinesReply *last =
+        (const Fly__V1__ListMachinesReply *)list->pages[list->page_count - 1].message;
+
+    return command_say_unheard(command, last->unheard, last->n_unheard);
+}
+
+void machine_list_fini(struct machine_list *list)
+{
+    command_free_pages(list->pages, list->page_count);
+    free(list->machines);
+}

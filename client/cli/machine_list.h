@@ -1,0 +1,39 @@
+/*
+ * machine_list - the machines that the edge knows, fetched page by page.
+ *
+ * While machines come and go a page may begin with what the last one told: such a machine is kept
+ * once, as it was told last.
+ */
+#ifndef FLY_CLIENT_MACHINE_LIST_H
+#define FLY_CLIENT_MACHINE_LIST_H
+
+#include "client/cli/command.h"
+#include "fly/v1/edge.pb-c.h"
+#include "proto/base/time.h"
+
+/* Zero: empty. The pages own the machines. */
+struct machine_list {
+    struct rpc_reply *pages;
+    size_t page_count;
+    const Fly__V1__Machine **machines;
+    size_t count;
+    size_t max;
+};
+
+/* Adds those of a region ("": all) whose names begin with `prefix`, at most `limit` (0: all). Not
+ * EXIT_DONE: why not was said, and is the command's exit code. */
+int machine_list_fetch(struct command *command, const char *region, const char *prefix,
+                       uint32_t limit, struct machine_list *list);
+/* By region and name. */
+void machine_list_sort(const Fly__V1__Machine **machines, size_t count);
+/* "2/16" and "4 GB/64 GB": free and in all. */
+struct machine_room {
+    char cores[32];
+    char memory[2 * FLY_TIME_TEXT_SIZE];
+};
+struct machine_room machine_room_text(const Fly__V1__Machine *machine);
+/* Says which machines are missing in what was fetched last. The exit code. */
+int machine_list_end(const struct command *command, const struct machine_list *list);
+void machine_list_fini(struct machine_list *list);
+
+#endif

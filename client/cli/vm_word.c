@@ -1,0 +1,263 @@
+/*
+ * vm_word - the VM that a word on the command line means: its id, a beginning of the id, or its
+ * name. vm/NAME is a VM that is no copy of an app.
+ *
+ * An edge knows ids alone. Names are looked for here, and first: a short name may begin another
+ * VM's id, and that one must not be destroyed in its place. Whole ids, which scripts have, cost no
+ * extra call.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/app/rollout.h"
+#include "client/cli/command.h"
+#include "client/lib/input/keytext.h"
+#include "client/lib/input/nametext.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum {
+    SHOWN_MAX = 8,
+    PAGE_SIZE = 1000,
+    PAGES_MAX = 100, /* who has more VMs gives ids */
+    NAMES_MINOR = 6, /* edges before it do not look for names */
+};
+
+struct search {
+    const char *name;
+    const char *id;                 /* or its beginning; "": the word is none */
+    bool no_app;                    /* copies of apps do not fit */
+    uint32_t count;                 /* of VMs that fit */
+    bool whole;                     /* every VM was looked at */
+    bool names_known;               /* those whose name begins with the word were */
+    char found[VMID_TEXT_SIZE];     /* id of the one that is called so */
+    char (*copies)[VMID_TEXT_SIZE]; /* of an app, among those; the first one is well if any is */
+    size_t copy_count;
+    struct failure failure;
+};
+
+/* Whether a VM has the id. */
+static bool is_there(struct command *command, char *id)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.id_prefix = id;
+    request.limit = 1;
+    bool there = command_try(command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK &&
+                 ((const Fly__V1__ListReply *)reply.message)->n_vms > 0;
+    rpc_reply_fini(&reply);
+    return there;
+}
+
+/* A name may look like an id too. The edge tells some of its slices: an id of one of these is one.
+ */
+static bool is_whole_id(struct command *command, char *id)
+{
+    struct failure ignored = {0};
+    uint64_t number = 0;
+
+    if (!vmid_parse(id, &number)) {
+        return false;
+    }
+    (void)session_connect(&command->session, command->timeout_ms, &ignored);
+    failure_fini(&ignored);
+    const Fly__V1__HelloReply *hello = command->session.hello;
+    bool known = hello == NULL;
+    for (size_t i = 0; !known && i < hello->n_tags; i++) {
+        known = hello->tags[i]->tag == vmid_tag(number);
+    }
+    return known || is_there(command, id);
+}
+
+static void add_copy(struct search *search, const Fly__V1__Vm *vm)
+{
+    struct release release;
+
+    if (release_of(vm->labels, &release)) {
+        const size_t last = search->copy_count++;
+        const bool well = vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED;
+        search->copies = reallocarray(search->copies, last + 1, sizeof search->copies[0]);
+        FLY_CHECK(search->copies != NULL);
+        memcpy(search->copies[last], search->copies[well ? 0 : last], VMID_TEXT_SIZE);
+        (void)snprintf(search->copies[well ? 0 : last], VMID_TEXT_SIZE, "%s", vm->id);
+    }
+}
+
+static void look_at(struct search *search, const Fly__V1__Vm *vm)
+{
+    char *hint = search->failure.hint;
+    size_t used = strlen(hint);
+    bool begins = search->id[0] != '\0' && strncmp(vm->id, search->id, strlen(search->id)) == 0;
+    bool again =
+        search->names_known && strncasecmp(vm->name, search->name, strlen(search->name)) == 0;
+    struct release release;
+
+    if (again || (!begins && strcasecmp(vm->name, search->name) != 0) ||
+        (search->no_app && release_of(vm->labels, &release))) {
+        return;
+    }
+    if (!begins) {
+        (void)snprintf(search->found, sizeof search->found, "%s", vm->id);
+        add_copy(search, vm);
+    }
+    if (search->count < SHOWN_MAX) {
+        (void)snprintf(hint + used, sizeof search->failure.hint - used, "%s%.16s (%.63s)",
+                       search->count == 0 ? "give the id of one: " : ", ", vm->id, vm->name);
+    } else if (search->count == SHOWN_MAX) {
+        (void)snprintf(hint + used, sizeof search->failure.hint - used, ", ...");
+    }
+    search->count++;
+}
+
+/* FLY_OK, or why the edge does not tell. */
+static enum fly_status look_through(struct command *command, struct search *search,
+                                    Fly__V1__ListRequest request, struct failure *failure)
+{
+    enum fly_status status = FLY_OK;
+
+    request.limit = PAGE_SIZE;
+    for (uint32_t page = 0; status == FLY_OK && (page == 0 || request.after != 0); page++) {
+        struct rpc_reply reply = {0};
+        if (page == PAGES_MAX) {
+            search->whole = false;
+            return FLY_OK;
+        }
+        status = command_try(command, &rpc_edge_list, &request.base, &reply, failure);
+        if (status == FLY_OK) {
+            const Fly__V1__ListReply *list = (const Fly__V1__ListReply *)reply.message;
+            for (size_t i = 0; i < list->n_vms; i++) {
+                look_at(search, list->vms[i]);
+            }
+            search->whole = search->whole && list->n_unreachable == 0;
+            request.after = list->next;
+        }
+        rpc_reply_fini(&reply);
+    }
+    search->whole = search->whole && status == FLY_OK;
+    return status;
+}
+
+/* All VMs, or first those of the name, then those of the id. */
+static enum fly_status look(struct command *command, struct search *search, struct failure *failure)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct failure ignored = {0};
+    bool finds =
+        session_need(&command->session, NAMES_MINOR, command->timeout_ms, &ignored) == FLY_OK;
+
+    failure_fini(&ignored);
+    search->whole = true;
+    if (finds) {
+        request.name_prefix = (char *)(uintptr_t)search->name;
+    }
+    enum fly_status status = look_through(command, search, request, failure);
+    if (finds && status == FLY_OK && search->id[0] != '\0') {
+        search->names_known = true;
+        request.name_prefix = "";
+        request.id_prefix = (char *)(uintptr_t)search->id;
+        status = look_through(command, search, request, failure);
+    }
+    return status;
+}
+
+/* Says why the word means no VM, and ends. */
+static _Noreturn void refuse(struct command *command, struct search *search)
+{
+    struct failure *failure = &search->failure;
+
+    failure->connected = true;
+    failure->reason = FLY__V1__REASON__REASON_NOT_FOUND;
+    if (search->count > 1) {
+        failure->status = FLY_INVALID_ARGUMENT;
+        (void)snprintf(failure->message, sizeof failure->message, "'%.63s' may be %u VMs",
+                       search->name, search->count);
+    } else if (!search->whole) {
+        failure->status = FLY_UNAVAILABLE;
+        failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+        failure->retryable = true;
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "not all VMs could be asked whether they are called '%.63s'", search->name);
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "give the VM's id: 'flyrpc list' shows it");
+    } else {
+        failure->status = FLY_NOT_FOUND;
+        (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
+                       search->name);
+        (void)snprintf(failure->hint, sizeof failure->hint, "'flyrpc list' shows them");
+    }
+    exit(command_end(command, command_fail(command, failure)));
+}
+
+/* What was given with --timeout is for all; an edge that let us wait for nothing has had its time.
+ */
+static void take_time(struct command *command, int64_t begun_ms)
+{
+    int64_t left_ms = command->timeout_ms - (fly_clock_boot_ms() - begun_ms);
+
+    if (command->timeout_given_ms != 0 || command->session.channel == NULL) {
+        command->timeout_ms = left_ms > 1 ? left_ms : 1;
+    }
+    if (command->timeout_given_ms != 0) {
+        command->timeout_given_ms = command->timeout_ms;
+    }
+    session_limit(&command->session, 0, 0); /* who follows a log has no limit */
+}
+
+const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
+{
+    const int64_t begun_ms = fly_clock_boot_ms();
+    const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
+    const char *word = command->words[index] + (no_app ? 3 : 0);
+    struct search search = {.id = out, .no_app = no_app};
+    struct failure failure = {0};
+    struct fly_error error = {0};
+    struct keytext text;
+    char name[FLY_NAME_SIZE];
+
+    if (!keytext_vm(word, out)) {
+        out[0] = '\0';
+    }
+    const bool named = nametext_read(word, name, &error) == FLY_OK;
+    if (!named && (keytext_read(word, &text, &error) != FLY_OK || strlen(text.text) > 63)) {
+        command_usage("'%.40s' is neither a VM's id, nor the beginning of one, nor a name", word);
+    }
+    search.name = named ? name : text.text;
+    if (is_whole_id(command, out)) {
+        take_time(command, begun_ms);
+        return out;
+    }
+    enum fly_status status = look(command, &search, &failure);
+    /* Who cannot list VMs knows no names. Of others the beginning of an id may be a name that was
+     * not seen. */
+    command->nameless = status == FLY_PERMISSION_DENIED || status == FLY_UNIMPLEMENTED;
+    const bool sure = strlen(out) == VMID_DIGITS || (out[0] != '\0' && command->nameless);
+    if (status != FLY_OK && !sure) {
+        exit(command_end(command, command_fail(command, &failure)));
+    }
+    failure_fini(&failure);
+    if (command->takes_copies && search.copy_count > 0) { /* an app's name comes first */
+        search.count = (uint32_t)search.copy_count;
+        (void)memcpy(search.found, search.copies[0], sizeof search.found);
+    }
+    if (command->takes_copies && search.copy_count > 1) {
+        command->copies = search.copies;
+        command->copy_count = search.copy_count;
+        take_time(command, begun_ms);
+        return memcpy(out, search.copies[0], VMID_TEXT_SIZE);
+    }
+    free(search.copies);
+    const bool may_be_name = search.found[0] != '\0' || !sure;
+    if (search.count > 1 || (!search.whole && may_be_name) ||
+        (out[0] == '\0' && search.count == 0)) {
+        refuse(command, &search);
+    }
+    if (search.found[0] != '\0') {
+        (void)memcpy(out, search.found, sizeof search.found);
+    }
+    /* else the beginning of an id: the edge counts those of destroyed VMs too */
+    take_time(command, begun_ms);
+    return out;
+}

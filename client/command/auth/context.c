@@ -1,0 +1,154 @@
+/* flyrpc context - the clusters that this user has signed in to. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/config/context.h"
+#include "client/lib/output/text.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+static int fail(struct command *command, const struct fly_error *error)
+{
+    struct failure failure = {.status = error->status, .connected = true};
+
+    (void)fly_copy_string(failure.message, sizeof failure.message, error->text);
+    return command_fail_as(command, &failure, EXIT_ERROR);
+}
+
+/* What a context's token says of itself; zero when it says nothing. */
+static struct token_claims claims_of(const struct settings *settings)
+{
+    struct token_claims claims = {.scopes = 0};
+
+    (void)token_claims_peek(settings->token, &claims);
+    return claims;
+}
+
+static json_t *shape(const char *name, bool used, const struct settings *settings,
+                     const struct token_claims *claims, const char *expires)
+{
+    char scope[TOKEN_SCOPES_TEXT_SIZE];
+
+    token_scopes_format(claims->scopes, ',', scope);
+    json_t *object =
+        json_pack("{ss,sb,ss,ss,ss,ss}", "name", name, "used", used, "subject", claims->subject,
+                  "scope", scope, "edges", settings->addr, "expires_at", expires);
+    FLY_CHECK(object != NULL);
+    return object;
+}
+
+static int list(int argc, char **argv)
+{
+    static const struct table_column columns[] = {
+        {"USED", false}, {"NAME", false}, {"SUBJECT", false}, {"EXPIRES", false}, {"EDGES", false}};
+    const struct command_spec spec = {
+        .name = "flyrpc context list",
+        .doc = "Lists where you signed in; * is in use.",
+        .local = true,
+    };
+    static char names[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
+    char current[CONTEXT_NAME_SIZE];
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    json_t *array = json_array();
+    struct command command;
+
+    FLY_CHECK(array != NULL);
+    command_begin(&command, &spec, argc, argv);
+    context_current(current);
+    size_t count = context_names(names);
+    for (size_t i = 0; i < count; i++) {
+        struct settings settings = {0};
+        struct fly_error error = {0};
+        char expires[FLY_TIME_TEXT_SIZE] = "";
+        if (context_read(names[i], &settings, &error) != FLY_OK) {
+            command_say(&command, "%s", error.text);
+            continue;
+        }
+        const struct token_claims claims = claims_of(&settings);
+        bool used = strcmp(names[i], current) == 0;
+        if (claims.expires_ms != 0) {
+            fly_time_format(claims.expires_ms, expires);
+        }
+        FLY_CHECK(
+            json_array_append_new(array, shape(names[i], used, &settings, &claims, expires)) == 0);
+        FLY_CHECK(table_add(table, (const char *const[]){used ? "*" : "-", names[i], claims.subject,
+                                                         expires, settings.addr}));
+        explicit_bzero(&settings, sizeof settings);
+    }
+    if (command.json) {
+        command_put_json_lines(array);
+    } else {
+        json_decref(array);
+        table_print(table, stdout);
+    }
+    table_destroy(table);
+    return command_end(&command, EXIT_DONE);
+}
+
+static int use(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc context use",
+        .args_doc = "NAME",
+        .doc = "Makes a context the one that flyrpc uses.\v"
+               "FLYRPC_CONTEXT=NAME does so for one shell or one command.",
+        .words_min = 1,
+        .words_max = 1,
+        .local = true,
+    };
+    struct fly_error error = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    if (context_use(command.words[0], &error) != FLY_OK) {
+        return command_end(&command, fail(&command, &error));
+    }
+    if (command.json) {
+        command_put_json(json_pack("{ss}", "context", command.words[0]));
+    } else {
+        command_put_line("context", command.words[0]);
+    }
+    return command_end(&command, EXIT_DONE);
+}
+
+static int drop(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc context remove",
+        .args_doc = "NAME",
+        .doc = "Forgets a context with its token.",
+        .words_min = 1,
+        .words_max = 1,
+        .local = true,
+    };
+    struct settings settings = {0};
+    struct fly_error error = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    enum fly_status status = context_read(command.words[0], &settings, &error);
+    explicit_bzero(&settings, sizeof settings);
+    if (status == FLY_NOT_FOUND || context_remove(command.words[0], &error) != FLY_OK) {
+        return command_end(&command, fail(&command, &error));
+    }
+    if (command.json) {
+        command_put_json(json_pack("{ss}", "removed", command.words[0]));
+    } else {
+        command_put_line("removed", command.words[0]);
+    }
+    return command_end(&command, EXIT_DONE);
+}
+
+int command_context(int argc, char **argv)
+{
+    static const struct command_entry commands[] = {
+        {"list", list, "Where you signed in", NULL},
+        {"use", use, "Use another one from now on", "alpha"},
+        {"remove", drop, "Forget one with its token", "alpha"},
+    };
+
+    return command_dispatch("flyrpc context", "The clusters that you signed in to.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,251 @@
+/*
+ * flyrpc invite, flyrpc login - one word lets a person in, who then needs neither a token nor a
+ * certificate nor an address.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/config/context.h"
+#include "client/lib/config/sign_in.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/clock.h"
+#include "proto/base/id.h"
+#include "proto/base/time.h"
+
+enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
+
+/* --- invite --- */
+
+static const struct argp_option invite_options[] = {
+    {"scope", KEY_SCOPE, "LIST", 0,
+     "What for, with commas: regions,launch,run,exec,read,destroy,watch,admin (all that you may, "
+     "but admin)",
+     0},
+    {"ttl", KEY_LIFE, "TIME", 0, "How long the invite is valid, at most 23h (23h)", 0},
+    {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
+    {"session", KEY_SESSION, "TIME", 0,
+     "How long who signs in stays so without using flyrpc, such as 7d (30d)", 0},
+    {0},
+};
+
+struct invite_input {
+    uint32_t scopes;
+    int64_t life_ms;
+    int64_t session_ms;
+};
+
+static void take_invite(int key, const char *value, void *user)
+{
+    struct invite_input *input = user;
+
+    if (key == KEY_SCOPE) {
+        input->scopes = command_scopes(value);
+    } else if (key == KEY_LIFE && (!fly_duration_parse(value, &input->life_ms) ||
+                                   input->life_ms < 1000 || input->life_ms > INVITE_LIFE_MAX_MS)) {
+        command_usage("--ttl: '%.40s' is not a time from 1s to 23h", value);
+    } else if (key == KEY_SESSION && (!fly_duration_parse(value, &input->session_ms) ||
+                                      input->session_ms < INVITE_SESSION_MIN_MS ||
+                                      input->session_ms > INVITE_SESSION_MAX_MS)) {
+        command_usage("--session: '%.40s' is not a time from 1m to 365d", value);
+    }
+}
+
+/* All that the caller's own token may, but admin. */
+static uint32_t own_scopes(const char *text)
+{
+    struct token_claims claims = {.scopes = TOKEN_SCOPE_ALL};
+
+    (void)token_claims_peek(text, &claims);
+    return claims.scopes & ~(uint32_t)TOKEN_SCOPE_ADMIN;
+}
+
+static void put_invite(const struct command *command, const char *scope,
+                       const Fly__V1__InviteReply *reply)
+{
+    char expires[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(reply->expires_at_ms, expires);
+    if (command->json) {
+        command_put_json(json_pack("{s:s,s:s,s:s,s:s,s:s}", "invite", reply->invite, "id",
+                                   reply->id, "subject", command->words[0], "scope", scope,
+                                   "expires_at", expires));
+        return;
+    }
+    (void)puts(reply->invite);
+    command_say(command, "%s signs in with 'flyrpc login' and this word, once, until %s",
+                command->words[0], expires);
+}
+
+int command_invite(int argc, char **argv)
+{
+    struct invite_input input = {0};
+    const struct command_spec spec = {
+        .name = "flyrpc invite",
+        .args_doc = "NAME",
+        .doc = "Makes a word with which a person signs in, once, as NAME: 'flyrpc login WORD'.\v"
+               "Needs a token with scope admin, and gives no scope that this lacks. Whoever has "
+               "the word can use it: send it as you would send a password.",
+        .words_min = 1,
+        .words_max = 1,
+        .options = invite_options,
+        .take = take_invite,
+        .user = &input,
+    };
+    Fly__V1__InviteRequest request = FLY__V1__INVITE_REQUEST__INIT;
+    char scope[TOKEN_SCOPES_TEXT_SIZE];
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (!fly_name_ok(command.words[0])) {
+        command_usage("'%.80s' is not 1 to 63 of a-z, 0-9 and -", command.words[0]);
+    }
+    if (!command_need(&command, 8, &code)) {
+        return command_end(&command, code);
+    }
+    token_scopes_format(input.scopes != 0 ? input.scopes : own_scopes(command.settings.token), ' ',
+                        scope);
+    request.subject = (char *)(uintptr_t)command.words[0];
+    request.scope = scope;
+    request.life_s = (uint32_t)(input.life_ms / 1000);
+    request.session_s = (uint32_t)(input.session_ms / 1000);
+    request.edge = (char *)(uintptr_t)choices_url(&command.session.choices);
+    if (command_call_admitting(&command, &rpc_edge_invite, &request.base, &reply, &failure) !=
+        FLY_OK) {
+        command_explain_old(&command, &failure);
+        code = command_fail(&command, &failure);
+    } else {
+        put_invite(&command, scope, (const Fly__V1__InviteReply *)reply.message);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return command_end(&command, code);
+}
+
+/* --- login --- */
+
+static const struct argp_option login_options[] = {
+    {"name", KEY_NAME, "NAME", 0, "Name of the context (that of the node which signs)", 0},
+    {0},
+};
+
+static void take_login(int key, const char *value, void *user)
+{
+    const char **name = user;
+
+    (void)key;
+    if (!fly_name_ok(value)) {
+        command_usage("--name: '%.80s' is not 1 to 63 of a-z, 0-9 and -", value);
+    }
+    *name = value;
+}
+
+/* "-": from stdin, where neither ps nor a shell's history sees it. */
+static const char *read_word(const char *word, char out[static INVITE_TEXT_MAX])
+{
+    if (strcmp(word, "-") != 0) {
+        return word;
+    }
+    size_t size = fread(out, 1, INVITE_TEXT_MAX - 1, stdin);
+    out[size] = '\0';
+    return out;
+}
+
+/* The node's name, unless another cluster has it here: then with some of this one's id. */
+static void choose_name(const struct signed_in *in, char out[static CONTEXT_NAME_SIZE])
+{
+    char other[SETTINGS_CA_MAX];
+    struct settings settings = {0};
+    struct fly_error error;
+
+    (void)fly_copy_string(out, CONTEXT_NAME_SIZE, fly_name_ok(in->node) ? in->node : "cluster");
+    if (context_read(out, &settings, &error) == FLY_OK &&
+        (settings_read_ca(settings.ca, other, &error) != FLY_OK ||
+         strcmp(other, in->ca_pem) != 0)) {
+        (void)snprintf(out, CONTEXT_NAME_SIZE, "%.50s-%.8s", in->node, in->cluster);
+    }
+    explicit_bzero(&settings, sizeof settings);
+}
+
+static int keep(struct command *command, const struct invite *invite, const struct signed_in *in,
+                const char *name)
+{
+    char chosen[CONTEXT_NAME_SIZE];
+    struct settings settings = {0};
+    struct failure failure = {.connected = true};
+    struct fly_error error = {0};
+
+    if (name == NULL) {
+        choose_name(in, chosen);
+        name = chosen;
+    }
+    (void)fly_copy_string(settings.addr, sizeof settings.addr, in->edges);
+    (void)fly_copy_string(settings.token, sizeof settings.token, in->token);
+    bool kept = context_write(name, &settings, in->ca_pem, &error) == FLY_OK &&
+                context_use(name, &error) == FLY_OK;
+    explicit_bzero(&settings, sizeof settings);
+    if (!kept) {
+        failure.status = error.status;
+        (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
+        (void)fly_copy_string(failure.hint, sizeof failure.hint,
+                              "the invite is used up: ask for another one");
+        return command_fail_as(command, &failure, EXIT_ERROR);
+    }
+    if (command->json) {
+        command_put_json(json_pack("{s:s,s:s,s:s,s:s}", "context", name, "subject", invite->subject,
+                                   "cluster", in->cluster, "edges", in->edges));
+    } else {
+        command_put_line("signed in", invite->subject);
+        command_put_line("context", name);
+        command_put_line("next", "flyrpc regions");
+    }
+    return EXIT_DONE;
+}
+
+int command_login(int argc, char **argv)
+{
+    const char *name = NULL;
+    const struct command_spec spec = {
+        .name = "flyrpc login",
+        .args_doc = "INVITE",
+        .doc = "Signs in with a word of 'flyrpc invite' or 'flynode init'; - reads it from stdin.\v"
+               "From then on flyrpc knows the cluster, in every shell: see 'flyrpc context'. "
+               "FLYRPC_EDGE and FLYRPC_TOKEN still win over it.",
+        .words_min = 1,
+        .words_max = 1,
+        .local = true,
+        .options = login_options,
+        .take = take_login,
+        .user = &name,
+    };
+    static struct signed_in in;
+    char typed[INVITE_TEXT_MAX];
+    struct invite invite;
+    struct failure failure = {0};
+    struct fly_error error = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    const char *word = read_word(command.words[0], typed);
+    if (invite_decode(word, &invite, &error) != FLY_OK) {
+        command_usage("%s", error.text);
+    }
+    int code = EXIT_DONE;
+    if (sign_in(&invite, word, LOGIN_MS, &in, &failure) == FLY_OK) {
+        code = keep(&command, &invite, &in, name);
+    } else {
+        (void)fly_copy_string(command.settings.addr, sizeof command.settings.addr, invite.edges);
+        if (failure.hint[0] == '\0' && failure.status == FLY_UNAVAILABLE) {
+            (void)fly_copy_string(failure.hint, sizeof failure.hint,
+                                  "is the cluster up, and does this machine reach that address?");
+        }
+        code = command_fail(&command, &failure);
+    }
+    explicit_bzero(&in, sizeof in);
+    failure_fini(&failure);
+    return command_end(&command, code);
+}

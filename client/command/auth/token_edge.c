@@ -1,0 +1,248 @@
+#include "client/command/auth/token_edge.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/check.h"
+#include "proto/base/text.h"
+#include "proto/base/time.h"
+
+enum { KEY_SUBJECT = 1, KEY_KEY, ID_MIN = 4 };
+
+int token_ask_edge(struct command *command, const char *subject, uint32_t scopes, int64_t ttl_ms,
+                   char out[static TOKEN_TEXT_MAX + 1], struct token_claims *claims)
+{
+    Fly__V1__CreateTokenRequest request = FLY__V1__CREATE_TOKEN_REQUEST__INIT;
+    char scope[TOKEN_SCOPES_TEXT_SIZE];
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    struct token_claims own;
+    int code = EXIT_DONE;
+
+    if (subject == NULL) {
+        if (!token_claims_peek(command->settings.token, &own)) {
+            command_usage("--subject is missing: nobody is signed in here");
+        }
+        subject = own.subject;
+    }
+    token_scopes_format(scopes, ' ', scope);
+    request.subject = (char *)(uintptr_t)subject;
+    request.scope = scope;
+    request.life_s = (uint32_t)(ttl_ms / 1000);
+    if (!command_need(command, 8, &code)) {
+        return code;
+    }
+    if (command_call_admitting(command, &rpc_edge_create_token, &request.base, &reply, &failure) !=
+        FLY_OK) {
+        command_explain_old(command, &failure);
+        code = command_fail(command, &failure);
+    } else if (!fly_copy_string(out, TOKEN_TEXT_MAX + 1,
+                                ((const Fly__V1__LoginReply *)reply.message)->token) ||
+               !token_claims_peek(out, claims)) {
+        code = command_fail_text(command, "the edge answered with what is no token");
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+/* --- list --- */
+
+static const char *kind_of(const Fly__V1__TokenNote *note)
+{
+    return note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT ? "subject"
+           : note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_KEY   ? "key"
+                                                                      : "token";
+}
+
+static void put_note(struct table *table, json_t *array, const Fly__V1__TokenNote *note)
+{
+    const char *kind = kind_of(note);
+    bool whole = strcmp(kind, "token") != 0;
+    char expires[FLY_TIME_TEXT_SIZE];
+    char revoked[FLY_TIME_TEXT_SIZE] = "";
+    char state[FLY_TIME_TEXT_SIZE + sizeof "revoked "] = "valid";
+
+    fly_time_format(note->expires_at_ms, expires);
+    if (note->revoked_at_ms != 0) {
+        fly_time_format(note->revoked_at_ms, revoked);
+        (void)snprintf(state, sizeof state, "revoked %s", revoked);
+    }
+    FLY_CHECK(table_add(table, (const char *const[]){note->value, whole ? kind : note->subject,
+                                                     whole ? "all made until then" : note->scope,
+                                                     state, expires}));
+    json_t *object =
+        json_pack("{ss,ss,ss,ss,ss,so}", "kind", kind, "id", note->value, "subject", note->subject,
+                  "scope", note->scope, "expires_at", expires, "revoked_at",
+                  note->revoked_at_ms != 0 ? json_string(revoked) : json_null());
+    FLY_CHECK(object != NULL && json_array_append_new(array, object) == 0);
+}
+
+int token_list(int argc, char **argv)
+{
+    static const struct table_column columns[] = {
+        {"ID", false}, {"SUBJECT", false}, {"SCOPE", false}, {"STATE", false}, {"EXPIRES", false}};
+    const struct command_spec spec = {
+        .name = "flyrpc token list",
+        .doc = "Lists the tokens that nodes made and that are good, and what was revoked.\v"
+               "Tokens made with --state are not known until they are revoked. Needs a token with "
+               "scope admin.",
+    };
+    Fly__V1__TokensRequest request = FLY__V1__TOKENS_REQUEST__INIT;
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    json_t *array = json_array();
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    FLY_CHECK(array != NULL);
+    command_begin(&command, &spec, argc, argv);
+    if (command_call(&command, &rpc_edge_tokens, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__TokensReply *all = (const Fly__V1__TokensReply *)reply.message;
+        for (size_t i = 0; i < all->n_tokens; i++) {
+            put_note(table, array, all->tokens[i]);
+        }
+        if (command.json) {
+            command_put_json_lines(json_incref(array));
+        } else {
+            table_print(table, stdout);
+        }
+        if (all->unheard_ms > 0) {
+            char age[COMMAND_AGE_TEXT];
+            command_age_text(all->unheard_ms, age);
+            command_say(&command,
+                        "this edge has not heard from another node for %s: what was "
+                        "revoked since then is missing",
+                        age);
+        }
+    }
+    json_decref(array);
+    table_destroy(table);
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+/* --- revoke --- */
+
+static const struct argp_option revoke_options[] = {
+    {"subject", KEY_SUBJECT, "NAME", 0, "All tokens of this person that were made until now", 0},
+    {"key", KEY_KEY, "KID", 0,
+     "All tokens that this key signed until now (token inspect shows it): everybody signs in anew",
+     0},
+    {0},
+};
+
+struct revoke_input {
+    const char *subject;
+    const char *key;
+};
+
+static void take_revoke(int key, const char *value, void *user)
+{
+    struct revoke_input *input = user;
+
+    *(key == KEY_SUBJECT ? &input->subject : &input->key) = value;
+}
+
+/* The one id that begins so; one that no node made is taken as it is. */
+static bool find_id(struct command *command, char id[static TOKEN_ID_SIZE], int *code)
+{
+    Fly__V1__TokensRequest request = FLY__V1__TOKENS_REQUEST__INIT;
+    const char *found = NULL;
+    size_t count = 0;
+    struct rpc_reply reply = {0};
+
+    if (command_call(command, &rpc_edge_tokens, &request.base, false, &reply, code) == FLY_OK) {
+        const Fly__V1__TokensReply *all = (const Fly__V1__TokensReply *)reply.message;
+        bool whole = false; /* then it is meant, whatever else begins so */
+        for (size_t i = 0; i < all->n_tokens && !whole; i++) {
+            const Fly__V1__TokenNote *note = all->tokens[i];
+            if (note->kind == FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_ID &&
+                strncmp(note->value, id, strlen(id)) == 0) {
+                whole = strcmp(note->value, id) == 0;
+                found = note->value;
+                count = whole ? 1 : count + 1;
+            }
+        }
+        if (count == 1) {
+            (void)fly_copy_string(id, TOKEN_ID_SIZE, found);
+        } else if (count > 1 || strlen(id) < 2 * sizeof(uint64_t)) {
+            command_usage(
+                "%s token has an id that begins with '%s': 'flyrpc token list' shows them",
+                count > 1 ? "more than one" : "no", id);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return *code == EXIT_DONE;
+}
+
+/* An id, its beginning, or the whole token. */
+static void take_word(const char *word, char id[static TOKEN_ID_SIZE])
+{
+    char text[SETTINGS_TOKEN_SIZE];
+    struct token_claims claims;
+
+    (void)fly_copy_string(text, sizeof text, word);
+    fly_bare_token(text);
+    if (strchr(text, '~') != NULL && token_claims_peek(text, &claims)) {
+        command_usage("this token was narrowed from %s, and ends only together with that one: "
+                      "revoke it by that id",
+                      claims.id);
+    } else if (token_claims_peek(text, &claims)) {
+        (void)fly_copy_string(id, TOKEN_ID_SIZE, claims.id);
+    } else if (strlen(word) < ID_MIN || !fly_copy_string(id, TOKEN_ID_SIZE, word)) {
+        command_usage("'%.80s' is no id of a token: 'flyrpc token list' shows them", word);
+    }
+}
+
+int token_revoke(int argc, char **argv)
+{
+    struct revoke_input input = {0};
+    const struct command_spec spec = {
+        .name = "flyrpc token revoke",
+        .args_doc = "[ID]",
+        .doc =
+            "Ends a token, by its id or a beginning of it, or all of a person.\v"
+            "Every edge that can be reached refuses it within a second, also on connections that "
+            "are open. Needs a token with scope admin.",
+        .words_max = 1,
+        .options = revoke_options,
+        .take = take_revoke,
+        .user = &input,
+    };
+    Fly__V1__RevokeTokenRequest request = FLY__V1__REVOKE_TOKEN_REQUEST__INIT;
+    char id[TOKEN_ID_SIZE] = "";
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command.word_count + (input.subject != NULL) + (input.key != NULL) != 1) {
+        command_usage("name one of ID, --subject and --key");
+    }
+    request.kind = input.subject != NULL ? FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT
+                   : input.key != NULL   ? FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_KEY
+                                         : FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_ID;
+    request.value = (char *)(uintptr_t)(input.subject != NULL ? input.subject : input.key);
+    if (command.word_count == 1) {
+        take_word(command.words[0], id);
+        request.value = id;
+        if (!find_id(&command, id, &code)) {
+            return command_end(&command, code);
+        }
+    }
+    if (command_call(&command, &rpc_edge_revoke_token, &request.base, true, &reply, &code) ==
+        FLY_OK) {
+        command_did(&command, "%s was revoked", request.value);
+        if (command.json) {
+            command_put_json(json_pack("{ss,sb}", "id", request.value, "revoked", 1));
+        } else {
+            command_put_line("revoked", request.value);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}

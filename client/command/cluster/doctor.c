@@ -1,0 +1,316 @@
+/*
+ * flyrpc doctor - what is wrong with the cluster as it is seen from here, each with the line that
+ * mends it.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "client/cli/command.h"
+#include "client/cli/machine_list.h"
+#include "client/lib/config/own_node.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/admin.rpc.h"
+#include "proto/auth/token_chain.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { CONNECT_MS = 2000, CLOCK_MS = 500, DISK_PERCENT_MIN = 10, WORDS_SIZE = 512 };
+
+#define DAY_MS INT64_C(86400000)
+
+struct doctor {
+    struct command *command;
+    json_t *array;
+    size_t wrong;
+    char words[WORDS_SIZE]; /* of the finding that comes next */
+};
+
+static const char *words(struct doctor *d, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+static const char *words(struct doctor *d, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(d->words, sizeof d->words, format, args);
+    va_end(args);
+    return d->words;
+}
+
+/* `mend` NULL: all is well. */
+static void put(struct doctor *d, const char *about, const char *what, const char *mend)
+{
+    char clean[WORDS_SIZE];
+
+    json_t *object =
+        json_pack("{ss,sb,ss,ss?}", "about", about, "ok", mend == NULL, "what", what, "mend", mend);
+    FLY_CHECK(object != NULL && json_array_append_new(d->array, object) == 0);
+    d->wrong += mend != NULL;
+    if (d->command->json) {
+        return;
+    }
+    text_clean(what, clean, sizeof clean);
+    (void)printf("%-5s  %-12s  %s\n", mend == NULL ? "ok" : "WRONG", about, clean);
+    if (mend != NULL) {
+        text_clean(mend, clean, sizeof clean);
+        (void)printf("       %-12s  %s\n", "", clean);
+    }
+}
+
+/* --- what the members say --- */
+
+static bool lives(const Fly__V1__Member *m)
+{
+    return m->state == FLY__V1__MEMBER_STATE__MEMBER_ALIVE;
+}
+
+static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
+            m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
+            (void)snprintf(mend, sizeof mend,
+                           "on %s: sudo systemctl restart flynode; if it is gone for good: flyrpc "
+                           "members forget %s",
+                           m->name, m->name);
+            put(d, "nodes", words(d, "%s is not heard", m->name), mend);
+        } else if (lives(m) && !m->serving) {
+            (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);
+            put(d, "nodes", words(d, "%s lives, but does not serve", m->name), mend);
+        }
+        for (size_t j = 0; j < m->n_notes; j++) {
+            put(d, "nodes", words(d, "%s: %s", m->name, m->notes[j]), "flyrpc slice list");
+        }
+    }
+    if (d->wrong == before) {
+        put(d, "nodes", words(d, "every one is heard and serves: %zu", all->n_members), NULL);
+    }
+}
+
+/* Each edge is called from here: a firewall between is seen by nobody else. */
+static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    size_t edges = 0;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        struct session session;
+        struct failure failure = {0};
+        bool edge = false;
+        for (size_t j = 0; j < m->n_roles; j++) {
+            edge = edge || strcmp(m->roles[j], "edge") == 0;
+        }
+        if (!edge || !lives(m) || m->rpc[0] == '\0') {
+            continue;
+        }
+        edges++;
+        session_init(&session, m->rpc, d->command->settings.token);
+        session.ca_pem = d->command->session.ca_pem;
+        if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
+            (void)snprintf(mend, sizeof mend,
+                           "on %s: let this machine through the firewall to %s, such as sudo ufw "
+                           "allow 7401/tcp",
+                           m->name, m->rpc);
+            put(d, "ports", words(d, "%s does not answer here: %.200s", m->name, failure.message),
+                mend);
+        }
+        failure_fini(&failure);
+        session_fini(&session);
+    }
+    if (d->wrong == before) {
+        put(d, "ports", words(d, "every edge answers here: %zu", edges), NULL);
+    }
+}
+
+static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (lives(m) && m->clock_known &&
+            (m->clock_ahead_ms > CLOCK_MS || m->clock_ahead_ms < -CLOCK_MS)) {
+            (void)snprintf(mend, sizeof mend, "on %s: sudo timedatectl set-ntp true", m->name);
+            put(d, "clocks",
+                words(d, "that of %s is %.1f s %s the others'", m->name,
+                      (double)(m->clock_ahead_ms < 0 ? -m->clock_ahead_ms : m->clock_ahead_ms) /
+                          1000,
+                      m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
+                mend);
+        }
+    }
+    if (d->wrong == before) {
+        put(d, "clocks", "they agree", NULL);
+    }
+}
+
+static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
+{
+    size_t before = d->wrong;
+    int64_t first_ms = INT64_MAX;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        int64_t until_ms = m->credential_expires_at_ms;
+        if (!lives(m) || until_ms == 0) {
+            continue;
+        }
+        first_ms = until_ms < first_ms ? until_ms : first_ms;
+        if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
+            (void)snprintf(
+                mend, sizeof mend,
+                "start a node that admits, or on %s: sudo flynode join TOKEN, with one of "
+                "flyrpc join-token create",
+                m->name);
+            put(d, "certificates",
+                words(d, "that of %s ends in %lld days and was not renewed", m->name,
+                      (long long)((until_ms - now_ms) / DAY_MS)),
+                mend);
+        }
+    }
+    if (d->wrong == before) {
+        put(d, "certificates",
+            words(d, "the first ends in %lld days, and they are renewed",
+                  first_ms == INT64_MAX ? 0 : (long long)((first_ms - now_ms) / DAY_MS)),
+            NULL);
+    }
+}
+
+static void look_at_versions(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    const char *newest = FLY_VERSION;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const char *its = all->members[i]->version_text;
+        newest = lives(all->members[i]) && strverscmp(its, newest) > 0 ? its : newest;
+    }
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (lives(m) && strcmp(m->version_text, newest) != 0) {
+            (void)snprintf(mend, sizeof mend, "on %s: ./deploy/install", m->name);
+            put(d, "versions",
+                words(d, "%s runs %s, and %s is there", m->name, m->version_text, newest), mend);
+        }
+    }
+    if (strcmp(newest, FLY_VERSION) != 0) {
+        put(d, "versions", words(d, "this flyrpc is %s, and nodes run %s", FLY_VERSION, newest),
+            "here: ./deploy/install");
+    }
+    if (d->wrong == before) {
+        put(d, "versions", words(d, "all run %s", newest), NULL);
+    }
+}
+
+/* --- the rest --- */
+
+static void look_at_runtimes(struct doctor *d)
+{
+    struct machine_list list = {.count = 0};
+    size_t before = d->wrong;
+    size_t hosts = 0;
+    char mend[WORDS_SIZE];
+
+    if (machine_list_fetch(d->command, "", "", 0, &list) == EXIT_DONE) {
+        for (size_t i = 0; i < list.count; i++) {
+            const Fly__V1__Machine *m = list.machines[i];
+            hosts += m->programs ? 1 : 0;
+            if (m->host != NULL && !m->programs) {
+                (void)snprintf(
+                    mend, sizeof mend,
+                    "on %s: sudo apt install crun slirp4netns e2fsprogs && sudo systemctl "
+                    "restart flyagent flynode",
+                    m->name);
+                put(d, "runtimes", words(d, "%s takes VMs, but runs no programs", m->name), mend);
+            }
+        }
+    }
+    machine_list_fini(&list);
+    if (d->wrong == before) {
+        put(d, "runtimes", words(d, "machines that run programs: %zu", hosts), NULL);
+    }
+}
+
+static void look_at_disk(struct doctor *d)
+{
+    char folder[SETTINGS_PATH_SIZE];
+    struct statvfs disk;
+
+    if (!own_node_folder(folder) || statvfs(folder, &disk) != 0 || disk.f_blocks == 0) {
+        return;
+    }
+    unsigned percent = (unsigned)(disk.f_bavail * 100 / disk.f_blocks);
+    (void)words(d, "%u %% are free where this machine's node keeps its log (%.200s)", percent,
+                folder);
+    put(d, "disk", d->words,
+        percent < DISK_PERCENT_MIN ? "make room there, or move the folder to another disk" : NULL);
+}
+
+static void look_at_token(struct doctor *d, int64_t now_ms)
+{
+    struct token_claims claims;
+
+    if (!token_claims_peek(d->command->settings.token, &claims)) {
+        return;
+    }
+    int64_t left_ms = claims.expires_ms > now_ms ? claims.expires_ms - now_ms : 0;
+    char left[COMMAND_AGE_TEXT];
+    command_age_text((uint64_t)left_ms, left);
+    (void)words(d, "yours is %s's and ends in %s%s", claims.subject, left,
+                claims.renew_s != 0 ? ", if you do not use it" : "");
+    put(d, "token", d->words,
+        claims.renew_s == 0 && left_ms < 3 * DAY_MS &&
+                claims.expires_ms - claims.issued_ms > 7 * DAY_MS
+            ? "flyrpc token create --scope LIST --ttl 90d"
+            : NULL);
+}
+
+int command_doctor(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc doctor",
+        .doc =
+            "Looks for what is wrong with the cluster, and says the line that mends it.\v"
+            "Nodes, ports, clocks, certificates, versions, runtimes, your token, and on a node's "
+            "machine its disk. Exit code 1: something is wrong. Needs a token with scope read.",
+    };
+    Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    struct doctor d = {.command = &command, .array = json_array()};
+    int code = EXIT_DONE;
+
+    FLY_CHECK(d.array != NULL);
+    command_begin(&command, &spec, argc, argv);
+    if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
+        int64_t now_ms = session_wall_ms(&command.session);
+        look_at_life(&d, all);
+        look_at_ports(&d, all);
+        look_at_clocks(&d, all);
+        look_at_certificates(&d, all, now_ms);
+        look_at_versions(&d, all);
+        look_at_runtimes(&d);
+        look_at_disk(&d);
+        look_at_token(&d, now_ms);
+        if (command.json) {
+            command_put_json_lines(json_incref(d.array));
+        }
+        code = d.wrong > 0 ? EXIT_ERROR : EXIT_DONE;
+    }
+    rpc_reply_fini(&reply);
+    json_decref(d.array);
+    return command_end(&command, code);
+}

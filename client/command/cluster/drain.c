@@ -1,0 +1,352 @@
+/*
+ * flyrpc drain - cordons a node or a machine, and moves away what can move.
+ *
+ * An allocation is launched anew elsewhere and then destroyed here. An app first gets as many more
+ * copies by `flyrpc scale` as it has here. Of other programs only their host knows what runs: they
+ * stay, and are listed. Each VM keeps its owner: what is done for one is done with a token of
+ * that person, which lives for minutes. A drain that broke off is typed again: the key of each
+ * launch is made of the old VM's id, so none is made twice.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "client/app/rollout.h"
+#include "client/command/auth/token_edge.h"
+#include "client/command/cluster/cordon.h"
+#include "client/lib/launching.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/admin.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum {
+    PAGE_SIZE = 1000,
+    TOKEN_MS = 15 * 60 * 1000,
+    SLICE_SIZE = 8,
+    MOVE_MS = 30000,
+    APPS_MAX = 256
+};
+
+static const char no_token[] = "no token could be made for its owner";
+
+struct drain {
+    struct command *command;
+    char slice[SLICE_SIZE]; /* of the node; "": `machine` is one */
+    const char *machine;
+    struct table *table;
+    json_t *array;
+    size_t stay;
+    /* whom the token in use is of */
+    char subject[TOKEN_SUBJECT_SIZE];
+    char token[TOKEN_TEXT_MAX + 1];
+    struct session session;
+    bool ready;
+    /* apps that were moved or could not be: "subject/name" */
+    char apps[APPS_MAX][2 * TOKEN_SUBJECT_SIZE + 1];
+    bool app_moved[APPS_MAX];
+    size_t app_count;
+};
+
+/* --- what is there --- */
+
+/* The slice of a node; "" when no node that brought machines has the name. */
+static int find_slice(struct drain *d, const char *name)
+{
+    Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    if (command_call(d->command, &rpc_admin_members, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
+        for (size_t i = 0; i < all->n_members; i++) {
+            const Fly__V1__Member *m = all->members[i];
+            if (strcmp(m->name, name) == 0 && m->n_slices > 0) {
+                (void)snprintf(d->slice, sizeof d->slice, "%s", m->slices[0]->slice);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static bool is_there(const struct drain *d, const Fly__V1__Vm *vm)
+{
+    return vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
+           (d->slice[0] != '\0' ? strcmp(vm->slice, d->slice) == 0
+                                : strcmp(vm->machine, d->machine) == 0);
+}
+
+/* --- in their owners' names --- */
+
+/* A session of the owner; false: there is none. */
+static bool speak_for(struct drain *d, const char *subject)
+{
+    struct command *command = d->command;
+    struct token_claims claims;
+
+    if (d->ready && strcmp(d->subject, subject) == 0) {
+        return true;
+    }
+    if (d->ready) {
+        session_fini(&d->session);
+    }
+    (void)fly_copy_string(d->subject, sizeof d->subject, subject);
+    d->ready = token_ask_edge(command, subject,
+                              TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
+                                  TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH,
+                              TOKEN_MS, d->token, &claims) == EXIT_DONE;
+    if (d->ready) {
+        session_init(&d->session, command->settings.addr, d->token);
+        d->session.ca_pem = command->session.ca_pem;
+    }
+    return d->ready;
+}
+
+static void put(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *moved, const char *why)
+{
+    char words[RPC_TEXT_SIZE + 64];
+
+    d->stay += moved == NULL && why != NULL;
+    (void)snprintf(words, sizeof words, "%s%s",
+                   moved != NULL ? "is now " : "stays: ", moved != NULL ? moved->id : why);
+    if (why == NULL && moved == NULL) {
+        (void)snprintf(words, sizeof words, "has new copies elsewhere");
+    }
+    FLY_CHECK(table_add(d->table,
+                        (const char *const[]){vm->id, vm->name, vm->subject, vm->machine, words}));
+    json_t *object =
+        json_pack("{ss,ss,ss,ss,ss?,ss?,ss?}", "id", vm->id, "name", vm->name, "subject",
+                  vm->subject, "machine", vm->machine, "moved_to", moved != NULL ? moved->id : NULL,
+                  "to_machine", moved != NULL ? moved->machine : NULL, "why_not", why);
+    FLY_CHECK(object != NULL && json_array_append_new(d->array, object) == 0);
+}
+
+/* Ends one that has a successor. False: it stays, and that was said. */
+static bool destroy(struct drain *d, const Fly__V1__Vm *vm)
+{
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.vm = vm->id;
+    bool done = session_call_again(&d->session, &rpc_edge_destroy, &request.base, MOVE_MS, &reply,
+                                   &failure) == FLY_OK;
+    if (!done) {
+        put(d, vm, NULL, failure.message);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return done;
+}
+
+/* --- an allocation --- */
+
+static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
+{
+    char text[sizeof "drain " + VMID_TEXT_SIZE];
+    struct launching_spec spec = {.region = vm->region,
+                                  .cores = vm->cores,
+                                  .memory_bytes = vm->memory_bytes,
+                                  .name = vm->name,
+                                  .labels = vm->labels[0] != '\0' ? vm->labels : NULL,
+                                  .packing = PACKING_SPREAD,
+                                  .key_given = true,
+                                  .timeout_ms = MOVE_MS};
+    struct launching_result result;
+
+    if (!speak_for(d, vm->subject)) {
+        put(d, vm, NULL, no_token);
+        return;
+    }
+    if (vm->ends_at_ms != 0) {
+        int64_t left_ms = vm->ends_at_ms - session_wall_ms(&d->command->session);
+        spec.ttl_s = left_ms > 1000 ? (uint32_t)(left_ms / 1000) : 1;
+    }
+    (void)snprintf(text, sizeof text, "drain %.*s", VMID_TEXT_SIZE - 1, vm->id);
+    FLY_CHECK(key_from_text(text, &spec.key));
+    launching_run(&d->session, &spec, &result);
+    if (result.end != OUTCOME_OK || result.launched == NULL || result.launched->vm == NULL) {
+        put(d, vm, NULL, result.failure.message);
+        launching_result_fini(&result);
+        return;
+    }
+    if (destroy(d, vm)) {
+        put(d, vm, result.launched->vm, NULL);
+    }
+    launching_result_fini(&result);
+}
+
+/* --- an app --- */
+
+/* How many copies it has, and on top of that as many as are to go from here; 0: not known. */
+static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    unsigned count = 0;
+
+    request.name_prefix = vm->name;
+    request.subject = vm->subject;
+    request.limit = PAGE_SIZE;
+    if (session_call_again(&d->session, &rpc_edge_list, &request.base, MOVE_MS, &reply, NULL) ==
+        FLY_OK) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
+        for (size_t i = 0; i < page->n_vms; i++) {
+            const Fly__V1__Vm *copy = page->vms[i];
+            count += strcmp(copy->name, vm->name) == 0 &&
+                             copy->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED
+                         ? 1 + is_there(d, copy)
+                         : 0;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return count;
+}
+
+/* With as many new ones; the edge places none here. */
+static bool scale(struct drain *d, const Fly__V1__Vm *vm)
+{
+    char copies[16];
+    const char *const argv[] = {"flyrpc", "scale", vm->name, copies, "--json", NULL};
+    char own[SETTINGS_TOKEN_SIZE];
+    int status = -1;
+
+    (void)snprintf(copies, sizeof copies, "%u", copies_wanted(d, vm));
+    (void)fly_copy_string(own, sizeof own, d->command->settings.token);
+    (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, d->token);
+    FILE *nowhere = fopen("/dev/null", "we");
+    pid_t child = nowhere != NULL ? command_again(d->command, argv, fileno(nowhere)) : -1;
+    bool done = child > 0 && waitpid(child, &status, 0) == child && status == 0;
+    if (nowhere != NULL) {
+        (void)fclose(nowhere);
+    }
+    (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, own);
+    explicit_bzero(own, sizeof own);
+    return done;
+}
+
+/* The first of its copies brings all their successors. */
+static void move_app(struct drain *d, const Fly__V1__Vm *vm)
+{
+    char app[sizeof d->apps[0]];
+    size_t i = 0;
+
+    (void)snprintf(app, sizeof app, "%.63s/%.63s", vm->subject, vm->name);
+    while (i < d->app_count && strcmp(d->apps[i], app) != 0) {
+        i++;
+    }
+    if (i == APPS_MAX) {
+        put(d, vm, NULL, "too many apps at once: drain again");
+        return;
+    }
+    if (i == d->app_count) {
+        memcpy(d->apps[d->app_count++], app, sizeof app);
+        d->app_moved[i] = speak_for(d, vm->subject) && scale(d, vm);
+    }
+    if (!d->app_moved[i]) {
+        put(d, vm, NULL, "'flyrpc scale' found no place for another copy of the app");
+    } else if (!speak_for(d, vm->subject)) {
+        put(d, vm, NULL, no_token);
+    } else if (destroy(d, vm)) {
+        put(d, vm, NULL, NULL);
+    }
+}
+
+static void move(struct drain *d, const Fly__V1__Vm *vm)
+{
+    struct release release;
+
+    if (vm->workload.len == 0) {
+        move_allocation(d, vm);
+    } else if (release_of(vm->labels, &release)) {
+        move_app(d, vm);
+    } else {
+        put(d, vm, NULL, "only this host knows its program: launch it elsewhere, then destroy it");
+    }
+}
+
+/* --- the command --- */
+
+/* All that was there at the beginning; the pages are kept, since VMs come and go. */
+static int move_all(struct drain *d)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply *pages = NULL;
+    size_t count = 0;
+    int code = EXIT_DONE;
+
+    request.machine = (char *)(uintptr_t)(d->slice[0] == '\0' ? d->machine : "");
+    request.limit = PAGE_SIZE;
+    do {
+        struct rpc_reply *reply = command_next_page(&pages, &count);
+        request.after = 0;
+        if (count > 1) {
+            request.after = ((const Fly__V1__ListReply *)pages[count - 2].message)->next;
+        }
+        if (command_call(d->command, &rpc_edge_list, &request.base, false, reply, &code) !=
+            FLY_OK) {
+            break;
+        }
+    } while (((const Fly__V1__ListReply *)pages[count - 1].message)->next != 0);
+    for (size_t i = 0; i < count && code == EXIT_DONE; i++) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)pages[i].message;
+        for (size_t j = 0; j < page->n_vms && !session_interrupted(); j++) {
+            if (is_there(d, page->vms[j])) {
+                move(d, page->vms[j]);
+            }
+        }
+    }
+    command_free_pages(pages, count);
+    return code;
+}
+
+int command_drain(int argc, char **argv)
+{
+    static const struct table_column columns[] = {
+        {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"", false}};
+    const struct command_spec spec = {
+        .name = "flyrpc drain",
+        .args_doc = "NAME",
+        .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
+               "Allocations get another id. Copies of apps are replaced without a failed request. "
+               "What cannot move is listed with the reason, and the exit code is 2 then. Needs a "
+               "token with all scopes. 'flyrpc uncordon' takes VMs there again.",
+        .words_min = 1,
+        .words_max = 1,
+    };
+    static struct drain d;
+    json_t *machines = json_array();
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    d = (struct drain){.command = &command,
+                       .machine = command.words[0],
+                       .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
+                       .array = json_array()};
+    FLY_CHECK(machines != NULL && d.array != NULL);
+    int code = cordon_ask(&command, command.words[0], true, machines);
+    code = code == EXIT_DONE ? find_slice(&d, command.words[0]) : code;
+    code = code == EXIT_DONE ? move_all(&d) : code;
+    if (code == EXIT_DONE && command.json) {
+        command_put_json_lines(json_incref(d.array));
+    } else if (code == EXIT_DONE) {
+        size_t count = json_array_size(d.array);
+        if (count > 0) {
+            table_print(d.table, stdout);
+        }
+        command_say(&command, "%s is cordoned; %zu of its %zu VMs moved", command.words[0],
+                    count - d.stay, count);
+    }
+    if (d.ready) {
+        session_fini(&d.session);
+    }
+    explicit_bzero(d.token, sizeof d.token);
+    table_destroy(d.table);
+    json_decref(d.array);
+    json_decref(machines);
+    return command_end(&command, code == EXIT_DONE && d.stay > 0 ? EXIT_NO_PLACEMENT : code);
+}

@@ -1,0 +1,151 @@
+/*
+ * flyrpc machines - the machines that the edge knows, page by page, with what is free on each.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/machine_list.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/machine.h"
+
+enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, HOST_TEXT_SIZE = 512 };
+
+static const struct argp_option options[] = {
+    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
+    {"name", KEY_NAME, "PREFIX", 0, "Only those whose name begins so", 0},
+    {"limit", KEY_LIMIT, "N", 0, "At most so many", 0},
+    {0},
+};
+
+struct input {
+    char region[64];
+    const char *prefix;
+    uint32_t limit; /* 0: all */
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct input *input = user;
+
+    if (key == KEY_NAME) {
+        input->prefix = value;
+        return;
+    }
+    if (key == KEY_LIMIT) {
+        char *end = NULL;
+        unsigned long limit = strtoul(value, &end, 10);
+        if (value[0] < '0' || value[0] > '9' || *end != '\0' || limit == 0 || limit > UINT32_MAX) {
+            command_usage("--limit: '%.40s' is not a number of machines from 1 on", value);
+        }
+        input->limit = (uint32_t)limit;
+        return;
+    }
+    command_region(value, input->region, sizeof input->region);
+}
+
+/* An edge of the previous release only tells of cordons. */
+static const char *state_of(const Fly__V1__Machine *m)
+{
+    return m->state[0] != '\0'
+               ? m->state
+               : machine_state(true, m->cordoned, m->cores_free, m->memory_free_bytes);
+}
+
+/* "AMD EPYC (amd64), load 0.42, 21.9 GB of 25.3 GB free, up 6 h, node 20.20.2": as much as fits. */
+static void host_text(const Fly__V1__Host *host, char *out, size_t max)
+{
+    char memory_free[FLY_TIME_TEXT_SIZE];
+    char memory_total[FLY_TIME_TEXT_SIZE];
+    char up[COMMAND_AGE_TEXT];
+    const bool named = host->model[0] != '\0';
+
+    fly_size_format(host->memory_free_bytes, memory_free);
+    fly_size_format(host->memory_bytes, memory_total);
+    command_age_text(host->uptime_s <= UINT32_MAX ? host->uptime_s * 1000 : 0, up);
+    int used = snprintf(out, max, "%s%s%s%s, load %.2f, %s of %s free, up %s", host->model,
+                        named ? " (" : "", host->arch, named ? ")" : "", host->load, memory_free,
+                        memory_total, up);
+    for (size_t i = 0; i < host->n_runtimes && used > 0 && (size_t)used < max; i++) {
+        const Fly__V1__HostRuntime *runtime = host->runtimes[i];
+        used += snprintf(out + used, max - (size_t)used, ", %s%s%s", runtime->name,
+                         runtime->version[0] != '\0' ? " " : "", runtime->version);
+    }
+}
+
+static bool has_hosts(const struct machine_list *shown)
+{
+    for (size_t i = 0; i < shown->count; i++) {
+        if (shown->machines[i]->host != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_table(const struct machine_list *shown)
+{
+    static const struct table_column columns[] = {{"NAME", false},
+                                                  {"REGION", false},
+                                                  {"SLICE", false},
+                                                  {"CORES FREE/TOTAL", true},
+                                                  {"MEMORY FREE/TOTAL", true},
+                                                  {"STATE", false},
+                                                  {"HOST", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns) - !has_hosts(shown));
+
+    machine_list_sort(shown->machines, shown->count);
+    for (size_t i = 0; i < shown->count; i++) {
+        const Fly__V1__Machine *m = shown->machines[i];
+        const struct machine_room room = machine_room_text(m);
+        char host[HOST_TEXT_SIZE] = "-";
+        if (m->host != NULL) {
+            host_text(m->host, host, sizeof host);
+        }
+        FLY_CHECK(table_add(table, (const char *const[]){m->name, m->region, m->slice, room.cores,
+                                                         room.memory, state_of(m), host}));
+    }
+    table_finish(table, stdout);
+}
+
+static void put_json(const struct machine_list *shown)
+{
+    for (size_t i = 0; i < shown->count; i++) {
+        command_put_json_element(shape_machine(shown->machines[i]), i);
+    }
+    command_end_json_elements(shown->count);
+}
+
+int command_machines(int argc, char **argv)
+{
+    struct input input = {.prefix = ""};
+    const struct command_spec spec = {
+        .name = "flyrpc machines",
+        .doc =
+            "Lists the machines with what is free on each, as the edge knows them.\v"
+            "A cordoned machine takes no new VMs. HOST: what a machine is that a node stands on; "
+            "its memory counts what other programs use.",
+        .options = options,
+        .take = take,
+        .user = &input,
+    };
+    struct machine_list shown = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    int code = machine_list_fetch(&command, input.region, input.prefix, input.limit, &shown);
+    if (code == EXIT_DONE && command.json) {
+        put_json(&shown);
+    } else if (code == EXIT_DONE) {
+        put_table(&shown);
+    }
+    if (code == EXIT_DONE) {
+        code = machine_list_end(&command, &shown);
+    }
+    machine_list_fini(&shown);
+    return command_end(&command, code);
+}

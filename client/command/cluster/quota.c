@@ -1,0 +1,203 @@
+/* flyrpc quota - how many VMs, cores and memory a person may have, and has. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, CELL_SIZE = 80, RELEASE = 11 };
+
+/* --- list --- */
+
+static void cell(uint64_t used, uint64_t max, bool bytes, char out[static CELL_SIZE])
+{
+    char texts[2][FLY_TIME_TEXT_SIZE];
+
+    for (size_t i = 0; i < 2; i++) {
+        (void)snprintf(texts[i], sizeof texts[i], "%llu", (unsigned long long)(i ? max : used));
+        if (bytes) {
+            fly_size_format(i ? max : used, texts[i]);
+        }
+    }
+    (void)snprintf(out, CELL_SIZE, "%s/%s", texts[0], max != 0 ? texts[1] : "any");
+}
+
+static json_t *limit(uint64_t max)
+{
+    return max != 0 ? json_integer((json_int_t)max) : json_null();
+}
+
+static void add(struct table *table, json_t *array, const Fly__V1__Quota *q)
+{
+    char cells[3][CELL_SIZE];
+
+    if (q->max == NULL || q->used == NULL) {
+        return;
+    }
+    cell(q->used->vms, q->max->vms, false, cells[0]);
+    cell(q->used->cores, q->max->cores, false, cells[1]);
+    cell(q->used->memory_bytes, q->max->memory_bytes, true, cells[2]);
+    FLY_CHECK(table_add(table, (const char *const[]){q->subject, cells[0], cells[1], cells[2]}));
+    json_t *object =
+        json_pack("{ss,sI,so,sI,so,sI,so}", "subject", q->subject, "vms", (json_int_t)q->used->vms,
+                  "vms_max", limit(q->max->vms), "cores", (json_int_t)q->used->cores, "cores_max",
+                  limit(q->max->cores), "memory_bytes", (json_int_t)q->used->memory_bytes,
+                  "memory_max_bytes", limit(q->max->memory_bytes));
+    FLY_CHECK(object != NULL && json_array_append_new(array, object) == 0);
+}
+
+static int by_subject(const void *a, const void *b)
+{
+    return strcmp((*(Fly__V1__Quota *const *)a)->subject, (*(Fly__V1__Quota *const *)b)->subject);
+}
+
+static int show(const struct command *command, const Fly__V1__QuotasReply *all)
+{
+    static const struct table_column columns[] = {
+        {"SUBJECT", false}, {"VMS", true}, {"CORES", true}, {"MEMORY", true}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    json_t *array = json_array();
+
+    FLY_CHECK(array != NULL);
+    if (all->n_quotas > 0) {
+        qsort(all->quotas, all->n_quotas, sizeof(Fly__V1__Quota *), by_subject);
+    }
+    for (size_t i = 0; i < all->n_quotas; i++) {
+        add(table, array, all->quotas[i]);
+    }
+    if (command->json) {
+        command_put_json_lines(json_incref(array));
+    } else if (all->n_quotas > 0) {
+        table_print(table, stdout);
+    } else {
+        command_say(command, "there is none: 'flyrpc quota set NAME --vms 10' makes one");
+    }
+    for (size_t i = 0; i < all->n_unreachable; i++) {
+        command_say(command, "slice %s does not answer: its VMs are not counted",
+                    all->unreachable[i]);
+    }
+    json_decref(array);
+    table_destroy(table);
+    return all->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
+}
+
+static int list(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc quota list",
+        .doc = "Shows what is in use of your quota, and with the scope admin of everybody's.",
+    };
+    const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command_need(&command, RELEASE, &code) &&
+        command_call(&command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
+        code = show(&command, (const Fly__V1__QuotasReply *)reply.message);
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+/* --- set and remove --- */
+
+static const struct argp_option options[] = {
+    {"vms", KEY_VMS, "N", 0, "At most so many VMs", 0},
+    {"cores", KEY_CORES, "N", 0, "With at most so many cores in all", 0},
+    {"memory", KEY_MEMORY, "SIZE", 0, "And so much memory, such as 64GB; a bare number is GB", 0},
+    {0},
+};
+
+static void take(int key, const char *value, void *user)
+{
+    Fly__V1__Use *max = user;
+
+    if (key == KEY_MEMORY) {
+        if (!fly_size_parse(value, &max->memory_bytes) || max->memory_bytes == 0) {
+            command_usage("--memory: '%.40s' is not a size such as 64 (GB), 512MB or 4GiB", value);
+        }
+    } else if (command_number(value, 9) == 0) {
+        command_usage("--%s: '%.40s' is not a number from 1 to 999999999",
+                      key == KEY_VMS ? "vms" : "cores", value);
+    } else {
+        *(key == KEY_VMS ? &max->vms : &max->cores) = command_number(value, 9);
+    }
+}
+
+static int change(int argc, char **argv, struct command_spec spec)
+{
+    Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
+    Fly__V1__Quota quota = FLY__V1__QUOTA__INIT;
+    Fly__V1__Use max = FLY__V1__USE__INIT;
+    const bool sets = spec.options != NULL;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    spec.args_doc = "SUBJECT";
+    spec.words_min = spec.words_max = 1;
+    spec.user = &max;
+    command_begin(&command, &spec, argc, argv);
+    if (sets && max.vms == 0 && max.cores == 0 && max.memory_bytes == 0) {
+        command_usage("give --vms, --cores or --memory");
+    }
+    quota.subject = (char *)(uintptr_t)command.words[0];
+    quota.max = &max;
+    request.quota = &quota;
+    if (command_need(&command, RELEASE, &code) &&
+        command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
+        command_did(&command, "the quota of %s was %s", quota.subject, sets ? "set" : "removed");
+        if (command.json) {
+            command_put_json(json_pack("{ss,so,so,so}", "subject", quota.subject, "vms_max",
+                                       limit(max.vms), "cores_max", limit(max.cores),
+                                       "memory_max_bytes", limit(max.memory_bytes)));
+        } else {
+            command_put_line(sets ? "set" : "removed", quota.subject);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+static int set(int argc, char **argv)
+{
+    return change(argc, argv,
+                  (struct command_spec){
+                      .name = "flyrpc quota set",
+                      .doc = "Limits what a person may have in the whole cluster.\v"
+
+                             "What is not given has no limit. VMs that are there stay. Needs a "
+                             "token with scope admin.",
+                      .options = options,
+                      .take = take});
+}
+
+static int take_away(int argc, char **argv)
+{
+    return change(
+        argc, argv,
+        (struct command_spec){
+            .name = "flyrpc quota remove",
+            .doc = "Lets a person have any number of VMs.\vNeeds a token with scope admin."});
+}
+
+int command_quota(int argc, char **argv)
+{
+    static const struct command_entry commands[] = {
+        {"list", list, "Quotas, and what is in use of them", NULL},
+        {"set", set, "Limit a person's VMs, cores and memory", "ada --vms 10 --memory 64GB"},
+        {"remove", take_away, "Take the limits away", "ada"},
+    };
+
+    if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {
+        return list(argc, argv);
+    }
+    return command_dispatch("flyrpc quota", "What people may have.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
+}

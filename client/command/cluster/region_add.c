@@ -1,0 +1,98 @@
+/* flyrpc region add - a site of one's own, or other words about a region. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS, RELEASE = 11 };
+
+static const struct argp_option options[] = {
+    {"country", KEY_COUNTRY, "NAME", 0, "Where it is", 0},
+    {"at", KEY_AT, "LAT,LON", 0, "Its place on the map, such as 52.52,13.40: what is near to it",
+     0},
+    {"status", KEY_STATUS, "STATUS", 0,
+     "operational (as without it), degraded, maintenance, offline", 0},
+    {0},
+};
+
+static void take_position(const char *value, Fly__V1__Region *region)
+{
+    char *comma = NULL;
+    char *end = NULL;
+
+    region->latitude = strtod(value, &comma);
+    if (comma != value && *comma == ',') {
+        region->longitude = strtod(comma + 1, &end);
+    }
+    if (end == NULL || end == comma + 1 || *end != '\0') {
+        command_usage("--at: '%.40s' is not a latitude and a longitude such as 52.52,13.40", value);
+    }
+    region->has_position = true;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    Fly__V1__Region *region = user;
+
+    if (key == KEY_AT) {
+        take_position(value, region);
+    } else {
+        *(key == KEY_COUNTRY ? &region->country : &region->status) = (char *)(uintptr_t)value;
+    }
+}
+
+static int add(int argc, char **argv)
+{
+    Fly__V1__Region region = FLY__V1__REGION__INIT;
+    const struct command_spec spec = {
+        .name = "flyrpc region add",
+        .args_doc = "CODE NAME",
+        .doc = "Tells all nodes of a site of your own.\v"
+
+               "Again, or of a region that is known, it replaces what was said. Needs a token with "
+               "scope admin.",
+        .words_min = 2,
+        .words_max = 2,
+        .options = options,
+        .take = take,
+        .user = &region,
+    };
+    Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
+    char code[REGION_WORD_SIZE];
+    struct rpc_reply reply = {0};
+    struct command command;
+    int exit_code = EXIT_DONE;
+
+    region.status = (char *)(uintptr_t) "operational";
+    command_begin(&command, &spec, argc, argv);
+    command_region(command.words[0], code, sizeof code);
+    region.code = code;
+    region.city = (char *)(uintptr_t)command.words[1];
+    request.region = &region;
+    if (command_need(&command, RELEASE, &exit_code) &&
+        command_call(&command, &rpc_edge_set, &request.base, true, &reply, &exit_code) == FLY_OK) {
+        command_did(&command, "region %s was added", code);
+        if (command.json) {
+            command_put_json(json_pack("{ss,ss}", "code", code, "city", region.city));
+        } else {
+            command_put_line("added", code);
+            command_say(&command, "a machine comes there by: flynode join --region %s", code);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, exit_code);
+}
+
+int command_region_change(int argc, char **argv)
+{
+    static const struct command_entry commands[] = {
+        {"add", add, "A site of your own, or other words about one",
+         "CELLAR Cellar --at 52.52,13.40"},
+        {"list", command_regions, "Regions with their machines and what is free", NULL},
+    };
+
+    return command_dispatch("flyrpc region", "Regions.", commands, FLY_ARRAY_COUNT(commands), argc,
+                            argv);
+}

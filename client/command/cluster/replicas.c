@@ -1,0 +1,189 @@
+/* flyrpc replicas - which nodes keep copies of slices, and what may die. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/council.rpc.h"
+#include "proto/base/check.h"
+
+enum { KEY_YES = 1 };
+
+static void put_table(const Fly__V1__ReplicasReply *reply)
+{
+    static const struct table_column columns[] = {{"NODE", false}, {"COPIES", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    char line[RPC_TEXT_SIZE];
+
+    for (size_t i = 0; i < reply->n_replicas; i++) {
+        const Fly__V1__Replica *r = reply->replicas[i];
+        FLY_CHECK(table_add(table, (const char *const[]){r->node, r->up ? "all" : "silent"}));
+    }
+    if (reply->n_replicas > 0) {
+        table_print(table, stdout);
+    }
+    table_destroy(table);
+    for (size_t i = 0; i < reply->n_slices && reply->n_replicas > 0; i++) {
+        const Fly__V1__SharedSlice *s = reply->slices[i];
+        if (!s->together) {
+            (void)snprintf(line, sizeof line, "slice %s is on %s alone", s->slice, s->node);
+            text_clean(line, line, sizeof line);
+            (void)puts(line);
+        }
+    }
+    (void)puts(reply->summary);
+}
+
+static void put_json(const Fly__V1__ReplicasReply *reply)
+{
+    json_t *members = json_array();
+    json_t *slices = json_array();
+
+    for (size_t i = 0; i < reply->n_replicas; i++) {
+        const Fly__V1__Replica *r = reply->replicas[i];
+        FLY_CHECK(json_array_append_new(members, json_pack("{s:o, s:b}", "node",
+                                                           shape_text(r->node), "up", r->up)) == 0);
+    }
+    for (size_t i = 0; i < reply->n_slices; i++) {
+        const Fly__V1__SharedSlice *s = reply->slices[i];
+        FLY_CHECK(json_array_append_new(
+                      slices, json_pack("{s:o, s:o, s:b}", "slice", shape_text(s->slice), "node",
+                                        shape_text(s->node), "together", s->together)) == 0);
+    }
+    command_put_json(json_pack("{s:o, s:o, s:o}", "replicas", members, "slices", slices, "summary",
+                               shape_text(reply->summary)));
+}
+
+static int list(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc replicas",
+        .doc =
+            "Shows which nodes keep copies of all slices, and what may die.\v"
+            "'flyrpc replicas local' takes each slice back to its own node alone, and 'together' "
+            "undoes that. 'rescue' goes on from one copy when most are lost. Needs a token with "
+            "scope read.",
+    };
+    Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command_call(&command, &rpc_council_replicas, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        const Fly__V1__ReplicasReply *message = (const Fly__V1__ReplicasReply *)reply.message;
+        if (command.json) {
+            put_json(message);
+        } else {
+            put_table(message);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+static int settle(int argc, char **argv, bool home)
+{
+    const struct command_spec spec = {
+        .name = home ? "flyrpc replicas local" : "flyrpc replicas together",
+        .doc = home ? "Takes each slice back to its own node, whatever the number of nodes.\v"
+                      "Launches go on meanwhile. Needs a token with scope admin."
+                    : "Has three nodes or more keep copies for each other again.\v"
+                      "Needs a token with scope admin.",
+    };
+    Fly__V1__SettleRequest request = FLY__V1__SETTLE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    request.home = home;
+    if (command_call(&command, &rpc_council_settle, &request.base, true, &reply, &code) == FLY_OK) {
+        command_did(&command, home ? "each slice goes home" : "slices are kept together");
+        if (command.json) {
+            command_put_json(json_pack("{s:b}", "together", !home));
+        } else {
+            (void)puts(home ? "each slice goes back to its own node"
+                            : "three nodes or more keep copies for each other");
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+/* A person types the word. */
+static bool confirmed(struct command *command)
+{
+    char line[64] = "";
+
+    command_say(command, "the copies of nodes that are silent now will never count again");
+    (void)fputs("What they alone had is lost: at most the last moment before they fell silent.\n"
+                "If one of them may come back, wait for it instead.\n"
+                "Type rescue to go on: ",
+                stderr);
+    if (fgets(line, sizeof line, stdin) == NULL) {
+        (void)fputc('\n', stderr);
+        return false;
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    command->session.limits = (struct session_limits){0}; /* a person's time is not the calls' */
+    return strcmp(line, "rescue") == 0;
+}
+
+static int rescue(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        {"yes", KEY_YES, NULL, 0, "Do not ask", 0},
+        {0},
+    };
+    bool yes = false;
+    const struct command_spec spec = {
+        .name = "flyrpc replicas rescue",
+        .doc = "Goes on from one copy when most of them are lost for good.\v"
+               "--addr names the node that has it. Needs a token with scope admin.",
+        .options = options,
+        .take = command_take_flag,
+        .user = &yes,
+    };
+    Fly__V1__RescueRequest request = FLY__V1__RESCUE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (!yes && isatty(STDIN_FILENO) == 0) {
+        command_usage("nobody can be asked here: if the other copies are lost for good, say --yes");
+    }
+    if (!yes && !confirmed(&command)) {
+        command_say(&command, "nothing was done");
+        return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
+    }
+    if (command_call(&command, &rpc_council_rescue, &request.base, true, &reply, &code) == FLY_OK) {
+        const Fly__V1__RescueReply *message = (const Fly__V1__RescueReply *)reply.message;
+        const char *lost = message->lost[0] != '\0' ? message->lost : "other nodes";
+        command_did(&command, "one copy counts, those of %s do not", lost);
+        if (command.json) {
+            command_put_json(json_pack("{s:o}", "lost", shape_text(message->lost)));
+        } else {
+            (void)printf("one copy counts now; those of %s never again\n", lost);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+int command_replicas(int argc, char **argv)
+{
+    const char *word = argc > 1 ? argv[1] : "";
+
+    if (strcmp(word, "local") == 0 || strcmp(word, "together") == 0) {
+        return settle(argc - 1, argv + 1, strcmp(word, "local") == 0);
+    }
+    if (strcmp(word, "rescue") == 0) {
+        return rescue(argc - 1, argv + 1);
+    }
+    return list(argc, argv);
+}

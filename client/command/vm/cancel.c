@@ -1,0 +1,153 @@
+/*
+ * flyrpc cancel - settles a launch whose outcome is not known: either its VM, or never one.
+ *
+ * "Nothing was launched" must not be said of what is no key while a VM runs: so a VM's id and a key
+ * cut short are refused (launching_settle does the latter).
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/launching.h"
+#include "client/lib/output/shape.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+
+enum { PREFIX_MIN = 3 }; /* of an id; shorter ones are also people's keys */
+
+static void put_json(const struct fly_key *key, const Fly__V1__CancelReply *message)
+{
+    char text[FLY_KEY_TEXT_SIZE];
+    json_t *others = json_array();
+
+    for (size_t i = 0; i < message->n_others; i++) {
+        FLY_CHECK(json_array_append_new(others, shape_vm(message->others[i])) == 0);
+    }
+    key_format(key, text);
+    command_put_json(json_pack(
+        "{s:o,s:s,s:b,s:o}", "others", others, "key", text, "launched", message->launched, "vm",
+        message->launched && message->vm != NULL ? shape_vm(message->vm) : json_null()));
+}
+
+static void put_text(struct command *command, const Fly__V1__CancelReply *message)
+{
+    if (message->launched && message->vm != NULL) {
+        command_say(command, message->n_others == 0
+                                 ? "the launch had happened; this is its VM:"
+                                 : "the launch had happened; these are its VMs:");
+        command_put_vm(command, message->vm);
+        for (size_t i = 0; i < message->n_others; i++) {
+            (void)putchar('\n');
+            command_put_vm(command, message->others[i]);
+        }
+    } else {
+        (void)printf("cancelled  nothing was launched with this key, and nothing will be\n");
+    }
+}
+
+/* The slice that the id names is one of which the edge told. */
+static bool slice_is_here(const struct session *session, uint64_t id)
+{
+    for (size_t i = 0; session->hello != NULL && i < session->hello->n_tags; i++) {
+        if (session->hello->tags[i]->tag == vmid_tag(id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the text is, or begins, the id of a VM: a key may look like one, so an edge is asked. */
+static bool is_vm(struct command *command, const char *text, char vm[static VMID_TEXT_SIZE])
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    uint64_t id = 0;
+
+    if (!keytext_vm(text, vm) || strlen(vm) < PREFIX_MIN) {
+        return false;
+    }
+    request.vm = vm;
+    enum fly_status status =
+        command_try(command, &rpc_edge_status, &request.base, &reply, &failure);
+    if (status == FLY_OK && ((const Fly__V1__StatusReply *)reply.message)->vm != NULL) {
+        (void)fly_copy_string(vm, VMID_TEXT_SIZE,
+                              ((const Fly__V1__StatusReply *)reply.message)->vm->id);
+    }
+    bool silent = failure.reason == FLY__V1__REASON__REASON_OWNER_UNREACHABLE ||
+                  status == FLY_DEADLINE_EXCEEDED; /* its last try was cut short */
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    /* a whole id names its slice: the owner may be away, and a token for launches need not be one
+     * for reading */
+    return status == FLY_OK || (status != FLY_NOT_FOUND && vmid_parse(vm, &id) &&
+                                (silent || slice_is_here(&command->session, id)));
+}
+
+static int refuse_vm(struct command *command, const char *vm)
+{
+    struct failure failure = {.status = FLY_INVALID_ARGUMENT, .connected = true};
+
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "that is a VM's id, not a key: flyrpc destroy %s", vm);
+    return command_fail(command, &failure);
+}
+
+static int cancel(struct command *command, const struct keytext *text)
+{
+    Fly__V1__CancelRequest request = FLY__V1__CANCEL_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    struct fly_key key;
+    char vm[VMID_TEXT_SIZE];
+    int code = EXIT_DONE;
+
+    if (launching_settle(&command->session, text, command->timeout_ms, &key, &failure) != FLY_OK) {
+        code = command_fail(command, &failure);
+        failure_fini(&failure);
+        return code;
+    }
+    request.key = (ProtobufCBinaryData){sizeof key.bytes, key.bytes};
+    if (command_call(command, &rpc_edge_cancel, &request.base, true, &reply, &code) == FLY_OK) {
+        const Fly__V1__CancelReply *message = (const Fly__V1__CancelReply *)reply.message;
+        bool launched = message->launched && message->vm != NULL;
+        if (!launched && is_vm(command, text->text, vm)) {
+            rpc_reply_fini(&reply);
+            return refuse_vm(command, vm);
+        }
+        if (launched) {
+            command_did(command, "the launch had happened: its VM is %s", message->vm->id);
+        } else {
+            command_did(command, "nothing was launched with this key, and nothing will be");
+        }
+        if (command->json) {
+            put_json(&key, message);
+        } else {
+            put_text(command, message);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+int command_cancel(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc cancel",
+        .args_doc = "KEY",
+        .doc = "Settles the launch with this key for good.\v"
+               "If it made a VM, shows it and leaves it alone; if not, it never will.",
+        .words_min = 1,
+        .words_max = 1,
+    };
+    struct fly_error error = {0};
+    struct keytext text;
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    if (keytext_read(command.words[0], &text, &error) != FLY_OK) {
+        command_usage("'%.40s' is not a key: %s", command.words[0], error.text);
+    }
+    return command_end(&command, cancel(&command, &text));
+}

@@ -1,0 +1,110 @@
+/* flyrpc images - what hosts keep of images, and how to have back the room that no VM needs. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+static int by_name(const void *x, const void *y)
+{
+    const Fly__V1__HostImage *a = *(const Fly__V1__HostImage *const *)x;
+    const Fly__V1__HostImage *b = *(const Fly__V1__HostImage *const *)y;
+    int order = strcmp(a->name, b->name);
+
+    return order != 0 ? order : strcmp(a->machine, b->machine);
+}
+
+static void put_json(const Fly__V1__ImagesReply *reply)
+{
+    for (size_t i = 0; i < reply->n_images; i++) {
+        const Fly__V1__HostImage *image = reply->images[i];
+        char used[FLY_TIME_TEXT_SIZE];
+        fly_time_format(image->used_at_ms, used);
+        command_put_json_element(
+            json_pack("{s:o, s:o, s:o, s:I, s:I, s:s}", "name", shape_text(image->name), "machine",
+                      shape_text(image->machine), "region", shape_text(image->region), "bytes",
+                      (json_int_t)image->bytes, "vms", (json_int_t)image->vms, "used_at", used),
+            i);
+    }
+    command_end_json_elements(reply->n_images);
+}
+
+static void put_table(const Fly__V1__ImagesReply *reply)
+{
+    static const struct table_column columns[] = {{"IMAGE", false},   {"SIZE", true},
+                                                  {"MACHINE", false}, {"REGION", false},
+                                                  {"VMS", true},      {"LAST USE", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+
+    for (size_t i = 0; i < reply->n_images; i++) {
+        const Fly__V1__HostImage *image = reply->images[i];
+        char size[FLY_TIME_TEXT_SIZE];
+        char vms[16];
+        char used[FLY_TIME_TEXT_SIZE];
+        fly_size_format(image->bytes, size);
+        (void)snprintf(vms, sizeof vms, "%u", image->vms);
+        fly_time_format(image->used_at_ms, used);
+        FLY_CHECK(table_add(table, (const char *const[]){image->name, size, image->machine,
+                                                         image->region, vms, used}));
+    }
+    table_finish(table, stdout);
+}
+
+static void put_freed(const struct command *command, const Fly__V1__ImagesReply *reply)
+{
+    char size[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(reply->freed_bytes, size);
+    if (command->json) {
+        command_put_json(json_pack("{s:I}", "freed_bytes", (json_int_t)reply->freed_bytes));
+    } else {
+        command_put_line("freed", size);
+    }
+}
+
+int command_images(int argc, char **argv)
+{
+    const bool prune = argc > 1 && strcmp(argv[1], "prune") == 0;
+    const struct command_spec specs[] = {
+        {.name = "flyrpc images",
+         .doc = "Shows the images that hosts keep for the next VM, and how many VMs run them.\v"
+                "Images may have layers in common: SIZE counts them for each. Needs a token with "
+                "scope read. 'flyrpc images prune' removes what no VM uses."},
+        {.name = "flyrpc images prune",
+         .doc = "Removes from all hosts what no VM uses of images.\v"
+                "The next launch of such an image sends it again. What came within the last minute "
+                "stays, since a launch may be about to need it. Needs a token with scope admin."},
+    };
+    Fly__V1__ImagesRequest list_request = FLY__V1__IMAGES_REQUEST__INIT;
+    Fly__V1__PruneImagesRequest prune_request = FLY__V1__PRUNE_IMAGES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &specs[prune], argc - prune, argv + prune);
+    if (command_call(&command, prune ? &rpc_edge_prune_images : &rpc_edge_images,
+                     prune ? &prune_request.base : &list_request.base, prune, &reply,
+                     &code) == FLY_OK) {
+        const Fly__V1__ImagesReply *told = (const Fly__V1__ImagesReply *)reply.message;
+        if (told->n_images > 0) {
+            qsort(told->images, told->n_images, sizeof(Fly__V1__HostImage *), by_name);
+        }
+        if (prune) {
+            put_freed(&command, told);
+        } else {
+            command.json ? put_json(told) : put_table(told);
+        }
+        for (size_t i = 0; i < told->n_unreachable; i++) {
+            command_say(&command, "not complete: the host %.63s does not answer",
+                        told->unreachable[i]);
+            code = EXIT_TRY_AGAIN;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}

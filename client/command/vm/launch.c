@@ -1,0 +1,292 @@
+/*
+ * flyrpc launch - a VM, durably and once (DESIGN 4.8).
+ *
+ * When the outcome is not known it exits 75 and prints the command that settles it: the same
+ * launch with the same key.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/command/vm/launch_many.h"
+#include "client/command/vm/launch_wait.h"
+#include "client/lib/launching.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "client/spec/launch_options.h"
+#include "client/spec/program.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/id.h"
+#include "proto/base/time.h"
+
+static const char doc[] =
+    "Launches a VM, durably and once, and runs in it what stands behind --.\v"
+    "Exits 0 only with a VM; 2 when nothing has room; 75 when the outcome is not known or trying "
+    "again may help, and then prints the command to run again.";
+
+/* Where to: what was given, and the edges that were told of, for the given one may be dead. */
+static void put_edges(const struct command *command)
+{
+    char told[CHOICES_LIST_SIZE];
+
+    choices_told(&command->session.choices, told);
+    if (command->flags.addr[0] != '\0' || told[0] != '\0') {
+        (void)fputs(" --addr ", stderr);
+        text_put_shell_word(stderr, command->settings.addr);
+        if (told[0] != '\0') {
+            (void)fputc(',', stderr);
+            text_put_shell_word(stderr, told);
+        }
+    }
+    if (command->flags.ca[0] != '\0') {
+        (void)fputs(" --ca ", stderr);
+        text_put_shell_word(stderr, command->flags.ca);
+    }
+}
+
+static void put_labels(const char *option, const char *labels)
+{
+    if (labels[0] != '\0') {
+        (void)fprintf(stderr, "%s%s", option, labels);
+    }
+}
+
+/* The same launch with its key, ready to paste. The token stays out of it. */
+static void put_again(const struct command *command, const struct launch_input *input,
+                      const struct fly_key *key)
+{
+    char text[FLY_KEY_TEXT_SIZE];
+
+    key_format(key, text);
+    (void)fputs("  flyrpc launch --region ", stderr);
+    text_put_shell_word(stderr, input->region);
+    (void)fputs(" --memory ", stderr);
+    text_put_shell_word(stderr, input->memory);
+    (void)fprintf(stderr, " --cores %u", input->cores);
+    if (input->name != NULL) {
+        (void)fprintf(stderr, " --name %s", input->name);
+    }
+    if (input->arch != NULL) {
+        (void)fputs(" --arch ", stderr);
+        text_put_shell_word(stderr, input->arch);
+    }
+    (void)fputs(input->packing == PACKING_SPREAD    ? " --spread"
+                : input->packing == PACKING_BINPACK ? " --binpack"
+                                                    : "",
+                stderr);
+    if (input->count > 1) {
+        (void)fprintf(stderr, " --count %u%s", input->count, input->partial ? " --partial" : "");
+    }
+    put_labels(" --label ", input->labels);
+    put_labels(" --not-with ", input->not_with);
+    program_put_options(&input->program);
+    (void)fputs(input->wait ? " --wait" : "", stderr);
+    put_edges(command);
+    if (command->flags.token_file[0] != '\0') {
+        (void)fputs(" --token-file ", stderr);
+        text_put_shell_word(stderr, command->flags.token_file);
+    }
+    if (command->timeout_given_ms != 0) {
+        (void)fprintf(stderr, " --timeout %lldms", (long long)command->timeout_given_ms);
+    }
+    (void)fprintf(stderr, "%s --key %s", command->json ? " --json" : "", text);
+    (void)fputs(command->program_count > 0 ? " --" : "", stderr);
+    for (size_t i = 0; i < command->program_count; i++) {
+        (void)fputc(' ', stderr);
+        text_put_shell_word(stderr, command->program[i]);
+    }
+    (void)fputc('\n', stderr);
+    if (command->flags.token[0] != '\0') {
+        (void)fputs("  (and --token as before)\n", stderr);
+    }
+    if (variables_in_line(&input->program.variables)) {
+        (void)fputs("  (and each --env with its value)\n", stderr);
+    }
+}
+
+/* What runs there, and what to type next. */
+static void put_program(const struct program *program, const Fly__V1__Vm *vm)
+{
+    static const char *const commands[] = {"open", "logs", "destroy"};
+    bool ended = vm->state != FLY__V1__VM_STATE__VM_STATE_CREATING &&
+                 vm->state != FLY__V1__VM_STATE__VM_STATE_STARTED;
+    const size_t first = program->workload.port != 0 && !ended ? 0 : 1;
+
+    (void)printf("%-9s  ", "runs");
+    program_put_command(program);
+    (void)putchar('\n');
+    if (program->image_from != NULL) {
+        command_put_line("image", program->image.name);
+    }
+    for (size_t i = first; i < FLY_ARRAY_COUNT(commands); i++) {
+        char line[64];
+        (void)snprintf(line, sizeof line, "flyrpc %s %.16s", commands[i], vm->id);
+        command_put_line(i == first ? "next" : "", line);
+    }
+}
+
+static void put_vm(const struct command *command, const struct program *program,
+                   const struct launching_result *result, const Fly__V1__Vm *vm)
+{
+    const Fly__V1__LaunchReply *launched = result->launched;
+
+    if (command->json) {
+        json_t *object = shape_vm(vm);
+        FLY_CHECK(object != NULL);
+        (void)json_object_set_new(object, "elapsed_ms", json_integer(result->elapsed_ms));
+        (void)json_object_set_new(object, "tries", json_integer(result->tries));
+        (void)json_object_set_new(object, "replayed", json_boolean(launched->replayed));
+        command_put_json(object);
+    } else {
+        command_put_vm(command, vm);
+        (void)printf("%-9s  %lld ms\n", "elapsed", (long long)result->elapsed_ms);
+        (void)printf("%-9s  %s\n", "replayed",
+                     launched->replayed ? "yes: this key's VM was there" : "no");
+        if (program->given) {
+            put_program(program, vm);
+        }
+    }
+}
+
+/* Never 0 without a VM: a key outlives its VM by a while, and then tells of a dead one. */
+static int put_launched(struct command *command, const struct launch_input *input,
+                        const struct launching_result *result)
+{
+    struct launch_wait wait;
+    char key[FLY_KEY_TEXT_SIZE];
+
+    key_format(&result->key, key);
+    command_did(command, "VM %s was launched with key %s", result->launched->vm->id, key);
+    launch_wait_init(&wait, command, result->launched->vm);
+    bool gone = wait.vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+    if (input->wait && input->program.given && !gone) {
+        launch_wait(&wait, command, result->elapsed_ms);
+        put_vm(command, &input->program, result, wait.vm);
+        int code = launch_wait_end(&wait, command);
+        if (code == EXIT_TRY_AGAIN || code == EXIT_INTERRUPTED) {
+            command_say(command, "to go on waiting, run again:");
+            put_again(command, input, &result->key);
+        }
+        return code;
+    }
+    put_vm(command, &input->program, result, wait.vm);
+    rpc_reply_fini(&wait.reply);
+    if (!gone) {
+        return EXIT_DONE;
+    }
+    command_say(command, "this key's VM was destroyed: launch again with a fresh key");
+    return EXIT_ERROR;
+}
+
+static int put_unknown(struct command *command, const struct launch_input *input,
+                       struct launching_result *result)
+{
+    struct failure *failure = &result->failure;
+    bool stopped = session_interrupted();
+
+    (void)snprintf(failure->hint, sizeof failure->hint, "%s",
+                   "run the same launch again with the same key, or cancel the key");
+    failure->reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
+    failure->retryable = true;
+    command_say(command, "%s: the outcome is not known: a VM may have been launched",
+                stopped ? "interrupted" : "no answer");
+    int code = command_fail_as(command, failure, stopped ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
+    command_say(command, "to settle it, run again:");
+    put_again(command, input, &result->key);
+    return code;
+}
+
+/* A machine has so much memory free, as far as the edge told. */
+static bool memory_is_there(const struct session *session, uint64_t memory_bytes)
+{
+    for (size_t i = 0; i < session->hello->n_tags; i++) {
+        if (session->hello->tags[i]->memory_free_max_bytes >= memory_bytes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int put_not_done(struct command *command, const struct launch_input *input,
+                        struct launching_result *result)
+{
+    struct failure *failure = &result->failure;
+
+    command_explain_old(command, failure);
+    if (failure->reason == FLY__V1__REASON__REASON_TOO_LARGE && launch_like_mb(input) &&
+        !memory_is_there(&command->session, input->memory_bytes)) {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "without a unit it is GB: did you mean %sMB?", input->memory);
+    }
+    int code = command_fail(command, failure);
+
+    if (code == EXIT_TRY_AGAIN && result->has_key) {
+        command_say(command, "nothing was launched by this call; to try again:");
+        put_again(command, input, &result->key);
+    }
+    return code;
+}
+
+/* The key to launch with; FLY_OK, or it ends with *code. */
+static enum fly_status settle_key(struct command *command, const struct keytext *text,
+                                  struct fly_key *key, int *code)
+{
+    struct failure failure = {0};
+    enum fly_status status =
+        launching_settle(&command->session, text, command->timeout_ms, key, &failure);
+
+    if (status != FLY_OK) {
+        *code = command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return status;
+}
+
+int command_launch(int argc, char **argv)
+{
+    static struct launch_input input;
+    const struct command_spec spec = {
+        .name = "flyrpc launch",
+        .args_doc = "[-- PROGRAM [ARGUMENT...]]",
+        .doc = doc,
+        .usual = " region memory cores name count image port env wait ",
+        .options = launch_options,
+        .take = launch_take,
+        .user = &input,
+        .program = true,
+    };
+    struct launching_result result;
+    struct command command;
+    int code = EXIT_DONE;
+
+    program_init(&input.program);
+    command_begin(&command, &spec, argc, argv);
+    launch_check(&input);
+    if (input.like_mb) {
+        command_say(&command, "--vm-memory: a size without a unit is GB; for megabytes write %sMB",
+                    input.memory);
+    }
+    input.program.arch = input.arch;
+    const struct fly_bytes workload = program_pack(&input.program, &command);
+    struct launching_spec launch = launch_spec(&input, &command, workload);
+    if (input.key_given) {
+        int64_t start_ms = fly_clock_boot_ms();
+        if (settle_key(&command, &input.key, &launch.key, &code) != FLY_OK) {
+            return command_end(&command, code);
+        }
+        launch.timeout_ms -= fly_clock_boot_ms() - start_ms;
+    }
+    program_launch(&input.program, &command, &launch, &result);
+    if (result.end == OUTCOME_OK && result.many != NULL) {
+        code = launch_many_put(&command, &input, &result);
+    } else if (result.end == OUTCOME_OK) {
+        code = put_launched(&command, &input, &result);
+    } else if (result.end == OUTCOME_UNKNOWN) {
+        code = put_unknown(&command, &input, &result);
+    } else {
+        code = put_not_done(&command, &input, &result);
+    }
+    launching_result_fini(&result);
+    return command_end(&command, code);
+}

@@ -1,0 +1,188 @@
+/* flyrpc list - VMs, page by page until there are no more. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/cli/vm_table.h"
+#include "client/lib/output/shape.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+enum {
+    KEY_REGION = 1,
+    KEY_STATE,
+    KEY_MACHINE,
+    KEY_NAME,
+    KEY_SUBJECT,
+    KEY_LABEL,
+    PAGE_SIZE = 1000,
+    PAGES_MAX = 1000,
+    FILTERS_MINOR = 6, /* older edges look at region and state alone */
+    LABELS_MINOR = 7,
+};
+
+static const struct argp_option options[] = {
+    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
+    {"machine", KEY_MACHINE, "NAME", 0, "Only on this machine", 0},
+    {"name", KEY_NAME, "PREFIX", 0, "Only those whose name begins so", 0},
+    {"subject", KEY_SUBJECT, "NAME", 0, "Only of this person", 0},
+    {"label", KEY_LABEL, "WORD", 0, "Only with this label", 0},
+    {"state", KEY_STATE, "STATE", 0,
+     "Only in this state: creating, started, stopping, stopped, destroyed, failed", 0},
+    {0},
+};
+
+struct input {
+    char region[64];
+    const char *machine;
+    const char *name;
+    const char *subject;
+    const char *label;
+    uint32_t state;
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct input *input = user;
+
+    if (key == KEY_MACHINE || key == KEY_NAME || key == KEY_SUBJECT || key == KEY_LABEL) {
+        *(key == KEY_MACHINE ? &input->machine
+          : key == KEY_NAME  ? &input->name
+          : key == KEY_LABEL ? &input->label
+                             : &input->subject) = command_plain(value);
+        return;
+    }
+    if (key == KEY_STATE) {
+        if (!shape_vm_state_find(value, &input->state)) {
+            command_usage("--state: '%.40s' is not one of creating, started, stopping, stopped, "
+                          "destroyed, failed",
+                          value);
+        }
+        return;
+    }
+    command_region(value, input->region, sizeof input->region);
+}
+
+enum { SLICE_SIZE = 16, MISSING_MAX = 64 };
+
+/* What came. */
+struct shown {
+    struct rpc_reply *pages;
+    size_t page_count;
+    char missing[MISSING_MAX][SLICE_SIZE]; /* slices that did not answer, each once */
+    size_t missing_count;
+};
+
+static void add_missing(struct shown *shown, const char *slice)
+{
+    for (size_t i = 0; i < shown->missing_count; i++) {
+        if (strncmp(shown->missing[i], slice, SLICE_SIZE - 1) == 0) {
+            return;
+        }
+    }
+    if (shown->missing_count < MISSING_MAX) {
+        (void)snprintf(shown->missing[shown->missing_count++], SLICE_SIZE, "%s", slice);
+    }
+}
+
+/* All pages; nothing is printed before the last one is there, so that an error stands alone. */
+static int fetch(struct command *command, const struct input *input, struct shown *shown)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    request.region = (char *)(uintptr_t)input->region;
+    request.machine = (char *)(uintptr_t)input->machine;
+    request.name_prefix = (char *)(uintptr_t)input->name;
+    request.subject = (char *)(uintptr_t)input->subject;
+    request.label = (char *)(uintptr_t)input->label;
+    if (input->label[0] != '\0' && !command_need(command, LABELS_MINOR, &code)) {
+        return code;
+    }
+    if ((input->machine[0] != '\0' || input->name[0] != '\0' || input->subject[0] != '\0') &&
+        !command_need(command, FILTERS_MINOR, &code)) {
+        return code;
+    }
+    request.state = (Fly__V1__VmState)input->state;
+    request.limit = PAGE_SIZE;
+    do {
+        struct rpc_reply *reply = command_next_page(&shown->pages, &shown->page_count);
+        if (command_call(command, &rpc_edge_list, &request.base, false, reply, &code) != FLY_OK) {
+            return code;
+        }
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply->message;
+        for (size_t i = 0; i < page->n_unreachable; i++) {
+            add_missing(shown, page->unreachable[i]);
+        }
+        if (page->n_vms > PAGE_SIZE || (page->next != 0 && page->next == request.after)) {
+            return command_fail_text(command, "the edge's pages make no sense: more than was asked "
+                                              "for, or the same place again");
+        }
+        request.after = page->next;
+        if (request.after != 0 && shown->page_count == PAGES_MAX) {
+            return command_fail_text(command, "the edge has more than 1,000 pages of VMs: ask "
+                                              "for less, such as --region");
+        }
+    } while (request.after != 0);
+    return EXIT_DONE;
+}
+
+static void put_table(const struct shown *shown)
+{
+    const Fly__V1__Vm **vms = calloc(shown->page_count * PAGE_SIZE, sizeof(const Fly__V1__Vm *));
+    size_t count = 0;
+
+    FLY_CHECK(vms != NULL);
+    for (size_t i = 0; i < shown->page_count; i++) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)shown->pages[i].message;
+        for (size_t k = 0; k < page->n_vms; k++) {
+            vms[count++] = page->vms[k];
+        }
+    }
+    vm_table_print(vms, count);
+    free(vms);
+}
+
+/* As they came; frees each page behind it. */
+static void put_json(struct shown *shown)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < shown->page_count; i++) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)shown->pages[i].message;
+        for (size_t k = 0; k < page->n_vms; k++) {
+            command_put_json_element(shape_vm(page->vms[k]), count++);
+        }
+        rpc_reply_fini(&shown->pages[i]);
+    }
+    command_end_json_elements(count);
+}
+
+int command_list(int argc, char **argv)
+{
+    struct input input = {.machine = "", .name = "", .subject = "", .label = ""};
+    const struct command_spec spec = {
+        .name = "flyrpc list",
+        .doc = "Lists the VMs that are not destroyed, or those that all options fit.\v"
+               "When a slice does not answer, shows the others' VMs and exits 75.",
+        .options = options,
+        .take = take,
+        .user = &input,
+    };
+    struct shown shown = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    int code = fetch(&command, &input, &shown);
+    if (code == EXIT_DONE) {
+        command.json ? put_json(&shown) : put_table(&shown);
+    }
+    command_free_pages(shown.pages, shown.page_count);
+    for (size_t i = 0; code != EXIT_ERROR && i < shown.missing_count; i++) {
+        command_say(&command, "not complete: slice %s does not answer, its VMs are missing here",
+                    shown.missing[i]);
+        code = code == EXIT_DONE ? EXIT_TRY_AGAIN : code;
+    }
+    return command_end(&command, code);
+}

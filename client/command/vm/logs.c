@@ -1,0 +1,226 @@
+/*
+ * flyrpc logs - what a VM's program prints.
+ *
+ * It belongs to whoever launched the program, not to us: a terminal is shown its control characters
+ * instead of obeying them, a file or a pipe gets every byte as it was.
+ */
+#include "client/lib/logs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/command.h"
+#include "client/command/vm/logs_copies.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/clock.h"
+#include "proto/base/program.h"
+#include "proto/base/time.h"
+
+enum { KEY_SINCE = 1, KEY_LINES, KEY_DELETE, LINES_MAX = 1000000, READ_MS = 60000 };
+
+static const struct argp_option options[] = {
+    {"follow", 'f', NULL, 0, "Go on with what it prints from now on", 0},
+    {"since", KEY_SINCE, "T|BYTE", 0,
+     "Only from then on: 10m (ago), 2026-11-21T09:30, or a byte as --json counts them", 0},
+    {"lines", KEY_LINES, "N", 0, "Begin with the last N lines", 0},
+    {"delete", KEY_DELETE, NULL, 0, "Delete what was printed until now, instead of showing it", 0},
+    {0},
+};
+
+struct input {
+    struct command command;
+    struct logs logs;
+    bool deletes;
+    char time[FLY_TIME_TEXT_SIZE]; /* lines before are left out; "": none are */
+};
+
+static bool is_number(const char *text, size_t digits)
+{
+    size_t size = strlen(text);
+
+    return size >= 1 && size <= digits && strspn(text, "0123456789") == size;
+}
+
+/* A time as lines have it, or the beginning of one: "2026-11-21T09:30". */
+static bool is_time(const char *text)
+{
+    static const char form[] = "dddd-dd-ddTdd:dd:dd.ddd";
+    size_t size = strlen(text);
+
+    for (size_t i = 0; i < size; i++) {
+        bool digit = text[i] >= '0' && text[i] <= '9';
+        if (i >= sizeof form - 1 || (form[i] == 'd' ? !digit : text[i] != form[i])) {
+            return false;
+        }
+    }
+    return size >= sizeof "2026-11-21" - 1;
+}
+
+static void take_since(struct input *input, const char *value)
+{
+    int64_t ago_ms = 0;
+    size_t size = strlen(value);
+
+    if (is_number(value, 18)) {
+        input->logs.since = strtoull(value, NULL, 10);
+        return;
+    }
+    if (fly_duration_parse(value, &ago_ms)) {
+        fly_time_format(fly_clock_wall_ms() - ago_ms, input->time);
+        return;
+    }
+    if (size < sizeof input->time) {
+        memcpy(input->time, value, size + 1);
+        input->time[size - (size > 0 && value[size - 1] == 'Z' ? 1 : 0)] = '\0';
+    }
+    if (!is_time(input->time)) {
+        command_usage("--since: '%.40s' is not a time (10m, 2026-11-21T09:30) or a byte", value);
+    }
+}
+
+static void take(int key, const char *value, void *user)
+{
+    struct input *input = user;
+
+    if (key == 'f') {
+        input->logs.follow = true;
+    } else if (key == KEY_DELETE) {
+        input->deletes = true;
+    } else if (key == KEY_SINCE) {
+        take_since(input, value);
+    } else {
+        const uint32_t lines = command_number(value, 7);
+        if (lines == 0 || lines > LINES_MAX) {
+            command_usage("--lines: '%.40s' is not a number from 1 to %d", value, LINES_MAX);
+        }
+        input->logs.last_lines = lines;
+    }
+}
+
+/* Safe for a terminal, and valid for JSON. */
+static const char *shown(const char *line, size_t *size)
+{
+    static char text[4 * LOGS_LINE_MAX + 1];
+
+    *size = text_show(line, *size, text);
+    return text;
+}
+
+void command_put_log_line(FILE *out, const char *line, size_t size)
+{
+    if (isatty(fileno(out)) == 1) {
+        line = shown(line, &size);
+    }
+    (void)fwrite(line, 1, size, out);
+    (void)fputc('\n', out);
+}
+
+/* Of "2026-11-21T09:30:00.123Z out hello". */
+static json_t *line_json(const char *line, size_t size, uint64_t next)
+{
+    line = shown(line, &size);
+    size_t time = strcspn(line, " ");
+    size_t from = time < size ? strcspn(line + time + 1, " ") : 0;
+    size_t text = time + from + 2;
+
+    if (text > size) { /* not as a host writes it */
+        return json_pack("{s:n,s:n,s:s,s:I}", "time", "from", "text", line, "next",
+                         (json_int_t)next);
+    }
+    return json_pack("{s:s%,s:s%,s:s,s:I}", "time", line, time, "from", line + time + 1, from,
+                     "text", line + text, "next", (json_int_t)next);
+}
+
+static void put(void *user, const char *line, size_t size)
+{
+    struct input *input = user;
+
+    if (strncmp(line, input->time, strlen(input->time)) < 0) {
+        return;
+    }
+    if (input->command.json) {
+        command_put_json(line_json(line, size, input->logs.since));
+    } else {
+        command_put_log_line(stdout, line, size);
+    }
+}
+
+static bool more(void *user)
+{
+    (void)user;
+    return fly_program_flush() && !fly_program_unread();
+}
+
+static int delete_log(struct command *command, const char *vm)
+{
+    Fly__V1__DeleteLogRequest request = FLY__V1__DELETE_LOG_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    request.vm = (char *)(uintptr_t)vm;
+    if (command_try(command, &rpc_edge_delete_log, &request.base, &reply, &failure) != FLY_OK) {
+        code = command_fail_vm(command, &failure, true);
+    } else if (command->json) {
+        command_put_json(json_pack("{s:s,s:b}", "id", vm, "deleted", 1));
+    } else {
+        command_say(command, "the log of VM %s was deleted", vm);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+int command_logs(int argc, char **argv)
+{
+    struct input input = {.logs = {.put = put, .more = more}};
+    const struct command_spec spec = {
+        .name = "flyrpc logs",
+        .args_doc = "VM",
+        .doc =
+            "Shows what the program in a VM prints.\v"
+            "Each line has its time, where it came from (out, err, or fly: Flylight's own words) "
+            "and the text. The host keeps the last 4 to 8 MB.\n\n"
+            "A terminal is shown control characters (^[) and does not obey them; into a file or "
+            "a pipe goes every byte as it was.",
+        .words_min = 1,
+        .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &input,
+    };
+    struct failure failure = {0};
+    char vm[16];
+    int code = EXIT_DONE;
+
+    command_begin(&input.command, &spec, argc, argv);
+    if (input.deletes && input.logs.follow) {
+        command_usage("--delete shows nothing: leave --follow out");
+    }
+    input.command.takes_copies = true;
+    input.logs.session = &input.command.session;
+    input.logs.vm = command_vm_word(&input.command, 0, vm);
+    if (input.command.copies != NULL) {
+        return command_end(&input.command, logs_copies(&input.command, argc, argv));
+    }
+    if (input.deletes) {
+        return command_end(&input.command, delete_log(&input.command, vm));
+    }
+    input.logs.user = &input;
+    input.logs.timeout_ms = input.command.timeout_given_ms != 0 ? input.command.timeout_given_ms
+                            : input.logs.follow                 ? 0
+                                                                : READ_MS;
+    input.logs.first_ms = input.logs.follow ? 0 : input.command.timeout_ms;
+    if (logs_read(&input.logs, &failure) != FLY_OK) {
+        code = session_interrupted() ? EXIT_INTERRUPTED
+                                     : command_fail_vm(&input.command, &failure, false);
+    }
+    if (code == EXIT_INTERRUPTED && input.logs.since > 0) {
+        command_say(&input.command, "to go on: --since %llu", (unsigned long long)input.logs.since);
+    }
+    failure_fini(&failure);
+    return command_end(&input.command, code);
+}

@@ -1,0 +1,78 @@
+/* flyrpc open - the address of what runs in a VM, in a browser too if there is a screen. */
+#include <errno.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/shape.h"
+
+int command_open_url(const struct command *command, char *url)
+{
+    char program[] = "xdg-open";
+    char *const arguments[] = {program, url, NULL};
+    posix_spawnattr_t attributes;
+    sigset_t defaults;
+
+    (void)sigemptyset(&defaults);
+    (void)sigaddset(&defaults, SIGPIPE); /* program.h: only we are told of it in another way */
+    (void)sigaddset(&defaults, SIGXFSZ);
+    (void)posix_spawnattr_init(&attributes);
+    (void)posix_spawnattr_setsigdefault(&attributes, &defaults);
+    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
+    int wrong = posix_spawnp(NULL, program, NULL, &attributes, arguments, environ);
+    (void)posix_spawnattr_destroy(&attributes);
+
+    if (wrong != 0) {
+        command_say(command, "xdg-open: %s: open the address in a browser", strerror(wrong));
+        return EXIT_ERROR;
+    }
+    return EXIT_DONE;
+}
+
+static bool has_screen(void)
+{
+    return getenv("DISPLAY") != NULL || getenv("WAYLAND_DISPLAY") != NULL;
+}
+
+static int show(const struct command *command, const Fly__V1__Vm *vm)
+{
+    char url[ADDRESS_URL_SIZE];
+    char words[SHAPE_VM_WORDS_SIZE];
+    const struct running running = running_of_vm(vm);
+
+    if (!running_url(vm, url)) {
+        shape_vm_words(&running, words);
+        command_say(command, "VM %s has no address: %s", vm->id,
+                    running.want == FLY__V1__VM_WANT__VM_WANT_NONE ? "nothing runs in it" : words);
+        return EXIT_ERROR;
+    }
+    const char *place = command_place(command, vm);
+    if (command->json) {
+        command_put_json(json_pack("{s:s,s:s?}", "url", url, "name_url", place));
+    } else {
+        (void)puts(place != NULL ? place : url);
+    }
+    if (vm->url_lack[0] != '\0') {
+        command_say(command, "it has no address by its name: %s", vm->url_lack);
+    }
+    if (place != NULL) {
+        (void)fly_copy_string(url, sizeof url, place);
+    }
+    return has_screen() ? command_open_url(command, url) : EXIT_DONE;
+}
+
+int command_open(int argc, char **argv)
+{
+    return command_about_vm(
+        argc, argv,
+        &(struct command_about){
+            .name = "flyrpc open",
+            .doc = "Shows the address where the program in a VM answers.\v"
+                   "Opens it in a browser too, with xdg-open, if there is a screen.",
+            .show = show,
+        });
+}

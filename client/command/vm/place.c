@@ -1,0 +1,414 @@
+/*
+ * flyrpc place, flyrpc why - where a launch would go now, and why not to the other machines. They
+ * take the options of launch, ask only the edge, and change nothing.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/cli/machine_list.h"
+#include "client/lib/output/placing.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "client/spec/launch_options.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+enum {
+    NEEDED_MINOR = 6, /* older edges do not tell which machines run programs */
+    NAMED_MAX = 8,    /* machines in a sentence */
+    ROWS_MAX = 40,    /* machines that are listed one by one */
+};
+
+struct ask {
+    struct command command;
+    struct placing_spec spec;
+    char named[REGION_LIST_MAX][REGION_WORD_SIZE]; /* regions, in the order of wish */
+    size_t named_count;
+    struct machine_list list; /* their machines, in that order, then those of `any` */
+    size_t any_from;          /* where these begin */
+};
+
+static bool is_named(const struct ask *ask, const char *region)
+{
+    for (size_t i = 0; i < ask->named_count; i++) {
+        if (strcasecmp(ask->named[i], region) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Every machine of a region that was not named. */
+static int fetch_any(struct ask *ask)
+{
+    struct machine_list *list = &ask->list;
+    int code = machine_list_fetch(&ask->command, "", "", 0, list);
+    size_t kept = ask->any_from;
+
+    for (size_t i = kept; code == EXIT_DONE && i < list->count; i++) {
+        if (!is_named(ask, list->machines[i]->region)) {
+            list->machines[kept++] = list->machines[i];
+        }
+    }
+    list->count = code == EXIT_DONE ? kept : list->count;
+    return code;
+}
+
+/* EXIT_DONE, or how the command ends. */
+static int fetch(struct ask *ask, const char *regions)
+{
+    char region[REGION_WORD_SIZE];
+    bool any = false;
+    int code = EXIT_DONE;
+
+    if (!command_need(&ask->command, NEEDED_MINOR, &code)) {
+        return code;
+    }
+    for (const char *at = regions; code == EXIT_DONE && word_list_next(&at, region);) {
+        any = any || region_is_any(region);
+        if (!region_is_any(region) && !is_named(ask, region)) {
+            memcpy(ask->named[ask->named_count++], region, sizeof region);
+            code = machine_list_fetch(&ask->command, region, "", 0, &ask->list);
+        }
+    }
+    ask->any_from = ask->list.count;
+    return code == EXIT_DONE && any ? fetch_any(ask) : code;
+}
+
+/* --- sums --- */
+
+/* Machines of a region that lack the same. */
+struct group {
+    const char *region;
+    uint32_t lacks;
+    uint64_t machines;
+    uint64_t fits;
+};
+
+struct groups {
+    struct group *all;
+    size_t count;
+};
+
+static struct group *group_of(struct groups *groups, const char *region, uint32_t lacks)
+{
+    for (size_t i = groups->count; i-- > 0;) { /* neighbours are alike */
+        if (groups->all[i].lacks == lacks && strcasecmp(groups->all[i].region, region) == 0) {
+            return &groups->all[i];
+        }
+    }
+    struct group *grown = realloc(groups->all, (groups->count + 1) * sizeof *grown);
+    FLY_CHECK(grown != NULL);
+    groups->all = grown;
+    grown[groups->count] = (struct group){.region = region, .lacks = lacks};
+    return &grown[groups->count++];
+}
+
+static void add(struct groups *groups, const Fly__V1__Machine *m, const struct placing_spec *spec,
+                uint32_t lacks)
+{
+    struct group *group = group_of(groups, m->region, lacks);
+
+    group->machines++;
+    group->fits += placing_fits(m, spec);
+}
+
+/* --- place --- */
+
+/* The first region with room gets the VM; those of `any` are as good as each other. */
+static size_t choose_next(struct ask *ask, const struct groups *regions, const char **region)
+{
+    const Fly__V1__Machine **machines = ask->list.machines;
+    size_t count = 0;
+
+    *region = NULL;
+    for (size_t i = 0; i < ask->named_count && *region == NULL; i++) {
+        *region = regions->all[i].fits > 0 ? regions->all[i].region : NULL;
+    }
+    for (size_t i = *region != NULL ? 0 : ask->any_from; i < ask->list.count; i++) {
+        if (*region == NULL || strcasecmp(machines[i]->region, *region) == 0) {
+            machines[count++] = machines[i];
+        }
+    }
+    count = placing_next(machines, count, &ask->spec);
+    machine_list_sort(machines, count);
+    return count;
+}
+
+static void put_place_json(const struct ask *ask, const struct groups *regions, const char *region,
+                           size_t next)
+{
+    json_t *rows = json_array();
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < regions->count; i++) {
+        const struct group *g = &regions->all[i];
+        (void)json_array_append_new(
+            rows, json_pack("{s:o,s:I,s:I}", "region", shape_text(g->region), "machines",
+                            (json_int_t)g->machines, "fits", (json_int_t)g->fits));
+    }
+    for (size_t i = 0; i < next; i++) {
+        (void)json_array_append_new(names, shape_text(ask->list.machines[i]->name));
+    }
+    json_t *object =
+        json_pack("{s:o,s:o,s:o}", "region", region != NULL ? shape_text(region) : json_null(),
+                  "next", names, "regions", rows);
+    FLY_CHECK(object != NULL);
+    command_put_json(object);
+}
+
+static void put_place(const struct ask *ask, const struct groups *regions, size_t next)
+{
+    static const struct table_column columns[] = {
+        {"REGION", false}, {"MACHINES", true}, {"FITS", true}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    char names[RPC_TEXT_SIZE] = "";
+    size_t size = 0;
+
+    for (size_t i = 0; i < regions->count; i++) {
+        const struct group *g = &regions->all[i];
+        char machines[24];
+        char fits[24];
+        (void)snprintf(machines, sizeof machines, "%llu", (unsigned long long)g->machines);
+        (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)g->fits);
+        FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, fits}));
+    }
+    table_finish(table, stdout);
+    for (size_t i = 0; i < next && i < NAMED_MAX; i++) {
+        const Fly__V1__Machine *m = ask->list.machines[i];
+        size += (size_t)snprintf(names + size, sizeof names - size, "%s%.63s (%.15s)",
+                                 i > 0       ? ", "
+                                 : next == 1 ? ""
+                                             : "one of ",
+                                 m->name, m->region);
+    }
+    if (next > NAMED_MAX) {
+        (void)snprintf(names + size, sizeof names - size, " and %zu more", next - NAMED_MAX);
+    }
+    if (next > 0) {
+        command_put_line("next", names);
+    }
+}
+
+static struct launch_input input;
+
+static void take_spec(struct ask *ask)
+{
+    if (input.not_with[0] != '\0') {
+        command_usage("--not-with: only a launch finds out what stands beside what");
+    }
+    ask->spec = (struct placing_spec){
+        .cores = input.cores,
+        .memory_bytes = input.memory_bytes,
+        .runs = input.program.given || ask->command.program_count > 0 || input.arch != NULL,
+        .arch = input.arch,
+        .packing = input.packing,
+    };
+}
+
+int command_place_vm(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc place",
+        .args_doc = "[-- PROGRAM [ARGUMENT...]]",
+        .doc =
+            "Tells where a launch with these options would go, and how many more of such VMs "
+            "fit; changes nothing.\v"
+            "FITS: so many have room now, each on one machine. The owner decides when a launch "
+            "comes. Exits 2 when none fits, or fewer than --count: flyrpc why tells the reasons.",
+        .usual = " region memory cores count ",
+        .options = launch_options,
+        .take = launch_take,
+        .user = &input,
+        .program = true,
+    };
+    struct groups regions = {0};
+    struct ask ask = {0};
+    const char *region = NULL;
+
+    program_init(&input.program);
+    command_begin(&ask.command, &spec, argc, argv);
+    launch_check(&input);
+    take_spec(&ask);
+    int code = fetch(&ask, input.region);
+    if (code == EXIT_DONE) {
+        for (size_t i = 0; i < ask.named_count; i++) {
+            (void)group_of(&regions, ask.named[i], 0);
+        }
+        for (size_t i = 0; i < ask.list.count; i++) {
+            add(&regions, ask.list.machines[i], &ask.spec, 0);
+        }
+        size_t next = choose_next(&ask, &regions, &region);
+        if (ask.command.json) {
+            put_place_json(&ask, &regions, region, next);
+        } else {
+            put_place(&ask, &regions, next);
+        }
+        code = machine_list_end(&ask.command, &ask.list);
+        uint64_t fits = 0;
+        for (size_t i = 0; i < regions.count; i++) {
+            fits += regions.all[i].fits;
+        }
+        code = code == EXIT_DONE && (next == 0 || fits < input.count) ? EXIT_NO_PLACEMENT : code;
+    }
+    free(regions.all);
+    machine_list_fini(&ask.list);
+    return command_end(&ask.command, code);
+}
+
+/* --- why --- */
+
+/* `vm`: that is on one of them; NULL: none. */
+static bool has_vm(const Fly__V1__Machine *m, const Fly__V1__Vm *vm)
+{
+    return vm != NULL && strcmp(m->name, vm->machine) == 0 && strcmp(m->slice, vm->slice) == 0;
+}
+
+static void put_why_json(const struct ask *ask, const Fly__V1__Vm *vm)
+{
+    for (size_t i = 0; i < ask->list.count; i++) {
+        const Fly__V1__Machine *m = ask->list.machines[i];
+        const uint32_t lacks = placing_lacks(m, &ask->spec);
+        json_t *object = shape_machine(m);
+        json_t *why = json_array();
+        for (enum placing_lack k = 0; k < PLACING_LACKS; k++) {
+            if ((lacks >> k & 1) != 0) {
+                (void)json_array_append_new(why, json_string(placing_code(k)));
+            }
+        }
+        (void)json_object_set_new(object, "fits",
+                                  json_integer((json_int_t)placing_fits(m, &ask->spec)));
+        (void)json_object_set_new(object, "has_vm", json_boolean(has_vm(m, vm)));
+        FLY_CHECK(json_object_set_new(object, "why_not", why) == 0);
+        command_put_json_element(object, i);
+    }
+    command_end_json_elements(ask->list.count);
+}
+
+static void why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WORDS_SIZE])
+{
+    placing_words(lacks, out);
+    if (lacks == 0) {
+        (void)snprintf(out, PLACING_WORDS_SIZE, "it has room for %llu", (unsigned long long)fits);
+    }
+}
+
+static void put_machines(struct ask *ask, const Fly__V1__Vm *vm)
+{
+    static const struct table_column columns[] = {{"MACHINE", false},
+                                                  {"REGION", false},
+                                                  {"CORES FREE/TOTAL", true},
+                                                  {"MEMORY FREE/TOTAL", true},
+                                                  {"WHY NOT", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+
+    machine_list_sort(ask->list.machines, ask->list.count);
+    for (size_t i = 0; i < ask->list.count; i++) {
+        const Fly__V1__Machine *m = ask->list.machines[i];
+        const struct machine_room room = machine_room_text(m);
+        char why[PLACING_WORDS_SIZE];
+        why_words(placing_lacks(m, &ask->spec), placing_fits(m, &ask->spec), why);
+        FLY_CHECK(
+            table_add(table, (const char *const[]){m->name, m->region, room.cores, room.memory,
+                                                   has_vm(m, vm) ? "the VM is here" : why}));
+    }
+    table_finish(table, stdout);
+}
+
+static void put_groups(const struct ask *ask)
+{
+    static const struct table_column columns[] = {
+        {"REGION", false}, {"MACHINES", true}, {"WHY NOT", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    struct groups groups = {0};
+
+    for (size_t i = 0; i < ask->list.count; i++) {
+        const Fly__V1__Machine *m = ask->list.machines[i];
+        add(&groups, m, &ask->spec, placing_lacks(m, &ask->spec));
+    }
+    for (size_t i = 0; i < groups.count; i++) {
+        const struct group *g = &groups.all[i];
+        char machines[24];
+        char why[PLACING_WORDS_SIZE];
+        (void)snprintf(machines, sizeof machines, "%llu", (unsigned long long)g->machines);
+        why_words(g->lacks, g->fits, why);
+        FLY_CHECK(table_add(table, (const char *const[]){g->region, machines, why}));
+    }
+    table_finish(table, stdout);
+    free(groups.all);
+}
+
+/* What the VM of the command line has is what is asked for. NULL: *code is how the command ends. */
+static const Fly__V1__Vm *ask_vm(struct ask *ask, struct rpc_reply *reply, int *code)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct failure failure = {0};
+    char id[VMID_TEXT_SIZE];
+
+    request.vm = (char *)(uintptr_t)command_vm_word(&ask->command, 0, id);
+    if (command_try(&ask->command, &rpc_edge_status, &request.base, reply, &failure) != FLY_OK) {
+        *code = command_fail_vm(&ask->command, &failure, false);
+        failure_fini(&failure);
+        return NULL;
+    }
+    const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply->message)->vm;
+    if (vm == NULL) {
+        *code = command_fail_text(&ask->command, "the edge answered OK without a VM");
+        return NULL;
+    }
+    ask->spec = (struct placing_spec){.cores = vm->cores,
+                                      .memory_bytes = vm->memory_bytes,
+                                      .runs = vm->want != FLY__V1__VM_WANT__VM_WANT_NONE};
+    return vm;
+}
+
+int command_why(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc why",
+        .args_doc = "[VM] [-- PROGRAM [ARGUMENT...]]",
+        .doc =
+            "Tells of each machine why a launch with these options would not go there now, or "
+            "why a VM would not.\v"
+            "Of more than 40 machines those of a region with the same reasons share a line; "
+            "--json has every machine. What a host lacks of a program, such as its image, only a "
+            "launch finds out.",
+        .words_max = 1,
+        .usual = " region memory cores count ",
+        .options = launch_options,
+        .take = launch_take,
+        .user = &input,
+        .program = true,
+    };
+    const Fly__V1__Vm *vm = NULL;
+    struct rpc_reply reply = {0};
+    struct ask ask = {0};
+    int code = EXIT_DONE;
+
+    program_init(&input.program);
+    command_begin(&ask.command, &spec, argc, argv);
+    if (ask.command.word_count > 0) {
+        vm = ask_vm(&ask, &reply, &code);
+    } else {
+        launch_check(&input);
+        take_spec(&ask);
+    }
+    if (code == EXIT_DONE) {
+        code = fetch(&ask, vm != NULL ? vm->region : input.region);
+    }
+    if (code == EXIT_DONE) {
+        if (ask.command.json) {
+            put_why_json(&ask, vm);
+        } else if (ask.list.count <= ROWS_MAX) {
+            put_machines(&ask, vm);
+        } else {
+            put_groups(&ask);
+        }
+        code = machine_list_end(&ask.command, &ask.list);
+    }
+    rpc_reply_fini(&reply);
+    machine_list_fini(&ask.list);
+    return command_end(&ask.command, code);
+}

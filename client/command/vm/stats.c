@@ -1,0 +1,198 @@
+/* flyrpc stats - what VMs take, once or each second. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/program.h"
+#include "proto/base/time.h"
+
+enum { EVERY_MS = 1000, VMS_MAX = 1000, CELL_SIZE = 64 };
+
+struct input {
+    struct command command;
+    bool follow;
+    char vm[16]; /* "": all that run a program, and are the caller's */
+};
+
+static const struct argp_option options[] = {
+    {"follow", 'f', NULL, 0, "Each second, until it is interrupted", 0},
+    {"watch", 0, NULL, OPTION_ALIAS, NULL, 0},
+    {0},
+};
+
+static double cores_of(const Fly__V1__StatsReply *stats)
+{
+    return stats->n_samples > 0 ? stats->samples[stats->n_samples - 1]->millicores / 1000.0 : 0;
+}
+
+static json_t *to_json(const Fly__V1__Vm *vm, const Fly__V1__StatsReply *stats)
+{
+    char started[FLY_TIME_TEXT_SIZE] = "";
+
+    fly_time_format(stats->started_at_ms, started);
+    return json_pack(
+        "{s:o, s:o, s:f, s:i, s:I, s:I, s:i, s:o, s:o, s:b, s:o}", "id", shape_text(vm->id), "name",
+        shape_text(vm->name), "cores_used", cores_of(stats), "cores", (int)vm->cores,
+        "memory_used_bytes", (json_int_t)stats->memory_bytes, "memory_bytes",
+        (json_int_t)vm->memory_bytes, "processes", (int)stats->processes, "disk_bytes",
+        stats->disk_bytes != 0 ? json_integer((json_int_t)stats->disk_bytes) : json_null(),
+        "disk_max_bytes",
+        stats->disk_max_bytes != 0 ? json_integer((json_int_t)stats->disk_max_bytes) : json_null(),
+        "disk_full", (int)stats->disk_full, "started_at",
+        stats->started_at_ms != 0 ? json_string(started) : json_null());
+}
+
+static void add_row(const struct input *input, struct table *table, const Fly__V1__Vm *vm,
+                    const Fly__V1__StatsReply *stats)
+{
+    char cores[CELL_SIZE];
+    char memory[CELL_SIZE];
+    char used[FLY_TIME_TEXT_SIZE];
+    char limit[FLY_TIME_TEXT_SIZE];
+    char processes[CELL_SIZE];
+    char disk[CELL_SIZE] = "-";
+    char up[COMMAND_AGE_TEXT] = "-";
+    int64_t up_ms = session_wall_ms(&input->command.session) - stats->started_at_ms;
+
+    (void)snprintf(cores, sizeof cores, "%.2f/%u", cores_of(stats), vm->cores);
+    fly_size_format(stats->memory_bytes, used);
+    fly_size_format(vm->memory_bytes, limit);
+    (void)snprintf(memory, sizeof memory, "%s/%s", used, limit);
+    (void)snprintf(processes, sizeof processes, "%u", stats->processes);
+    fly_size_format(stats->disk_bytes, used);
+    fly_size_format(stats->disk_max_bytes, limit);
+    if (stats->disk_max_bytes != 0) {
+        (void)snprintf(disk, sizeof disk, "%s/%s%s", used, limit, stats->disk_full ? " full" : "");
+    } else if (stats->disk_bytes != 0) {
+        (void)snprintf(disk, sizeof disk, "%s", used);
+    }
+    if (stats->started_at_ms != 0) {
+        command_age_text(up_ms > 0 ? (uint64_t)up_ms : 0, up);
+    }
+    FLY_CHECK(table_add(
+        table, (const char *const[]){vm->id, vm->name, cores, memory, processes, disk, up}));
+}
+
+/* Asks for one VM and shows it; the exit code. */
+static int show_one(struct input *input, struct table *table, const Fly__V1__Vm *vm)
+{
+    struct command *command = &input->command;
+    Fly__V1__StatsRequest request = FLY__V1__STATS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    bool all = input->vm[0] == '\0';
+    int code = EXIT_DONE;
+
+    request.vm = vm->id;
+    enum fly_status status = command_try(command, &rpc_edge_stats, &request.base, &reply, &failure);
+    if (status == FLY_OK && command->json) {
+        command_put_json(to_json(vm, (const Fly__V1__StatsReply *)reply.message));
+    } else if (status == FLY_OK) {
+        add_row(input, table, vm, (const Fly__V1__StatsReply *)reply.message);
+    } else if (!all || (status != FLY_PERMISSION_DENIED && status != FLY_NOT_FOUND)) {
+        code = command_fail_vm(command, &failure, false);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+/* Who does not answer is named, and the others are shown. False: nobody can be. */
+static bool show_all(struct input *input, struct table *table, int *missing)
+{
+    Fly__V1__ListRequest list = FLY__V1__LIST_REQUEST__INIT;
+
+    list.limit = VMS_MAX;
+    do {
+        struct rpc_reply reply = {0};
+        int code = EXIT_DONE;
+        if (command_call(&input->command, &rpc_edge_list, &list.base, false, &reply, &code) !=
+            FLY_OK) {
+            rpc_reply_fini(&reply);
+            *missing = code;
+            return false;
+        }
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
+        for (size_t i = 0; i < page->n_vms && !session_interrupted(); i++) {
+            if (page->vms[i]->want != FLY__V1__VM_WANT__VM_WANT_NONE) {
+                code = show_one(input, table, page->vms[i]);
+                *missing = code != EXIT_DONE ? code : *missing;
+            }
+        }
+        for (size_t i = 0; i < page->n_unreachable; i++) {
+            command_say(&input->command,
+                        "not complete: slice %s does not answer, its VMs are missing here",
+                        page->unreachable[i]);
+            *missing = EXIT_TRY_AGAIN;
+        }
+        list.after = page->next > list.after ? page->next : 0;
+        rpc_reply_fini(&reply);
+    } while (list.after != 0 && !session_interrupted());
+    return true;
+}
+
+static bool show_given(struct input *input, struct table *table, int *code)
+{
+    Fly__V1__StatusRequest one = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    one.vm = input->vm;
+    if (command_call(&input->command, &rpc_edge_status, &one.base, false, &reply, code) == FLY_OK) {
+        const Fly__V1__StatusReply *status = (const Fly__V1__StatusReply *)reply.message;
+        *code = status->vm != NULL ? show_one(input, table, status->vm) : *code;
+    }
+    rpc_reply_fini(&reply);
+    return *code == EXIT_DONE;
+}
+
+static int look(struct input *input)
+{
+    static const struct table_column columns[] = {
+        {"ID", false},       {"NAME", false}, {"CORES", true}, {"MEMORY", true},
+        {"PROCESSES", true}, {"DISK", true},  {"UP", true}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    int code = EXIT_DONE;
+
+    bool shown =
+        input->vm[0] == '\0' ? show_all(input, table, &code) : show_given(input, table, &code);
+    if (shown && !input->command.json) {
+        table_print(table, stdout);
+    }
+    table_destroy(table);
+    return code;
+}
+
+int command_stats(int argc, char **argv)
+{
+    static struct input input;
+    const struct command_spec spec = {
+        .name = "flyrpc stats",
+        .args_doc = "[VM]",
+        .doc = "Shows what VMs take: cores and memory in use, processes, the disk below /data.\v"
+               "Without a VM: all of yours that run a program.",
+        .words_max = 1,
+        .options = options,
+        .take = command_take_flag,
+        .user = &input.follow,
+    };
+    int code = EXIT_DONE;
+
+    command_begin(&input.command, &spec, argc, argv);
+    if (input.command.word_count > 0) {
+        (void)command_vm_word(&input.command, 0, input.vm);
+    }
+    do {
+        session_limit(&input.command.session, 0, 0); /* it counts anew each time */
+        if (input.follow && !input.command.json && isatty(STDOUT_FILENO) == 1) {
+            (void)fputs("\033[H\033[J", stdout);
+        }
+        code = look(&input);
+    } while (code == EXIT_DONE && input.follow && fly_program_flush() && !fly_program_unread() &&
+             session_pause(EVERY_MS));
+    return command_end(&input.command, session_interrupted() ? EXIT_INTERRUPTED : code);
+}

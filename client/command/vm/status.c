@@ -1,0 +1,130 @@
+/*
+ * flyrpc status, stop, start, restart - one VM, by id or the beginning of one: how it is, and what
+ * is wanted of the program in it.
+ */
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/command/vm/launch_wait.h"
+#include "client/lib/output/shape.h"
+#include "fly/v1/edge.rpc.h"
+
+int command_about_vm(int argc, char **argv, const struct command_about *about)
+{
+    const struct command_spec spec = {
+        .name = about->name,
+        .args_doc = "VM",
+        .doc = about->doc,
+        .words_min = 1,
+        .words_max = 1,
+    };
+    const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
+    Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
+    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    struct command command;
+    char vm[16];
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    command.takes_copies = about->copies != NULL || about->show != NULL;
+    status.vm = want.vm = (char *)(uintptr_t)command_vm_word(&command, 0, vm);
+    want.want = about->want;
+    if (command.copies != NULL && about->copies != NULL) {
+        return command_end(&command, about->copies(&command));
+    }
+    if (command_try(&command, asks ? &rpc_edge_status : &rpc_edge_want,
+                    asks ? &status.base : &want.base, &reply, &failure) != FLY_OK) {
+        code = command_fail_vm(&command, &failure, !asks);
+    } else {
+        const Fly__V1__Vm *told = ((const Fly__V1__StatusReply *)reply.message)->vm;
+        if (!asks && told != NULL) {
+            command_did(&command, "VM %s was told to %s", told->id, strrchr(about->name, ' ') + 1);
+        }
+        /* of an answer without a VM the latter says what is wrong */
+        code =
+            (told != NULL && about->show != NULL ? about->show : command_show_vm)(&command, told);
+        if (asks && about->show == NULL && code == EXIT_DONE && !command.json) {
+            command_put_volumes(&command, told);
+        }
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return command_end(&command, code);
+}
+
+int command_status(int argc, char **argv)
+{
+    return command_about_vm(argc, argv,
+                            &(struct command_about){
+                                .name = "flyrpc status",
+                                .doc = "Shows one VM, by its name, its id or a beginning of that.",
+                            });
+}
+
+int command_stop(int argc, char **argv)
+{
+    return command_about_vm(
+        argc, argv,
+        &(struct command_about){
+            .name = "flyrpc stop",
+            .doc = "Stops the program in a VM; cores and memory stay the VM's.\v"
+                   "It gets SIGTERM, and 10 seconds later SIGKILL. 75: the answer was lost, run it "
+                   "again.",
+            .want = FLY__V1__VM_WANT__VM_WANT_STOP,
+        });
+}
+
+int command_start(int argc, char **argv)
+{
+    return command_about_vm(
+        argc, argv,
+        &(struct command_about){
+            .name = "flyrpc start",
+            .doc = "Starts the program in a VM again, after it was stopped or has ended.\v"
+                   "One that runs is left alone. 75: the answer was lost, run it again.",
+            .want = FLY__V1__VM_WANT__VM_WANT_RUN,
+        });
+}
+
+/* One after the other, so that others answer meanwhile. */
+static int restart_copies(struct command *command)
+{
+    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    want.want = FLY__V1__VM_WANT__VM_WANT_RESTART;
+    for (size_t i = 0; i < command->copy_count && code == EXIT_DONE; i++) {
+        struct rpc_reply reply = {0};
+        struct failure failure = {0};
+        want.vm = command->copies[i];
+        if (command_try(command, &rpc_edge_want, &want.base, &reply, &failure) != FLY_OK) {
+            code = command_fail_vm(command, &failure, true);
+        } else if (((const Fly__V1__StatusReply *)reply.message)->vm != NULL) {
+            struct launch_wait wait;
+            launch_wait_init(&wait, command, ((const Fly__V1__StatusReply *)reply.message)->vm);
+            launch_wait(&wait, command, 0);
+            code = code == EXIT_DONE ? command_show_vm(command, wait.vm) : code;
+            const int ended = launch_wait_end(&wait, command);
+            code = code == EXIT_DONE ? ended : code;
+        }
+        rpc_reply_fini(&reply);
+        failure_fini(&failure);
+    }
+    return code;
+}
+
+int command_restart(int argc, char **argv)
+{
+    return command_about_vm(
+        argc, argv,
+        &(struct command_about){
+            .name = "flyrpc restart",
+            .doc = "Stops the program in a VM, and starts it again.\v"
+                   "75: the answer was lost, and it may have been restarted: flyrpc status shows "
+                   "it. Copies of an app are restarted one after the other.",
+            .want = FLY__V1__VM_WANT__VM_WANT_RESTART,
+            .copies = restart_copies,
+        });
+}

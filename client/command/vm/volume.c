@@ -1,0 +1,353 @@
+/* flyrpc volume - disks that outlive VMs: where they are, and copies of them. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/output/progress.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/placement.h"
+
+enum { KEY_MACHINE = 0x200, KEY_USER, LOOK_AGAIN_MS = 200, LOOK_MS = 1000 };
+
+static int by_name(const void *x, const void *y)
+{
+    const Fly__V1__HostVolume *a = *(const Fly__V1__HostVolume *const *)x;
+    const Fly__V1__HostVolume *b = *(const Fly__V1__HostVolume *const *)y;
+    int order = strcmp(a->subject, b->subject);
+
+    order = order != 0 ? order : strcmp(a->name, b->name);
+    return order != 0 ? order : strcmp(a->machine, b->machine);
+}
+
+/* --- list --- */
+
+static json_t *shape_volume(const Fly__V1__HostVolume *v)
+{
+    json_t *snapshots = json_array();
+    char time[FLY_TIME_TEXT_SIZE];
+
+    for (size_t i = 0; i < v->n_snapshots; i++) {
+        fly_time_format(v->snapshots[i]->time_ms, time);
+        (void)json_array_append_new(
+            snapshots, json_pack("{s:I, s:s, s:I}", "number", (json_int_t)v->snapshots[i]->number,
+                                 "made_at", time, "bytes", (json_int_t)v->snapshots[i]->bytes));
+    }
+    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o}", "name",
+                     shape_text(v->name), "user", shape_text(v->subject), "machine",
+                     shape_text(v->machine), "region", shape_text(v->region), "size_bytes",
+                     (json_int_t)v->size_bytes, "vm", shape_text(v->vm), "vm_name",
+                     shape_text(v->vm_name), "snapshots", snapshots, "busy", (int)v->busy,
+                     "percent", (json_int_t)v->percent, "failed", shape_text(v->failed));
+}
+
+static void put_table(const Fly__V1__VolumesReply *reply)
+{
+    static const struct table_column columns[] = {
+        {"VOLUME", false}, {"SIZE", true},  {"MACHINE", false},  {"REGION", false},
+        {"VM", false},     {"USER", false}, {"SNAPSHOTS", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+
+    for (size_t i = 0; i < reply->n_volumes; i++) {
+        const Fly__V1__HostVolume *v = reply->volumes[i];
+        char size[FLY_TIME_TEXT_SIZE];
+        char numbers[128] = "";
+        size_t used = 0;
+        fly_size_format(v->size_bytes, size);
+        for (size_t k = 0; k < v->n_snapshots && used < sizeof numbers - 16; k++) {
+            used += (size_t)snprintf(numbers + used, sizeof numbers - used, "%s%u",
+                                     k > 0 ? " " : "", v->snapshots[k]->number);
+        }
+        FLY_CHECK(table_add(table, (const char *const[]){v->name, size, v->machine, v->region,
+                                                         v->vm_name, v->subject, numbers}));
+    }
+    table_finish(table, stdout);
+}
+
+static int say_unreachable(const struct command *command, const Fly__V1__VolumesReply *told)
+{
+    for (size_t i = 0; i < told->n_unreachable; i++) {
+        command_say(command, "not complete: the host %.63s does not answer", told->unreachable[i]);
+    }
+    return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
+}
+
+static int list(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc volume list",
+        .doc = "Shows your volumes: where they are, the VM that has each, and their snapshots.\v"
+               "'flyrpc launch --volume NAME:/PATH' makes them. Needs a token with scope read; "
+               "with scope admin it shows everybody's.",
+    };
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command_call(&command, &rpc_edge_volumes, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
+        if (told->n_volumes > 0) {
+            qsort(told->volumes, told->n_volumes, sizeof(Fly__V1__HostVolume *), by_name);
+        }
+        for (size_t i = 0; command.json && i < told->n_volumes; i++) {
+            command_put_json_element(shape_volume(told->volumes[i]), i);
+        }
+        if (command.json) {
+            command_end_json_elements(told->n_volumes);
+        } else {
+            put_table(told);
+        }
+        code = say_unreachable(&command, told);
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    char line[160];
+
+    if (vm->workload.len > 0 && session_call(&command->session, &rpc_edge_volumes, &request.base,
+                                             LOOK_MS, &reply, NULL) == FLY_OK) {
+        const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
+        for (size_t i = 0; i < told->n_volumes; i++) {
+            if (strcmp(told->volumes[i]->vm, vm->id) == 0) {
+                (void)snprintf(line, sizeof line, "%.63s, so the VM stays on its machine",
+                               told->volumes[i]->name);
+                command_put_line("volume", line);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
+/* --- changes --- */
+
+static const struct {
+    const char *name;
+    const char *did;
+    const char *args_doc;
+    const char *doc;
+    Fly__V1__VolumeChange change;
+} changes[] = {
+    {"flyrpc volume snapshot", "copied", "NAME",
+     "Keeps a copy of a volume as it is now, on its host.\v"
+     "Its VM may run: its writes wait until the copy is made. Needs a token with scope run.",
+     FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT},
+    {"flyrpc volume restore", "restored", "NAME [SNAPSHOT]",
+     "Puts a volume back to a snapshot, without a number to the last one.\v"
+     "What was written since is lost. Its VM must be stopped, or gone. Needs a token with scope "
+     "run.",
+     FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE},
+    {"flyrpc volume remove", "removed", "NAME [SNAPSHOT]",
+     "Removes a snapshot, or without a number the volume with all of them, for good.\v"
+     "Nobody is asked, but a volume that a VM has stays. Needs a token with scope run.",
+     FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
+};
+
+struct target {
+    const char *machine;
+    const char *user;
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct target *target = user;
+
+    *(key == KEY_MACHINE ? &target->machine : &target->user) = value;
+}
+
+static uint32_t read_number(const struct command *command)
+{
+    const char *word = command->word_count > 1 ? command->words[1] : "";
+    const uint32_t number = command_number(word, 9);
+
+    if (command->word_count > 1 && number == 0) {
+        command_usage("'%.40s' is not the number of a snapshot: `flyrpc volume list` shows them",
+                      word);
+    }
+    return number;
+}
+
+/* The one volume of an answer; NULL: there is none, or are several, as *code and words say. */
+static const Fly__V1__HostVolume *only_one(const struct command *command, const char *name,
+                                           const Fly__V1__VolumesReply *told, int *code)
+{
+    if (told->n_volumes == 1) {
+        return told->volumes[0];
+    }
+    if (told->n_volumes > 1) {
+        command_say(command, "volume '%.63s' is on machines %.63s and %.63s: say --machine", name,
+                    told->volumes[0]->machine, told->volumes[1]->machine);
+        *code = EXIT_ERROR;
+        return NULL;
+    }
+    *code = say_unreachable(command, told);
+    if (*code == EXIT_DONE) {
+        command_say(command, "there is no volume '%.63s': `flyrpc volume list` shows yours", name);
+        *code = EXIT_ERROR;
+    }
+    return NULL;
+}
+
+/* One call; NULL: *code says why not, and so do words. The answer lives in *reply. */
+static const Fly__V1__VolumesReply *ask(struct command *command,
+                                        const Fly__V1__ChangeVolumeRequest *q,
+                                        struct rpc_reply *reply, int *code)
+{
+    /* a second try could make a second snapshot */
+    const bool once = q->change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
+    struct failure failure = {0};
+
+    rpc_reply_fini(reply);
+    *reply = (struct rpc_reply){0};
+    enum fly_status status = (once ? session_call : session_call_again)(
+        &command->session, &rpc_edge_change_volume, &q->base, command->timeout_ms, reply, &failure);
+    if (status != FLY_OK) {
+        command_explain_old(command, &failure);
+        *code = command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return status == FLY_OK ? (const Fly__V1__VolumesReply *)reply->message : NULL;
+}
+
+/* Until its host has done it; NULL: it is gone, or *code is set. */
+static const Fly__V1__HostVolume *wait_for(struct command *command,
+                                           const Fly__V1__ChangeVolumeRequest *q, bool goes,
+                                           struct rpc_reply *reply, int *code)
+{
+    for (;;) {
+        const Fly__V1__VolumesReply *told = ask(command, q, reply, code);
+        if (told == NULL || (goes && told->n_volumes == 0 && told->n_unreachable == 0)) {
+            return NULL;
+        }
+        const Fly__V1__HostVolume *v = only_one(command, q->name, told, code);
+        if (v == NULL || v->busy == 0) {
+            return v;
+        }
+        progress_show("copying the volume", v->percent, 100);
+        if (!session_pause(LOOK_AGAIN_MS)) {
+            command_say(command, "interrupted: the host goes on with it");
+            *code = EXIT_INTERRUPTED;
+            return NULL;
+        }
+    }
+}
+
+/* The exit code. *v: the volume afterwards; NULL: it is gone. */
+static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, struct rpc_reply *reply,
+                  const Fly__V1__HostVolume **v)
+{
+    const Fly__V1__VolumeChange wanted = q->change;
+    const bool goes = wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
+    static char machine[FLY_NAME_SIZE];
+    int code = EXIT_DONE;
+
+    q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
+    const Fly__V1__VolumesReply *told = ask(command, q, reply, &code);
+    *v = told != NULL ? only_one(command, q->name, told, &code) : NULL;
+    if (*v == NULL) {
+        return code;
+    }
+    (void)fly_copy_string(machine, sizeof machine, (*v)->machine);
+    q->machine = machine;
+    q->change = wanted;
+    told = ask(command, q, reply, &code);
+    *v = told != NULL ? only_one(command, q->name, told, &code) : NULL;
+    if (*v != NULL && (*v)->busy != 0 && (*v)->failed[0] == '\0') {
+        q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
+        *v = wait_for(command, q, goes, reply, &code);
+        progress_end();
+    }
+    if (*v != NULL && (*v)->failed[0] != '\0') {
+        command_say(command, "volume '%.63s': %.200s", q->name, (*v)->failed);
+        return EXIT_ERROR;
+    }
+    return code;
+}
+
+static int run(int argc, char **argv, size_t which)
+{
+    static const struct argp_option options[] = {
+        {"machine", KEY_MACHINE, "NAME", 0, "The host that has it, if several do", 0},
+        {"subject", KEY_USER, "NAME", 0, "Whose it is; needs the scope admin", 0},
+        {"user", KEY_USER, NULL, OPTION_ALIAS, NULL, 0},
+        {0},
+    };
+    struct target target = {.machine = "", .user = ""};
+    const bool makes = changes[which].change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT;
+    const struct command_spec spec = {
+        .name = changes[which].name,
+        .args_doc = changes[which].args_doc,
+        .doc = changes[which].doc,
+        .words_min = 1,
+        .words_max = makes ? 1 : 2,
+        .options = options,
+        .take = take,
+        .user = &target,
+    };
+    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+    const Fly__V1__HostVolume *v = NULL;
+    struct rpc_reply reply = {0};
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    q.name = (char *)(uintptr_t)command.words[0];
+    q.machine = (char *)(uintptr_t)target.machine;
+    q.subject = (char *)(uintptr_t)target.user;
+    q.snapshot = read_number(&command);
+    q.change = changes[which].change;
+    int code = change(&command, &q, &reply, &v);
+    if (code == EXIT_DONE && command.json) {
+        command_put_json(v != NULL ? shape_volume(v) : json_object());
+    } else if (code == EXIT_DONE) {
+        char text[32] = "";
+        if (makes && v != NULL && v->n_snapshots > 0) {
+            (void)snprintf(text, sizeof text, " as snapshot %u",
+                           v->snapshots[v->n_snapshots - 1]->number);
+        } else if (q.snapshot != 0) {
+            (void)snprintf(text, sizeof text, ", snapshot %u", q.snapshot);
+        }
+        (void)printf("%-9s  volume %s%s\n", changes[which].did, command.words[0], text);
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
+
+static int snapshot(int argc, char **argv)
+{
+    return run(argc, argv, 0);
+}
+
+static int restore(int argc, char **argv)
+{
+    return run(argc, argv, 1);
+}
+
+static int remove_it(int argc, char **argv)
+{
+    return run(argc, argv, 2);
+}
+
+int command_volume(int argc, char **argv)
+{
+    static const struct command_entry commands[] = {
+        {"list", list, "Volumes, the VMs that have them, and their snapshots", NULL},
+        {"ls", list, NULL, NULL},
+        {"snapshot", snapshot, "Keep a copy of one as it is now", "pg"},
+        {"restore", restore, "Put one back to a snapshot", "pg"},
+        {"remove", remove_it, "Remove a snapshot, or a volume for good", "pg 1"},
+    };
+
+    return command_dispatch("flyrpc volume", "Volumes: disks of hosts that outlive their VMs.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,96 @@
+#include "client/lib/config/issuer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/small_file.h"
+
+static enum fly_status read_file(const char *dir, const char *name, enum small_file_secret secret,
+                                 char out[static CLUSTER_FILE_MAX], struct fly_error *error)
+{
+    char path[4096];
+
+    if (snprintf(path, sizeof path, "%s/%s", dir, name) >= (int)sizeof path) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the state folder's name is too long");
+    }
+    return small_file_read(path, secret, out, CLUSTER_FILE_MAX, error);
+}
+
+static enum fly_status named(enum fly_status status, const char *dir, const char *name,
+                             struct fly_error *error)
+{
+    return status != FLY_OK && error != NULL ? fly_error_wrap(error, "%s/%s", dir, name) : status;
+}
+
+enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_error *error)
+{
+    char text[CLUSTER_FILE_MAX];
+
+    memset(out, 0, sizeof *out);
+    if (sodium_init() < 0) {
+        return fly_error_set(error, FLY_INTERNAL, "libsodium finds no randomness");
+    }
+    enum fly_status status = read_file(dir, CLUSTER_RECORD_FILE, SMALL_FILE_PUBLIC, text, error);
+    if (status == FLY_OK) {
+        status = named(cluster_record_decode(text, strlen(text), &out->record, error), dir,
+                       CLUSTER_RECORD_FILE, error);
+    }
+    if (status == FLY_OK) {
+        status = read_file(dir, CLUSTER_ISSUER_FILE, SMALL_FILE_OWNER, text, error);
+    }
+    if (status == FLY_OK) {
+        status = named(issuer_key_decode(text, strlen(text), &out->key, error), dir,
+                       CLUSTER_ISSUER_FILE, error);
+    }
+    if (status == FLY_OK) {
+        struct token_public_key key = token_public_key_of(&out->key);
+        if (memcmp(&key, &out->record.issuer, sizeof key) != 0) {
+            status =
+                fly_error_set(error, FLY_FAILED_PRECONDITION, "%s/%s: not the issuer that %s names",
+                              dir, CLUSTER_ISSUER_FILE, CLUSTER_RECORD_FILE);
+        }
+    }
+    sodium_memzero(text, sizeof text);
+    if (status != FLY_OK) {
+        issuer_close(out);
+    }
+    return status;
+}
+
+void issuer_close(struct issuer *issuer)
+{
+    sodium_memzero(issuer, sizeof *issuer);
+}
+
+enum fly_status issuer_token(const struct issuer *issuer, const char *subject, uint32_t scopes,
+                             int64_t ttl_ms, int64_t now_ms, char out[static TOKEN_TEXT_MAX + 1],
+                             struct token_claims *claims, struct fly_error *error)
+{
+    struct token_claims made = {.issuer = "flylight", .scopes = scopes};
+    uint8_t random[16];
+
+    if (!fly_name_ok(subject)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "subject must be of a-z, 0-9 and -, 1 to 63 of them");
+    }
+    if (scopes == 0 || (scopes & ~(uint32_t)TOKEN_SCOPE_ALL) != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a token needs at least one scope");
+    }
+    if (ttl_ms < 1000 || ttl_ms > ISSUER_TTL_MAX_MS) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "ttl must be from 1s to 365d");
+    }
+    (void)fly_copy_string(made.subject, sizeof made.subject, subject);
+    randombytes_buf(random, sizeof random);
+    fly_hex_encode(random, sizeof random, made.id);
+    made.issued_ms = now_ms;
+    made.not_before_ms = now_ms;
+    made.expires_ms = now_ms + ttl_ms;
+    if (claims != NULL) {
+        *claims = made;
+    }
+    return token_claims_sign(&made, &issuer->key, issuer->record.id, out, error);
+}

@@ -1,0 +1,176 @@
+#include "client/lib/config/sign_in.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/session/address.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+static enum fly_status fail(struct failure *failure, enum fly_status status, const char *message)
+{
+    failure_fini(failure);
+    *failure = (struct failure){.status = status};
+    (void)fly_copy_string(failure->message, sizeof failure->message, message);
+    return status;
+}
+
+/* The first certificate of a text, alone, if it is the one of this hash. */
+static bool take_certificate(const char *text, const uint8_t hash[static CLUSTER_HASH_SIZE],
+                             char out[static SETTINGS_CA_MAX])
+{
+    BIO *in = BIO_new_mem_buf(text, -1);
+    BIO *again = BIO_new(BIO_s_mem());
+    X509 *read = in != NULL ? PEM_read_bio_X509(in, NULL, NULL, NULL) : NULL;
+    uint8_t its[EVP_MAX_MD_SIZE];
+    unsigned size = 0;
+    int written = 0;
+
+    if (read != NULL && again != NULL && X509_digest(read, EVP_sha256(), its, &size) == 1 &&
+        size == CLUSTER_HASH_SIZE && memcmp(its, hash, size) == 0 &&
+        PEM_write_bio_X509(again, read) == 1) {
+        written = BIO_read(again, out, SETTINGS_CA_MAX - 1);
+    }
+    out[written > 0 ? written : 0] = '\0';
+    X509_free(read);
+    (void)BIO_free(in);
+    (void)BIO_free(again);
+    ERR_clear_error();
+    return written > 0;
+}
+
+/* From one edge, which may be anybody. */
+static enum fly_status fetch_authority(const char *url, const struct invite *invite,
+                                       int64_t timeout_ms, char out[static SETTINGS_CA_MAX],
+                                       struct failure *failure)
+{
+    const struct rpc_tls anybody = {.verify_peer = false};
+    const struct rpc_channel_config config = {.url = url,
+                                              .tls = address_url_tls(url) ? &anybody : NULL,
+                                              .connect_timeout_ms = timeout_ms};
+    const struct rpc_call_options options = {.timeout_ms = timeout_ms};
+    Fly__V1__AuthorityRequest request = FLY__V1__AUTHORITY_REQUEST__INIT;
+    struct rpc_channel *channel = NULL;
+    struct rpc_reply reply = {.status = FLY_OK};
+    struct fly_error error = {.text = ""};
+    enum fly_status status = rpc_channel_open(&channel, &config, &error);
+
+    if (status != FLY_OK) {
+        return fail(failure, status, error.text);
+    }
+    status = rpc_channel_call(channel, &rpc_edge_authority, &request.base, &options, &reply);
+    if (status != FLY_OK) {
+        failure_from_reply(failure, &reply);
+    } else if (!take_certificate(((const Fly__V1__AuthorityReply *)reply.message)->certificate,
+                                 invite->tls_ca_hash, out)) {
+        status = fail(failure, FLY_UNAUTHENTICATED,
+                      "who answers there is not of the cluster that the invite is for");
+    }
+    failure->sent = false; /* the invite was not */
+    rpc_reply_fini(&reply);
+    rpc_channel_close(channel);
+    return status;
+}
+
+static enum fly_status find_authority(const struct invite *invite, int64_t timeout_ms,
+                                      char out[static SETTINGS_CA_MAX], struct failure *failure)
+{
+    const char *at = invite->edges;
+    char one[ADDRESS_URL_SIZE];
+    enum fly_status status = fail(failure, FLY_INVALID_ARGUMENT, "the invite names no edge");
+
+    while (status != FLY_OK && address_next(&at, one)) {
+        char urls[ADDRESS_URLS_MAX][ADDRESS_URL_SIZE];
+        size_t count = 0;
+        struct fly_error error = {.text = ""};
+        if (address_resolve(one, urls, &count, &error) != FLY_OK) {
+            status = fail(failure, error.status, error.text);
+        }
+        for (size_t i = 0; i < count && status != FLY_OK; i++) {
+            failure_fini(failure);
+            status = fetch_authority(urls[i], invite, timeout_ms, out, failure);
+        }
+    }
+    return status;
+}
+
+/* The token of a LoginReply. */
+static enum fly_status take_token(enum fly_status status, const struct rpc_reply *reply,
+                                  char out[static TOKEN_TEXT_MAX + 1], struct failure *failure)
+{
+    if (status == FLY_OK &&
+        !fly_copy_string(out, TOKEN_TEXT_MAX + 1,
+                         ((const Fly__V1__LoginReply *)reply->message)->token)) {
+        return fail(failure, FLY_INTERNAL, "the edge answered with a token that is too long");
+    }
+    return status;
+}
+
+/* Shows the new token: it is good, and the edge tells of others. */
+static enum fly_status look_around(const struct invite *invite, int64_t timeout_ms,
+                                   struct signed_in *out, struct failure *failure)
+{
+    struct session session;
+    char told[CHOICES_LIST_SIZE];
+
+    session_init(&session, invite->edges, out->token);
+    session.ca_pem = out->ca_pem;
+    enum fly_status status = session_connect(&session, timeout_ms, failure);
+    (void)fly_copy_string(out->edges, sizeof out->edges, invite->edges);
+    if (status == FLY_OK) {
+        choices_told(&session.choices, told);
+        (void)snprintf(out->cluster, sizeof out->cluster, "%s", session.hello->cluster);
+        (void)snprintf(out->node, sizeof out->node, "%s", session.hello->node);
+        if (told[0] != '\0' && strlen(out->edges) + 1 + strlen(told) < sizeof out->edges) {
+            size_t size = strlen(out->edges);
+            (void)snprintf(out->edges + size, sizeof out->edges - size, ",%s", told);
+        }
+    }
+    session_fini(&session);
+    return status;
+}
+
+enum fly_status sign_in(const struct invite *invite, const char *word, int64_t timeout_ms,
+                        struct signed_in *out, struct failure *failure)
+{
+    Fly__V1__LoginRequest request = FLY__V1__LOGIN_REQUEST__INIT;
+    struct rpc_reply reply = {.status = FLY_OK};
+    struct session session;
+
+    memset(out, 0, sizeof *out);
+    *failure = (struct failure){.status = FLY_OK};
+    enum fly_status status = find_authority(invite, timeout_ms, out->ca_pem, failure);
+    if (status != FLY_OK) {
+        return status;
+    }
+    failure_fini(failure);
+    session_init(&session, invite->edges, "");
+    session.ca_pem = out->ca_pem;
+    request.invite = (char *)(uintptr_t)word;
+    status = session_call(&session, &rpc_edge_login, &request.base, timeout_ms, &reply, failure);
+    status = take_token(status, &reply, out->token, failure);
+    session_fini(&session);
+    rpc_reply_fini(&reply);
+    return status == FLY_OK ? look_around(invite, timeout_ms, out, failure) : status;
+}
+
+enum fly_status sign_in_again(const char *edge, const char *ca_pem, const char *token,
+                              int64_t timeout_ms, char out[static TOKEN_TEXT_MAX + 1],
+                              struct failure *failure)
+{
+    Fly__V1__RenewRequest request = FLY__V1__RENEW_REQUEST__INIT;
+    struct rpc_reply reply = {.status = FLY_OK};
+    struct session session;
+
+    session_init(&session, edge, token);
+    session.ca_pem = ca_pem;
+    enum fly_status status =
+        session_call(&session, &rpc_edge_renew, &request.base, timeout_ms, &reply, failure);
+    status = take_token(status, &reply, out, failure);
+    session_fini(&session);
+    rpc_reply_fini(&reply);
+    return status;
+}

@@ -1,0 +1,20 @@
+/* session_parts - what session.c and session_end.c share. Nobody else includes it. */
+#ifndef FLY_CLIENT_SESSION_PARTS_H
+#define FLY_CLIENT_SESSION_PARTS_H
+
+#include "client/lib/session/session.h"
+
+/* When a call that may take so long must have ended; boot clock. */
+int64_t session_end_of(const struct session *session, int64_t timeout_ms);
+/* The time of all calls was over in a later one: it is not that one that was slow. */
+void session_say_time_over(const struct session *session, struct failure *failure);
+/* A no from which no other edge will shrink. */
+bool session_is_answer(const struct session *session, const struct failure *failure);
+/* The current edge refused. While another one that has just started was not asked again, a no that
+ * it may know better becomes a reason to ask it. */
+void session_weigh(struct session *session, struct failure *failure);
+/* Counts an answer; one too much is dropped, and `failure` filled. */
+enum fly_status session_count_answer(struct session *session, struct rpc_reply *reply,
+                                     struct failure *failure);
+
+#endif

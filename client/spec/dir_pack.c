@@ -1,0 +1,205 @@
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <sodium.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/lib/scratch.h"
+#include "client/spec/dir.h"
+#include "proto/model/archive.h"
+
+struct packing {
+    struct dir *dir;
+    crypto_generichash_state hash;
+    uint32_t entries;
+    struct fly_error *error;
+};
+
+static enum fly_status put(struct packing *p, const void *bytes, size_t size)
+{
+    (void)crypto_generichash_update(&p->hash, bytes, size);
+    p->dir->size += size;
+    return fwrite(bytes, 1, size, p->dir->archive) == size
+               ? FLY_OK
+               : fly_error_set(p->error, FLY_UNAVAILABLE,
+                               "cannot write a copy of it: %s; $TMPDIR may name a folder with room",
+                               strerror(errno));
+}
+
+static enum fly_status put_entry(struct packing *p, enum archive_kind kind, const char *name,
+                                 uint64_t size)
+{
+    uint8_t head[ARCHIVE_HEAD_SIZE + ARCHIVE_NAME_MAX];
+
+    if (++p->entries > 2 * ARCHIVE_ENTRIES_MAX) {
+        return fly_error_set(p->error, FLY_INVALID_ARGUMENT,
+                             "it has more than %d files: leave out what the program does not need",
+                             ARCHIVE_ENTRIES_MAX);
+    }
+    if (p->dir->size + size > ARCHIVE_SIZE_MAX - sizeof head) {
+        return fly_error_set(p->error, FLY_INVALID_ARGUMENT,
+                             "it has more than %d MB: leave out what the program does not need",
+                             ARCHIVE_SIZE_MAX / 1000000);
+    }
+    return put(p, head, archive_put(kind, name, size, head));
+}
+
+static enum fly_status refuse(struct packing *p, const FTSENT *entry, const char *why)
+{
+    return fly_error_set(p->error, FLY_INVALID_ARGUMENT, "%s %s", entry->fts_path, why);
+}
+
+static enum fly_status put_contents(struct packing *p, const FTSENT *entry, int fd, uint64_t size)
+{
+    char bytes[65536];
+    enum fly_status status = FLY_OK;
+
+    while (size > 0 && status == FLY_OK) {
+        ssize_t got = read(fd, bytes, size < sizeof bytes ? (size_t)size : sizeof bytes);
+        if (got <= 0) {
+            return refuse(p, entry,
+                          got == 0 ? "became shorter while it was read" : strerror(errno));
+        }
+        status = put(p, bytes, (size_t)got);
+        size -= (uint64_t)got;
+    }
+    return status;
+}
+
+static enum fly_status put_file(struct packing *p, const FTSENT *entry)
+{
+    int fd = open(entry->fts_accpath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    struct stat info;
+
+    if (fd < 0 || fstat(fd, &info) != 0) {
+        enum fly_status status =
+            fly_error_set(p->error, FLY_UNAVAILABLE, "%s: %s", entry->fts_path, strerror(errno));
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return status;
+    }
+    const uint64_t size = (uint64_t)info.st_size;
+    enum fly_status status = put_entry(
+        p, (info.st_mode & S_IXUSR) != 0 ? ARCHIVE_PROGRAM : ARCHIVE_FILE, entry->fts_name, size);
+    status = status == FLY_OK ? put_contents(p, entry, fd, size) : status;
+    (void)close(fd);
+    return status;
+}
+
+static enum fly_status put_link(struct packing *p, const FTSENT *entry)
+{
+    char target[ARCHIVE_TARGET_MAX + 1];
+    ssize_t size = readlink(entry->fts_accpath, target, sizeof target);
+
+    if (size <= 0 || size > ARCHIVE_TARGET_MAX) {
+        return refuse(p, entry, "is a link that cannot be read");
+    }
+    target[size] = '\0';
+    if (!archive_link_ok(target, (uint32_t)entry->fts_level - 1)) {
+        return refuse(p, entry, "is a link that leads out of the folder: put a copy there");
+    }
+    enum fly_status status = put_entry(p, ARCHIVE_LINK, entry->fts_name, (uint64_t)size);
+    return status == FLY_OK ? put(p, target, (size_t)size) : status;
+}
+
+static enum fly_status put_any(struct packing *p, const FTSENT *entry)
+{
+    /* Windows' file systems have such names */
+    if (entry->fts_level > 0 && entry->fts_namelen > ARCHIVE_NAME_MAX) {
+        return refuse(p, entry, "has a name of over 255 bytes: give it a shorter one");
+    }
+    switch (entry->fts_info) {
+    case FTS_D:
+        if (entry->fts_level > ARCHIVE_DEPTH_MAX) {
+            return refuse(p, entry, "is in too many folders");
+        }
+        return entry->fts_level == 0 ? FLY_OK : put_entry(p, ARCHIVE_FOLDER, entry->fts_name, 0);
+    case FTS_DP:
+        return entry->fts_level == 0 ? FLY_OK : put_entry(p, ARCHIVE_UP, "", 0);
+    case FTS_F:
+        return entry->fts_level == 0 ? refuse(p, entry, "is not a folder") : put_file(p, entry);
+    case FTS_SL:
+        return put_link(p, entry);
+    case FTS_SLNONE: /* without an errno */
+        return refuse(p, entry, "is a link that leads nowhere");
+    case FTS_DNR:
+    case FTS_ERR:
+    case FTS_NS:
+        return fly_error_set(p->error, FLY_UNAVAILABLE, "%s: %s", entry->fts_path,
+                             strerror(entry->fts_errno));
+    default:
+        return refuse(p, entry, "is neither a file nor a folder nor a link");
+    }
+}
+
+static bool stays(const char *const *without, const FTSENT *entry)
+{
+    for (size_t i = 0; entry->fts_level == 1 && without != NULL && without[i] != NULL; i++) {
+        if (strcmp(entry->fts_name, without[i]) == 0) {
+            return true;
+        }
+    }
+    return entry->fts_level > 0 && strcmp(entry->fts_name, ".git") == 0;
+}
+
+/* The same order everywhere. */
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+/* All that is in it, but for what is named. */
+static enum fly_status put_folder(struct packing *p, const char *path, const char *const *without)
+{
+    char *const paths[] = {(char *)(uintptr_t)path, NULL};
+    enum fly_status status = FLY_OK;
+    FTSENT *entry = NULL;
+    FTS *walk = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, by_name);
+
+    if (walk == NULL) {
+        return fly_error_set(p->error, FLY_INVALID_ARGUMENT, "'%s': %s", path, strerror(errno));
+    }
+    while (status == FLY_OK && (errno = 0, entry = fts_read(walk)) != NULL) {
+        if (stays(without, entry)) {
+            (void)fts_set(walk, entry, FTS_SKIP);
+        } else {
+            status = put_any(p, entry);
+        }
+    }
+    if (status == FLY_OK && errno != 0) {
+        status = fly_error_set(p->error, FLY_UNAVAILABLE, "'%s': %s", path, strerror(errno));
+    }
+    (void)fts_close(walk);
+    return status;
+}
+
+enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
+{
+    struct packing p = {.dir = dir, .error = error};
+
+    (void)crypto_generichash_init(&p.hash, NULL, 0, sizeof dir->digest);
+    dir->size = 0;
+    int fd = scratch_file();
+    dir->archive = fd >= 0 ? fdopen(fd, "w+") : NULL;
+    if (dir->archive == NULL) {
+        return fly_error_set(error, FLY_UNAVAILABLE,
+                             "cannot write a copy of it: %s; $TMPDIR may "
+                             "name a folder with room",
+                             strerror(errno));
+    }
+    enum fly_status status = put_folder(&p, dir->path, dir->without);
+    if (status == FLY_OK && dir->with != NULL) {
+        status = put_folder(&p, dir->with, NULL);
+    }
+    status = status == FLY_OK ? put_entry(&p, ARCHIVE_UP, "", 0) : status;
+    (void)crypto_generichash_final(&p.hash, dir->digest, sizeof dir->digest);
+    if (status == FLY_OK && fflush(dir->archive) != 0) {
+        status =
+            fly_error_set(error, FLY_UNAVAILABLE, "cannot write a copy of it: %s", strerror(errno));
+    }
+    return status;
+}

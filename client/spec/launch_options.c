@@ -1,0 +1,252 @@
+#include "client/spec/launch_options.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/input/nametext.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/failover.h"
+
+enum {
+    KEY_REGION = 1,
+    KEY_MEMORY,
+    KEY_VM_MEMORY,
+    KEY_CORES,
+    KEY_KEY,
+    KEY_NAME,
+    KEY_WAIT,
+    KEY_ARCH,
+    KEY_SPREAD,
+    KEY_BINPACK,
+    KEY_COUNT,
+    KEY_PARTIAL,
+    KEY_LABEL,
+    KEY_NOT_WITH,
+    LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
+};
+
+const struct argp_option launch_options[] = {
+    {"region", KEY_REGION, "CODE", 0, "SIN; or the first with room of SIN,NRT,any", 0},
+    {"vm-region", KEY_REGION, NULL, OPTION_ALIAS, NULL, 0},
+    {"memory", KEY_MEMORY, "SIZE", 0, "Memory: 6 is 6 GB; also 512MB, 4GiB", 0},
+    {"vm-memory", KEY_VM_MEMORY, NULL, OPTION_ALIAS, NULL, 0},
+    {"cores", KEY_CORES, "N", 0, "Cores", 0},
+    {"vm-cores", KEY_CORES, NULL, OPTION_ALIAS, NULL, 0},
+    {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never makes a second VM", 0},
+    {"name", KEY_NAME, "NAME", 0, "What it is called and reached by: a-z, 0-9, -", 0},
+    {"spread", KEY_SPREAD, NULL, 0, "Take a machine with the most free cores of the region", 0},
+    {"binpack", KEY_BINPACK, NULL, 0,
+     "Fill machines that are in use, so that others stay empty for large VMs", 0},
+    {"count", KEY_COUNT, "N", 0, "So many VMs, all or none, at most 1000", 0},
+    {"partial", KEY_PARTIAL, NULL, 0, "Of --count, take as many as there is room for", 0},
+    {"label", KEY_LABEL, "WORD", 0,
+     "Give the VM this label, by which --not-with and list --label find it. Again for more", 0},
+    {"not-with", KEY_NOT_WITH, "WORD", 0,
+     "Take no machine that has a VM of yours with this label. Again for more", 0},
+    {"port", PROGRAM_PORT, "PORT", 0, "Where the program listens; it is told in $PORT", 1},
+    {"image", PROGRAM_IMAGE, "IMAGE", 0,
+     "Run a file of 'docker save', an OCI layout, or a name such as nginx:1.27", 1},
+    {"entrypoint", PROGRAM_ENTRYPOINT, "PROGRAM", 0,
+     "Run this program of the image, and not what it begins with itself (ENTRYPOINT)", 1},
+    {"dir", PROGRAM_DIR, "FOLDER", 0,
+     "Send this folder (without .git); the program begins in it, at /app. Without a program it is "
+     "a "
+     "web site, on port 8080 or --port",
+     1},
+    {"env", PROGRAM_ENV, "NAME[=VALUE]", 0, "A variable; NAME alone: yours. Again for more", 1},
+    {"env-file", PROGRAM_ENV_FILE, "FILE", 0,
+     "Give it the variables of a file with lines NAME=VALUE; --env wins", 1},
+    {"health", PROGRAM_HEALTH, "CHECK", 0,
+     "The program is well when its port answers (tcp), when a GET of /PATH does, or when it runs "
+     "(none); without it tcp if there is a port. With any, another port that speaks HTTP serves "
+     "too",
+     1},
+    {"restart", PROGRAM_RESTART, "WHEN", 0,
+     "Start the program again when it has ended: on-failure (without it), always or no", 1},
+    {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after so long, such as 10m or 2h", 1},
+    {"disk", PROGRAM_DISK, "SIZE", 0,
+     "Disk of the program, at /data: 2 is 2 GB; also 500MB. 1 GB without it", 1},
+    {"volume", PROGRAM_VOLUME, "NAME:/PATH[:SIZE]", 0,
+     "Give it a disk that outlives the VM: the next one that names it finds it there. SIZE is for "
+     "a "
+     "new one, 1 GB without it. Again for more",
+     1},
+    {"link", PROGRAM_LINK, "NAME:PORT", 0,
+     "Let the program reach this port of another VM of yours by its name, such as db:5432, "
+     "wherever "
+     "it runs. Again for more",
+     1},
+    {"open", PROGRAM_OPEN, NULL, 0, "Let VMs of other users have links to this one too", 1},
+    {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program has ended for good", 1},
+    {"useless", PROGRAM_USELESS, NULL, 0,
+     "Run the useless machine: it greets its visitors, counts down and switches itself off", 1},
+    {"arch", KEY_ARCH, "ARCH", 0, "Run the program on a host of this kind, such as arm64", 1},
+    {"wait", KEY_WAIT, NULL, 0, "Wait until the program has started, or failed", 1},
+    {0},
+};
+
+bool launch_like_mb(const struct launch_input *input)
+{
+    return command_number(input->memory, 9) >= LIKE_MB;
+}
+
+static void take_memory(struct launch_input *input, const char *value)
+{
+    input->memory = command_plain(value);
+    input->like_mb = false;
+    if (!fly_size_parse(value, &input->memory_bytes)) {
+        command_usage("--memory: '%.40s' is not a size such as 6 (GB), 512MB or 4GiB", value);
+    }
+}
+
+static uint32_t take_number(const char *option, const char *value)
+{
+    const uint32_t number = command_number(command_plain(value), 9);
+
+    if (number == 0) {
+        command_usage("%s: '%.40s' is not a whole number, at least 1", option, value);
+    }
+    return number;
+}
+
+/* Behind those that are there; one may also bring several, with commas. */
+static void take_label(const char *option, const char *value, char labels[static FLY_LABELS_SIZE])
+{
+    char all[2 * FLY_LABELS_SIZE];
+    int size = snprintf(all, sizeof all, "%s%s%s", labels, labels[0] != '\0' ? "," : "",
+                        command_plain(value));
+
+    if (size >= (int)sizeof all || !labels_ok(all) ||
+        !fly_copy_string(labels, FLY_LABELS_SIZE, all)) {
+        command_usage("%s: labels are words of letters, digits and ._=/:-, each once and 63 "
+                      "characters in all, not '%.40s'",
+                      option, value);
+    }
+}
+
+void launch_options_take(const char *const *names, size_t count, struct argp_option *out)
+{
+    size_t found = 0;
+
+    for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
+        for (size_t i = 0; i < count; i++) {
+            if (strcmp(o->name, names[i]) == 0) {
+                out[found] = *o;
+                out[found++].group = 0;
+            }
+        }
+    }
+    FLY_CHECK(found == count);
+}
+
+void launch_take(int key, const char *value, void *user)
+{
+    struct launch_input *input = user;
+    struct fly_error error = {0};
+
+    switch (key) {
+    case KEY_REGION:
+        command_region_list(value, input->region);
+        break;
+    case KEY_MEMORY:
+        take_memory(input, value);
+        break;
+    case KEY_VM_MEMORY:
+        take_memory(input, value);
+        /* fly.io's flag, which counts in MB */
+        input->like_mb = command_number(value, 9) >= LIKE_MB;
+        break;
+    case KEY_CORES:
+        input->cores = take_number("--cores", value);
+        break;
+    case KEY_KEY:
+        input->key_given = true;
+        if (keytext_read(value, &input->key, &error) != FLY_OK) {
+            command_usage("--key: %s", error.text);
+        }
+        break;
+    case KEY_ARCH:
+        input->arch = value;
+        break;
+    case KEY_SPREAD:
+    case KEY_BINPACK:
+        input->packing = key == KEY_SPREAD ? PACKING_SPREAD : PACKING_BINPACK;
+        break;
+    case KEY_COUNT:
+        input->count = take_number("--count", value);
+        break;
+    case KEY_LABEL:
+        take_label("--label", value, input->labels);
+        break;
+    case KEY_NOT_WITH:
+        take_label("--not-with", value, input->not_with);
+        break;
+    case KEY_PARTIAL:
+        input->partial = true;
+        break;
+    case KEY_WAIT:
+        input->wait = true;
+        break;
+    case KEY_NAME:
+        if (nametext_read(value, input->name_text, &error) != FLY_OK) {
+            command_usage("--name: %s", error.text);
+        }
+        input->name = input->name_text;
+        break;
+    default:
+        program_take(&input->program, key, value);
+    }
+}
+
+void launch_check(const struct launch_input *input)
+{
+    const char *missing = input->region[0] == '\0' ? "--region"
+                          : input->memory == NULL  ? "--memory"
+                          : input->cores == 0      ? "--cores"
+                                                   : NULL;
+
+    if (missing != NULL) {
+        command_usage("%s is missing", missing);
+    }
+}
+
+/* Of the edge's release. */
+static unsigned needed_minor(const struct launch_input *input)
+{
+    const struct program *program = &input->program;
+    const Fly__V1__Workload *w = &program->workload;
+    bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
+
+    return failover_seconds(input->labels) != 0 ? FAILOVER_SOFTWARE >> 8
+           : w->release != NULL                 ? 8
+           : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
+                   strcmp(w->health, "any") == 0
+               ? 7
+           : several || input->packing != PACKING_NONE || (!program->given && w->ttl_s != 0) ? 6
+           : w->image != NULL || w->n_volumes > 0 || w->n_links > 0 || w->open               ? 5
+           : program->arch != NULL                                                           ? 4
+                                                                                             : 0;
+}
+
+struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,
+                                  struct fly_bytes workload)
+{
+    return (struct launching_spec){
+        .region = input->region,
+        .cores = input->cores,
+        .memory_bytes = input->memory_bytes,
+        .name = input->name != NULL ? input->name : "",
+        .workload = workload,
+        .ttl_s = workload.size == 0 ? input->program.workload.ttl_s : 0,
+        .arch = input->program.arch,
+        .packing = input->packing,
+        .labels = input->labels,
+        .not_with = input->not_with,
+        .count = input->count,
+        .partial = input->partial,
+        .minor = needed_minor(input),
+        .key_given = input->key_given,
+        .timeout_ms = command->timeout_ms,
+    };
+}

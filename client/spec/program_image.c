@@ -1,0 +1,179 @@
+/*
+ * program_image - the program of an image: what its maker says, with what its user says over it, as
+ * `docker run` has it.
+ */
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/spec/program.h"
+#include "proto/base/check.h"
+
+/* protobuf-c's structs know no const; packing only reads. */
+static char *text(const char *from)
+{
+    return (char *)(uintptr_t)from;
+}
+
+static void add_words(Fly__V1__Workload *workload, const char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        workload->command[workload->n_command++] = text(words[i]);
+    }
+}
+
+/* The image's arguments are for its own entry point. */
+static void take_command(struct program *program, const struct command *command)
+{
+    const struct image *image = &program->image;
+    const struct image_words *own = &image->entrypoint;
+    const char *const *given = (const char *const *)(uintptr_t)command->program;
+    Fly__V1__Workload *workload = &program->workload;
+
+    workload->command =
+        calloc(command->program_count + (size_t)2 * WORKLOAD_WORDS_MAX, sizeof *workload->command);
+    FLY_CHECK(workload->command != NULL);
+    if (program->entrypoint == NULL) {
+        add_words(workload, own->list, own->count);
+    } else if (program->entrypoint[0] != '\0') {
+        add_words(workload, &program->entrypoint, 1);
+    }
+    if (command->program_count > 0) {
+        add_words(workload, given, command->program_count);
+    } else if (program->entrypoint == NULL) {
+        add_words(workload, image->arguments.list, image->arguments.count);
+    }
+    if (workload->n_command == 0) {
+        command_usage("--image: %.80s names no program: put one behind --", program->image_from);
+    }
+}
+
+static void take_variables(struct program *program, const struct command *command)
+{
+    const struct image_words *list = &program->image.variables;
+    struct fly_error error = {0};
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (!variables_take_image(&program->variables, list->list[i], &error)) {
+            command_say(command, "left out of the image: %s", error.text);
+        }
+    }
+}
+
+static void take_port(struct program *program, const struct command *command)
+{
+    const struct image *image = &program->image;
+
+    if (program->workload.port == 0 && image->port == 0) {
+        program->workload.port = program->port_else;
+    } else if (program->workload.port == 0) {
+        program->workload.port = image->port;
+        if (image->others > 0) {
+            command_say(command,
+                        "the image has %u ports, of which the VM shows %u: --port chooses another",
+                        image->others + 1, image->port);
+        }
+    }
+}
+
+/* flyinit reads the variable. */
+static void take_stop_signal(struct program *program, const struct command *command)
+{
+    static char variable[32];
+    const char *wish = program->image.stop_signal;
+    long number = wish[0] != '\0' ? strtol(wish, NULL, 10) : SIGTERM;
+    struct fly_error error = {0};
+
+    for (int i = 1; i <= SIGSYS; i++) {
+        number = strcmp(wish + (strncmp(wish, "SIG", 3) == 0 ? 3 : 0), sigabbrev_np(i)) == 0
+                     ? i
+                     : number;
+    }
+    (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%ld", number);
+    if (number != SIGTERM &&
+        (number <= 0 || !variables_take_image(&program->variables, variable, &error))) {
+        command_say(command, "the image wants %.32s as its sign to stop, and gets SIGTERM", wish);
+    }
+}
+
+/* Docker would keep these by itself. */
+static void tell_volumes(const struct program *program, const struct command *command)
+{
+    json_t *wanted = json_object_get(json_object_get(program->image.config, "config"), "Volumes");
+    const char *path = NULL;
+    json_t *nothing = NULL;
+
+    json_object_foreach(wanted, path, nothing)
+    {
+        bool kept = false;
+        for (size_t i = 0; i < program->volumes.count; i++) {
+            const size_t size = strlen(program->volumes.paths[i]);
+            kept = kept || (strncmp(path, program->volumes.paths[i], size) == 0 &&
+                            (path[size] == '\0' || path[size] == '/'));
+        }
+        if (!kept) {
+            command_say(
+                command,
+                "what the image keeps in %.80s goes with the VM: --volume NAME:%.80s keeps it",
+                path, path);
+        }
+    }
+}
+
+static Fly__V1__Image *describe(const struct image *image)
+{
+    static Fly__V1__Image message;
+    static Fly__V1__Layer layers[WORKLOAD_LAYERS_MAX];
+    static Fly__V1__Layer *list[WORKLOAD_LAYERS_MAX];
+
+    fly__v1__image__init(&message);
+    message.name = text(image->name);
+    message.user = text(image->user);
+    message.folder = text(image->folder);
+    message.n_layers = image->layer_count;
+    message.layers = list;
+    for (size_t i = 0; i < image->layer_count; i++) {
+        fly__v1__layer__init(&layers[i]);
+        layers[i].digest =
+            (ProtobufCBinaryData){IMAGE_DIGEST_SIZE, (uint8_t *)(uintptr_t)image->layers[i].digest};
+        layers[i].size = image->layers[i].size;
+        list[i] = &layers[i];
+    }
+    return &message;
+}
+
+/* What does not work now is no fault of the command line. */
+static _Noreturn void refuse(struct program *program, struct command *command,
+                             const struct fly_error *error)
+{
+    struct failure failure = {.status = error->status, .connected = true};
+
+    if (error->status == FLY_INVALID_ARGUMENT) {
+        command_usage("--image: %.80s %s", program->image_from, error->text);
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%.200s %s", program->image_from,
+                   error->text);
+    exit(command_end(
+        command,
+        command_fail_as(command, &failure, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR)));
+}
+
+void program_take_image(struct program *program, struct command *command)
+{
+    struct image *image = &program->image;
+    struct fly_error error = {0};
+
+    if (program->workload.useless) {
+        command_usage("a useless machine has its own program: leave --image out");
+    }
+    if (image_read(image, program->image_from, program->arch, &error) != FLY_OK) {
+        refuse(program, command, &error);
+    }
+    take_command(program, command);
+    take_variables(program, command);
+    take_port(program, command);
+    take_stop_signal(program, command);
+    tell_volumes(program, command);
+    program->arch = image->arch;
+    program->workload.image = describe(image);
+}

@@ -1,0 +1,231 @@
+#include "client/spec/variables.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/command.h"
+#include "client/lib/input/envfile.h"
+#include "client/lib/output/text.h"
+#include "proto/base/check.h"
+#include "proto/base/text.h"
+#include "proto/model/env.h"
+#include "proto/wire/validate.h"
+
+enum { FILE_SIZE_MAX = 1 << 20 };
+
+static size_t find(const struct variables *v, const char *name)
+{
+    size_t at = 0;
+
+    while (at < v->count && strcmp(v->list[at]->name, name) != 0) {
+        at++;
+    }
+    return at;
+}
+
+/* Both texts are there for good. False: another one counts. */
+static bool add(struct variables *v, char *name, char *value, const char *path, unsigned line)
+{
+    const size_t at = find(v, name);
+
+    if (at < v->count && path != NULL && path[0] != '\0' && v->files[at] != NULL) {
+        command_usage("--env-file: %s:%u: %.64s stands in %s:%u too: leave one out", path, line,
+                      name, v->files[at], v->lines[at]);
+    }
+    if (at < v->count && path == NULL && v->files[at] == NULL) {
+        command_usage("--env: %.64s is given twice: leave one out", name);
+    }
+    if (at < v->count && path != NULL) {
+        return false;
+    }
+    if (at == WORKLOAD_VARIABLES_MAX) {
+        command_usage("a program may have %d variables: put some of them into a file",
+                      WORKLOAD_VARIABLES_MAX);
+    }
+    if (at == v->count) {
+        v->list[at] = malloc(sizeof *v->list[at]);
+        FLY_CHECK(v->list[at] != NULL);
+        fly__v1__variable__init(v->list[at]);
+        v->count++;
+    }
+    v->list[at]->name = name;
+    v->list[at]->value = value;
+    v->list[at]->secret = false;
+    v->files[at] = path;
+    v->lines[at] = line;
+    return true;
+}
+
+static Fly__V1__Variable *take(struct variables *v, const char *option, const char *text)
+{
+    char *name = strdup(text);
+    struct fly_error error = {0};
+
+    FLY_CHECK(name != NULL);
+    char *value = strchr(name, '=');
+    if (value != NULL) {
+        *value++ = '\0';
+        memset((char *)(uintptr_t)text + (value - name), 'x', strlen(value));
+    }
+    if (env_check_name(name, &error) != FLY_OK) {
+        command_usage("%s: %s", option, error.text);
+    }
+    if (value == NULL && (value = getenv(name)) == NULL) {
+        command_usage("%s %s: there is no such variable here: write %s=VALUE", option, name, name);
+    }
+    if (!validate_utf8((const uint8_t *)value, strlen(value))) {
+        command_usage("%s: the value of %.64s is no UTF-8 text: encode it, such as by base64",
+                      option, name);
+    }
+    (void)add(v, name, value, NULL, 0);
+    return v->list[find(v, name)];
+}
+
+void variables_take(struct variables *v, const char *text)
+{
+    (void)take(v, "--env", text);
+}
+
+void variables_take_secret(struct variables *v, const char *text)
+{
+    take(v, "secret", text)->secret = true;
+}
+
+void variables_take_over(struct variables *v, const Fly__V1__Variable *one)
+{
+    const size_t at = find(v, one->name);
+
+    if (at == v->count) {
+        (void)add(v, one->name, one->value, "", 0);
+    } else if (!one->secret || v->files[at] == NULL || v->files[at][0] != '\0') {
+        return;
+    }
+    v->list[at]->value = one->value;
+    v->list[at]->secret = one->secret;
+}
+
+static void leave_out(struct variables *v, size_t at)
+{
+    v->count--;
+    for (size_t i = at; i < v->count; i++) {
+        v->list[i] = v->list[i + 1];
+        v->files[i] = v->files[i + 1];
+        v->lines[i] = v->lines[i + 1];
+    }
+}
+
+bool variables_drop(struct variables *v, const char *name)
+{
+    const size_t at = find(v, name);
+
+    if (at == v->count) {
+        return false;
+    }
+    free(v->list[at]);
+    leave_out(v, at);
+    return true;
+}
+
+void variables_clear(struct variables *v)
+{
+    while (v->count > 0) {
+        free(v->list[--v->count]);
+    }
+}
+
+struct variables variables_open(const struct variables *v)
+{
+    struct variables out = *v;
+
+    for (size_t i = out.count; i > 0; i--) {
+        if (out.list[i - 1]->secret) {
+            leave_out(&out, i - 1);
+        }
+    }
+    return out;
+}
+
+static char *read_file(const char *path, size_t *size)
+{
+    FILE *file = fopen(path, "re");
+    const size_t room = FILE_SIZE_MAX + FILE_SIZE_MAX / 2 + 1; /* UTF-16 grows */
+    char *text = malloc(room + 1);
+
+    FLY_CHECK(text != NULL);
+    *size = file != NULL ? fread(text, 1, FILE_SIZE_MAX + 1, file) : 0;
+    if (file == NULL || ferror(file) != 0) {
+        command_usage("--env-file: %.200s: %s", path, strerror(errno));
+    }
+    (void)fclose(file);
+    if (*size > FILE_SIZE_MAX) {
+        command_usage("--env-file: %.200s has more than 1 MiB: is it the right file?", path);
+    }
+    FLY_CHECK(fly_text_decode(text, size, room));
+    text[*size] = '\0';
+    return text;
+}
+
+void variables_take_file(struct variables *v, const char *path)
+{
+    size_t size = 0;
+    char *text = read_file(path, &size);
+    struct envfile file;
+    struct envfile_variable one;
+    struct fly_error error = {0};
+    enum fly_status status = envfile_init(&file, path, text, size, &error);
+
+    bool used = false;
+    while (status == FLY_OK && (status = envfile_next(&file, &one, &error)) == FLY_OK &&
+           one.name != NULL) {
+        used = add(v, one.name, one.value, path, one.line) || used;
+    }
+    if (!used) {
+        free(text);
+    }
+    if (status != FLY_OK) {
+        command_usage("--env-file: %s", error.text);
+    }
+}
+
+bool variables_take_image(struct variables *v, const char *text, struct fly_error *error)
+{
+    char *name = strdup(text);
+
+    FLY_CHECK(name != NULL);
+    char *end = name + strcspn(name, "=");
+    char *value = end[0] == '=' ? end + 1 : end;
+    end[0] = '\0';
+    const bool ours = strcmp(name, "PORT") == 0 || strncmp(name, "FLY_", 4) == 0;
+    const bool good = ours || env_check_name(name, error) == FLY_OK;
+    if (ours || !good || !add(v, name, value, "", 0)) {
+        free(name);
+    }
+    return good;
+}
+
+bool variables_in_line(const struct variables *v)
+{
+    size_t i = 0;
+
+    while (i < v->count && v->files[i] != NULL) {
+        i++;
+    }
+    return i < v->count;
+}
+
+void variables_put_options(const struct variables *v)
+{
+    const char *last = NULL;
+
+    for (size_t i = 0; i < v->count; i++) {
+        if (v->files[i] == NULL) {
+            (void)fprintf(stderr, " --env %s", v->list[i]->name);
+        } else if (v->files[i][0] != '\0' && v->files[i] != last) {
+            (void)fputs(" --env-file ", stderr);
+            text_put_shell_word(stderr, v->files[i]);
+            last = v->files[i];
+        }
+    }
+}

@@ -1,0 +1,25 @@
+/*
+ * vm_links - the VMs that a program is to reach by name: --link of `flyrpc launch`.
+ */
+#ifndef FLY_CLIENT_VM_LINKS_H
+#define FLY_CLIENT_VM_LINKS_H
+
+#include <stddef.h>
+
+#include "fly/v1/common.pb-c.h"
+#include "proto/model/placement.h"
+#include "proto/model/workload.h"
+
+struct vm_links {
+    Fly__V1__Link links[WORKLOAD_LINKS_MAX];
+    Fly__V1__Link *list[WORKLOAD_LINKS_MAX]; /* these, as a workload has them */
+    char names[WORKLOAD_LINKS_MAX][FLY_NAME_SIZE];
+    size_t count;
+};
+
+/* "db:5432". Calls command_usage if it is none, or one too many. */
+void vm_links_take(struct vm_links *links, const char *value);
+/* The options, on stderr, for a launch that is to be run again. */
+void vm_links_put_options(const struct vm_links *links);
+
+#endif

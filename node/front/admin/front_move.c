@@ -1,0 +1,163 @@
+/*
+ * front_move - a person says who is to lead a slice. Its own node is asked first, if that lives,
+ * for it would take the slice back; then the one that is to lead.
+ */
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
+
+enum { AWAY_MS = 3000 };
+
+static void refuse(struct rpc_call *call, enum fly_status status, const char *hint,
+                   const char *words)
+{
+    front_turn_away(call, status, FLY__V1__REASON__REASON_NONE, status == FLY_UNAVAILABLE, hint,
+                    "%s", words);
+}
+
+/* False: refused here. */
+static bool note(struct front *f, struct rpc_call *call, uint32_t slice, bool here)
+{
+    const char *why = f->config.lead(f->config.agent_user, slice, here);
+
+    if (why != NULL) {
+        refuse(call, FLY_FAILED_PRECONDITION, NULL, why);
+    }
+    return why == NULL;
+}
+
+static void done(struct rpc_call *call)
+{
+    const Fly__V1__MoveSliceReply reply = FLY__V1__MOVE_SLICE_REPLY__INIT;
+
+    rpc_call_reply(call, &reply.base);
+}
+
+/* Who is to lead, and which slice. NULL: refused here. */
+static const struct gossip_member *look_up(const struct front *f, struct rpc_call *call,
+                                           uint32_t *slice)
+{
+    const Fly__V1__MoveSliceRequest *q = (const Fly__V1__MoveSliceRequest *)rpc_call_request(call);
+    const struct directory *d = f->config.directory;
+    const struct gossip_member *to = NULL;
+
+    if (!slice_parse(q->slice, slice) || streams_find(f->config.streams, *slice) == NULL) {
+        refuse(call, FLY_NOT_FOUND, "'flyrpc slice list' shows them", "there is no such slice");
+        return NULL;
+    }
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        to = m->state == GOSSIP_ALIVE && strcmp(m->credential.name, q->node) == 0 ? m : to;
+    }
+    const struct gossip_member *host = directory_host(d, *slice);
+    if (to == NULL || (to->credential.roles & to->meta.roles & NODE_ROLE_PEER) == 0) {
+        refuse(call, FLY_NOT_FOUND, "'flyrpc members' lists them", "no peer of that name is alive");
+    } else if (to != host && (!to->meta.shares || (host != NULL && !host->meta.shares))) {
+        refuse(call, FLY_FAILED_PRECONDITION, "'flyrpc replicas' says what is needed for copies",
+               "only peers that keep copies for each other lead each other's slices");
+    } else {
+        return to;
+    }
+    return NULL;
+}
+
+static void ask(struct front *f, struct rpc_call *call, const struct gossip_member *m,
+                uint32_t slice, bool here, links_done *answered)
+{
+    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
+    Fly__V1__SliceLeadRequest q = FLY__V1__SLICE_LEAD_REQUEST__INIT;
+    uint8_t hash[TOKEN_HASH_SIZE];
+    const uint64_t ticket = front_owner_away(f, call, m->credential.slice_tag, hash) != NULL
+                                ? front_slot_take(&f->served, call)
+                                : 0;
+
+    q.slice = slice;
+    q.here = here;
+    q.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
+    if (ticket == 0 || links_call(f->config.links, &m->credential.id, &rpc_slice_lead, &q.base,
+                                  &options, host_now().boot_ms, answered, f, ticket) != FLY_OK) {
+        if (ticket != 0) {
+            (void)front_slot_give(&f->served, ticket);
+        }
+        refuse(call, FLY_UNAVAILABLE, "try again",
+               here ? "that node cannot be reached" : "the slice's own node cannot be reached");
+    }
+}
+
+/* The call that waited for this answer, if it was a yes; NULL: it is over. */
+static struct rpc_call *agreed(struct front *f, uint64_t ticket, struct rpc_reply *reply)
+{
+    struct rpc_call *call = front_slot_give(&f->served, ticket);
+
+    if (call != NULL && reply->status != FLY_OK) {
+        rpc_call_fail(call, reply->status, reply->text, reply->detail);
+        call = NULL;
+    }
+    rpc_reply_fini(reply);
+    return call;
+}
+
+static void on_wanted(void *user, uint64_t ticket, struct rpc_reply *reply)
+{
+    struct rpc_call *call = agreed(user, ticket, reply);
+
+    if (call != NULL) {
+        done(call);
+    }
+}
+
+static void ask_leader(struct front *f, struct rpc_call *call)
+{
+    uint32_t slice = 0;
+    const struct gossip_member *to = look_up(f, call, &slice);
+
+    if (to != NULL && !to->self) {
+        ask(f, call, to, slice, true, on_wanted);
+    } else if (to != NULL && note(f, call, slice, true)) {
+        done(call);
+    }
+}
+
+static void on_yielded(void *user, uint64_t ticket, struct rpc_reply *reply)
+{
+    struct rpc_call *call = agreed(user, ticket, reply);
+
+    if (call != NULL) {
+        ask_leader(user, call);
+    }
+}
+
+static void move(struct front *f, struct rpc_call *call)
+{
+    uint32_t slice = 0;
+    const struct gossip_member *to = look_up(f, call, &slice);
+    const struct gossip_member *host = directory_host(f->config.directory, slice);
+    const bool yields = host != NULL && host != to && host->state == GOSSIP_ALIVE;
+
+    if (to != NULL && yields && !host->self) {
+        ask(f, call, host, slice, false, on_yielded);
+    } else if (to != NULL && (!yields || note(f, call, slice, false))) {
+        ask_leader(f, call);
+    }
+}
+
+bool front_move_call(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const struct rpc_method *method = rpc_call_method(call);
+
+    if (method == &rpc_slice_lead) {
+        const Fly__V1__SliceLeadRequest *q =
+            (const Fly__V1__SliceLeadRequest *)rpc_call_request(call);
+        if (front_presented(f, call, TOKEN_SCOPE_ADMIN, q->token_hash, now) != NULL &&
+            note(f, call, q->slice, q->here)) {
+            done(call);
+        }
+    } else if (method == &rpc_edge_move_slice && (f->config.roles & NODE_ROLE_EDGE) != 0) {
+        move(f, call);
+    } else {
+        return false;
+    }
+    return true;
+}

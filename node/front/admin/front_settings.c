@@ -1,0 +1,183 @@
+#include "node/front/admin/front_settings.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "node/config/config.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/log.h"
+#include "proto/wire/validate.h"
+
+enum { SOFTWARE_SETTINGS = 11 << 8, ARENA_SIZE = 1024 };
+
+/* A node that was away for longer brings back a quota that was removed. */
+#define REMOVED_MS (INT64_C(31) * 24 * 3600 * 1000)
+
+/* Until the next one; NULL: it was taken back, or makes no sense. */
+static const ProtobufCMessage *unpack(const struct token_note *note,
+                                      const ProtobufCMessageDescriptor *type)
+{
+    static _Alignas(16) uint8_t memory[ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+
+    if (note == NULL || note->setting_size == 0) {
+        return NULL;
+    }
+    const struct fly_bytes bytes = {note->setting, note->setting_size};
+    return validate_message(type, bytes, sizeof memory, NULL, NULL) == FLY_OK
+               ? validate_unpack(type, bytes, &arena)
+               : NULL;
+}
+
+bool front_quota_of(const struct front *f, const char *subject, struct slice_use *max)
+{
+    const struct token_book *book = f->config.gate.book;
+    const Fly__V1__Use *use =
+        token_book_settings_version(book) == 0
+            ? NULL
+            : (const Fly__V1__Use *)unpack(token_book_find(book, TOKEN_NOTE_QUOTA, subject),
+                                           &fly__v1__use__descriptor);
+
+    if (use != NULL) {
+        *max = (struct slice_use){use->vms, use->cores, use->memory_bytes};
+    }
+    return use != NULL;
+}
+
+/* --- regions --- */
+
+static bool has_control(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if ((uint8_t)*text < ' ' || *text == 0x7f) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What is wrong with it; NULL: nothing. */
+static const char *read_region(const Fly__V1__Region *r, struct catalog_region *out)
+{
+    static const char *const statuses[] = {"operational", "degraded", "maintenance", "offline"};
+    bool known = false;
+
+    *out = (struct catalog_region){
+        .latitude = r->latitude, .longitude = r->longitude, .has_position = r->has_position};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(statuses); i++) {
+        known = known || strcmp(r->status, statuses[i]) == 0;
+    }
+    if (!config_take_code(r->code, out->code) || strcmp(r->code, out->code) != 0 ||
+        region_is_any(r->code)) {
+        return "a region's code has 2 to 8 letters and digits, and is not ANY";
+    }
+    if (!fly_copy_string(out->city, sizeof out->city, r->city) || has_control(r->city) ||
+        !fly_copy_string(out->country, sizeof out->country, r->country) ||
+        has_control(r->country)) {
+        return "a region's name and its country are one line of at most 63 bytes each";
+    }
+    if (!known || !fly_copy_string(out->status, sizeof out->status, r->status)) {
+        return "a region is operational, degraded, maintenance or offline";
+    }
+    return fabs(r->latitude) <= 90 && fabs(r->longitude) <= 180
+               ? NULL
+               : "a latitude is from -90 to 90, and a longitude from -180 to 180";
+}
+
+void front_settings_turn(struct front *f)
+{
+    const struct token_book *book = f->config.gate.book;
+    struct catalog_region region;
+
+    if (f->settings_taken == token_book_settings_version(book)) {
+        return;
+    }
+    f->settings_taken = token_book_settings_version(book);
+    for (size_t i = 0; i < token_book_count(book); i++) {
+        const struct token_note *note = token_book_at(book, i);
+        const ProtobufCMessage *set =
+            note->kind == TOKEN_NOTE_REGION ? unpack(note, &fly__v1__region__descriptor) : NULL;
+        if (set != NULL && read_region((const Fly__V1__Region *)set, &region) == NULL &&
+            catalog_put_region(f->config.catalog, &region) != FLY_OK) {
+            fly_log_warn("catalog.full", F_STR("region", region.code));
+        }
+    }
+}
+
+uint64_t front_regions_version(const struct front *f)
+{
+    return f->settings_taken;
+}
+
+/* --- Set --- */
+
+static void pack(struct token_note *note, const char *value, const ProtobufCMessage *setting)
+{
+    FLY_CHECK(fly_copy_string(note->value, sizeof note->value, value) &&
+              protobuf_c_message_get_packed_size(setting) <= sizeof note->setting);
+    note->setting_size = (uint8_t)protobuf_c_message_pack(setting, note->setting);
+}
+
+static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
+{
+    Fly__V1__Use max = FLY__V1__USE__INIT;
+
+    if (!fly_name_ok(q->subject)) {
+        return "a subject has 1 to 63 of a-z, 0-9 and -";
+    }
+    if (q->max != NULL) {
+        max.vms = q->max->vms;
+        max.cores = q->max->cores;
+        max.memory_bytes = q->max->memory_bytes;
+    }
+    note->kind = TOKEN_NOTE_QUOTA;
+    pack(note, q->subject, &max.base);
+    return NULL;
+}
+
+static const char *note_region(const Fly__V1__Region *r, struct token_note *note)
+{
+    Fly__V1__Region set = FLY__V1__REGION__INIT;
+    struct catalog_region region;
+    const char *wrong = read_region(r, &region);
+
+    if (wrong == NULL) {
+        set.code = region.code;
+        set.city = region.city;
+        set.country = region.country;
+        set.status = region.status;
+        set.latitude = region.latitude;
+        set.longitude = region.longitude;
+        set.has_position = region.has_position;
+        note->kind = TOKEN_NOTE_REGION;
+        pack(note, region.code, &set.base);
+    }
+    return wrong;
+}
+
+void front_set(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const Fly__V1__SetRequest *q = (const Fly__V1__SetRequest *)rpc_call_request(call);
+    const struct gate_peer by = *front_user(call);
+    struct token_note note = {.set_ms = front_wall_ms(f, now)};
+    const char *wrong = (q->quota == NULL) == (q->region == NULL) ? "set a quota, or a region"
+                        : q->quota != NULL                        ? note_quota(q->quota, &note)
+                                                                  : note_region(q->region, &note);
+
+    if (wrong != NULL) {
+        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                        NULL, "%s", wrong);
+        return;
+    }
+    const struct token_note *before = token_book_find(f->config.gate.book, note.kind, note.value);
+    note.expires_ms = note.setting_size > 0 ? INT64_MAX : note.set_ms + REMOVED_MS;
+    if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */
+        note.set_ms = before->set_ms + 1;
+    }
+    if (front_hosts_agree(f, call, SOFTWARE_SETTINGS) && front_tokens_note(f, call, &note, now)) {
+        fly_log_info(note.kind == TOKEN_NOTE_QUOTA ? "quota.set" : "region.set",
+                     F_STR("of", note.value), F_STR("by", by.subject));
+        front_settings_turn(f);
+    }
+}

@@ -1,0 +1,27 @@
+/*
+ * front_uses - what subjects have in the whole cluster, as the slices' owners count it.
+ */
+#ifndef FLY_NODE_FRONT_USES_H
+#define FLY_NODE_FRONT_USES_H
+
+#include "node/front/core/front_parts.h"
+
+struct uses {
+    struct front *front;
+    void (*done)(struct uses *u); /* once, maybe at once */
+    char **subjects;              /* until `done`, like the next one */
+    struct slice_use *used;       /* of each */
+    size_t count;
+    uint32_t silent[STREAMS_MAX]; /* slices that are not counted */
+    uint32_t silent_count;
+    uint32_t left;
+};
+
+/* The first five members are set. */
+void front_uses_count(struct uses *u);
+/* Slice.Uses */
+void front_slice_uses(struct front *f, struct rpc_call *call);
+/* Edge.Quotas */
+void front_quotas(struct front *f, struct rpc_call *call);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * front_keep - a second host for a release of an app: a launch that brings one its description, and
+ * ends before it makes a VM.
+ */
+#include <string.h>
+
+#include "node/front/core/front_parts.h"
+#include "node/slice/base/limits.h"
+
+/* The next one after home, and so the same one when this is asked again. False: there is none. */
+static bool choose(const struct front *f, struct launch_spec *spec)
+{
+    const uint32_t home = key_home(&spec->key, f->config.root_tag);
+    struct launch_region chosen = {.candidate_count = 0};
+
+    for (uint32_t i = 0; i < spec->region_count && chosen.candidate_count == 0; i++) {
+        const struct launch_region *region = &spec->regions[i];
+        for (uint32_t k = 0; k < region->candidate_count; k++) {
+            const uint32_t tag = region->candidates[k];
+            if (tag != home &&
+                (chosen.candidate_count == 0 || tag - home < chosen.candidates[0] - home)) {
+                chosen.candidates[0] = tag;
+                chosen.candidate_count = 1;
+            }
+        }
+        memcpy(chosen.code, region->code, sizeof chosen.code);
+    }
+    spec->regions[0] = chosen;
+    spec->region_count = 1;
+    spec->only = chosen.candidates[0];
+    return chosen.candidate_count > 0;
+}
+
+void front_keep_release(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    struct launch_spec spec = {.cancel = false};
+    struct front_needs needs;
+
+    if (!front_run_read(f, call, &spec, &needs, now)) {
+        return;
+    }
+    if (needs.workload->release == NULL) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "this is no release of an app",
+                           (struct fly_bytes){.size = 0});
+        return;
+    }
+    front_hosts_choose(f, &spec, needs.program);
+    if (!choose(f, &spec)) {
+        rpc_call_turn_away(call, FLY_NOT_FOUND, "there is no other host in its regions",
+                           (struct fly_bytes){.size = 0});
+        return;
+    }
+    spec.image = needs.image;
+    spec.cores = PLACEMENT_NO_VM;
+    spec.memory_bytes = SLICE_VM_MEMORY_MIN;
+    front_launch_begin(f, call, &spec, now);
+}

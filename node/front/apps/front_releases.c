@@ -1,0 +1,106 @@
+/* front_releases - releases of apps that hosts keep: told to their users, and dropped. */
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
+#include "node/front/core/front_round.h"
+
+enum { QUESTION_MAX = 512 };
+
+static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
+                                            const void *what)
+{
+    static Fly__V1__SliceReleasesRequest q;
+
+    q = *(const Fly__V1__SliceReleasesRequest *)what;
+    q.slice = slice;
+    q.token_hash = token_hash;
+    return &q.base;
+}
+
+static void complete(const struct front *f, char *machine, ProtobufCMessage *message)
+{
+    Fly__V1__ReleasesReply *reply = (Fly__V1__ReleasesReply *)message;
+
+    for (size_t i = 0; i < reply->n_releases; i++) {
+        reply->releases[i]->machine = machine;
+        reply->releases[i]->region = (char *)(uintptr_t)f->config.region;
+    }
+}
+
+static const struct round_kind kind = {.reply = &fly__v1__releases_reply__descriptor,
+                                       .method = &rpc_slice_releases,
+                                       .question = AGENT_RELEASES,
+                                       .request = make_request,
+                                       .complete = complete};
+
+/* What the user asks of one host, about apps that are his. */
+struct question {
+    Fly__V1__SliceReleasesRequest q;
+    Fly__V1__ReleasesRequest ask;
+    Fly__V1__DropReleasesRequest drop;
+    uint8_t packed[QUESTION_MAX];
+    struct agent_upload about;
+};
+
+/* False: refused here. */
+static bool make(struct question *out, struct rpc_call *call, const struct gate_peer *user,
+                 const Fly__V1__ReleasesRequest *ask, const Fly__V1__DropReleasesRequest *drop)
+{
+    fly__v1__slice_releases_request__init(&out->q);
+    fly__v1__releases_request__init(&out->ask);
+    if (ask != NULL) {
+        out->ask = *ask;
+        out->ask.subject = front_whose(user, ask->app, ask->subject);
+    }
+    if (drop != NULL) {
+        out->drop = *drop;
+        out->drop.subject = front_whose(user, drop->app, drop->subject);
+        out->q.drop = &out->drop;
+        out->ask.app = drop->app;
+        out->ask.subject = out->drop.subject;
+    }
+    out->q.ask = &out->ask;
+    if (fly__v1__slice_releases_request__get_packed_size(&out->q) > sizeof out->packed ||
+        (drop != NULL && drop->app[0] == '\0')) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "this is no name of an app",
+                           (struct fly_bytes){.size = 0});
+        return false;
+    }
+    out->about.bytes = (struct fly_bytes){
+        out->packed, fly__v1__slice_releases_request__pack(&out->q, out->packed)};
+    return true;
+}
+
+static uint32_t scope_of(const Fly__V1__SliceReleasesRequest *q)
+{
+    return q->drop != NULL                         ? TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY
+           : q->ask != NULL && q->ask->number != 0 ? TOKEN_SCOPE_RUN
+                                                   : TOKEN_SCOPE_READ;
+}
+
+void front_releases(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const ProtobufCMessage *request = rpc_call_request(call);
+    const struct gate_peer *user = front_user(call);
+    const bool drops = rpc_call_method(call) == &rpc_edge_drop_releases;
+    struct question question = {.about = {.size = 0}};
+
+    if (make(&question, call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
+             drops ? (const Fly__V1__DropReleasesRequest *)request : NULL) &&
+        front_scope(f, call, user, scope_of(&question.q), now)) {
+        (void)front_round(f, call, &kind, &question.q, &question.about, front_round_answer, NULL);
+    }
+}
+
+void front_slice_releases(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const Fly__V1__SliceReleasesRequest *q =
+        (const Fly__V1__SliceReleasesRequest *)rpc_call_request(call);
+    const struct gate_peer *user =
+        front_user_here(f, call, q->slice, scope_of(q), q->token_hash, now);
+    struct question question = {.about = {.size = 0}};
+
+    if (user != NULL && make(&question, call, user, q->ask, q->drop)) {
+        front_round_here(f, call, &kind, &question.about);
+    }
+}

@@ -1,0 +1,370 @@
+/*
+ * front_sign_in - Authority, Invite, Login and Renew: how people come to a token without a shell on
+ * the node that can make one.
+ *
+ * An invite is judged by its seal alone, so nobody keeps it. That it is used once is decided in the
+ * root slice: using it settles a key there as CANCEL does, and who finds it settled comes too late
+ * (docs/decisions/0021).
+ */
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "node/front/core/front_parts.h"
+#include "proto/auth/invite.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/base/log.h"
+#include "proto/base/time.h"
+
+enum { PART_SIZE = 10 };            /* a point, 8 digits and the NUL */
+enum { SOFTWARE_INVITES = 9 << 8 }; /* owners from 0.9.0 on say whether a key was settled before */
+
+#define CLAIM_SUBJECT "flylight-invites"
+#define CLAIM_TOKEN_MS 60000
+#define TOKEN_LIFE_MS INT64_C(3600000)
+
+/* --- the issuer's key --- */
+
+void front_issuer_load(struct front *f)
+{
+    const struct identity *identity = f->config.identity;
+    struct fly_error error;
+
+    f->issues = identity != NULL && identity->has_issuer &&
+                identity_issuer(identity, &f->issuer, &error) == FLY_OK;
+}
+
+/* False: refused here. */
+static bool issues(const struct front *f, struct rpc_call *call)
+{
+    if (front_user(call)->narrowed) {
+        front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "`flyrpc token narrow` passes on a part of it",
+                        "a token that was narrowed makes no others");
+        return false;
+    }
+    if (f->issues) {
+        return true;
+    }
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
+                    "the node that founded the cluster has it",
+                    "this node cannot sign tokens: it lacks issuer.key");
+    return false;
+}
+
+static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
+                   const char *text, const char *hint)
+{
+    front_turn_away(call, status, reason, false, hint, "%s", text);
+}
+
+/* --- Authority --- */
+
+static void authority(const struct front *f, struct rpc_call *call)
+{
+    Fly__V1__AuthorityReply reply = FLY__V1__AUTHORITY_REPLY__INIT;
+
+    reply.certificate = (char *)f->config.identity->tls.ca;
+    rpc_call_reply(call, &reply.base);
+}
+
+/* --- Invite --- */
+
+/* Where this edge is reached, by its own words or the caller's. */
+static bool own_url(const struct front *f, const char *told, char out[static INVITE_EDGES_SIZE])
+{
+    const struct directory *d = f->config.directory;
+    char url[DIRECTORY_URL_SIZE];
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (d->members[i].self && d->members[i].meta.rpc_port != 0) {
+            directory_rpc_url(&d->members[i], url);
+            return fly_copy_string(out, INVITE_EDGES_SIZE, url);
+        }
+    }
+    return told[0] != '\0' &&
+           told[strspn(told, "abcdefghijklmnopqrstuvwxyz0123456789.:+/-[]_")] == '\0' &&
+           fly_copy_string(out, INVITE_EDGES_SIZE, told);
+}
+
+/* False: refused here. */
+static bool read_invite_request(const struct front *f, struct rpc_call *call, int64_t wall_ms,
+                                struct invite *out)
+{
+    const Fly__V1__InviteRequest *q = (const Fly__V1__InviteRequest *)rpc_call_request(call);
+    int64_t life_ms = q->life_s != 0 ? q->life_s * INT64_C(1000) : INVITE_LIFE_MAX_MS;
+    int64_t session_ms =
+        q->session_s != 0 ? q->session_s * INT64_C(1000) : INVITE_SESSION_DEFAULT_MS;
+    const char *wrong = NULL;
+
+    if (!fly_name_ok(q->subject)) {
+        wrong = "a subject has 1 to 63 of a-z, 0-9 and -";
+    } else if (!token_scopes_parse(q->scope, ' ', &out->scopes)) {
+        wrong = "an invite needs scopes that exist";
+    } else if (life_ms > INVITE_LIFE_MAX_MS) {
+        wrong = "an invite is good for 23 hours at the most";
+    } else if (session_ms < INVITE_SESSION_MIN_MS || session_ms > INVITE_SESSION_MAX_MS) {
+        wrong = "who signs in stays so for 1 minute to 365 days";
+    } else if (!own_url(f, q->edge, out->edges)) {
+        wrong = "this edge does not know its own address: tell it";
+    }
+    if (wrong != NULL) {
+        refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, wrong, NULL);
+        return false;
+    }
+    if ((out->scopes & ~front_user(call)->scopes) != 0) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+               "nobody can give scopes that his own token lacks", NULL);
+        return false;
+    }
+    (void)fly_copy_string(out->subject, sizeof out->subject, q->subject);
+    out->expires_s = (uint32_t)((wall_ms + life_ms) / 1000);
+    out->session_s = (uint32_t)(session_ms / 1000);
+    return true;
+}
+
+static void make_invite(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    Fly__V1__InviteReply reply = FLY__V1__INVITE_REPLY__INIT;
+    struct invite invite = {.scopes = 0};
+    char word[INVITE_TEXT_MAX];
+    char id[INVITE_ID_TEXT_SIZE];
+
+    if (!issues(f, call) || !read_invite_request(f, call, front_wall_ms(f, now), &invite)) {
+        return;
+    }
+    memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
+    randombytes_buf(invite.id, sizeof invite.id);
+    invite_seal(&invite, &f->issuer);
+    (void)invite_encode(&invite, word);
+    invite_id_format(&invite, id);
+    fly_log_info("node.invited", F_STR("subject", invite.subject), F_STR("id", id),
+                 F_STR("by", front_user(call)->subject));
+    reply.invite = word;
+    reply.id = id;
+    reply.expires_at_ms = (int64_t)invite.expires_s * 1000;
+    rpc_call_reply(call, &reply.base);
+    sodium_memzero(word, sizeof word);
+}
+
+/* --- tokens --- */
+
+static void reply_token(struct front *f, struct rpc_call *call, const struct token_claims *claims)
+{
+    Fly__V1__LoginReply reply = FLY__V1__LOGIN_REPLY__INIT;
+    char text[TOKEN_TEXT_MAX + 1];
+    struct fly_error error;
+
+    if (!front_token_made(f, claims)) {
+        refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL,
+               "too many tokens are good at this time", "revoke some: flyrpc token list");
+        return;
+    }
+    if (token_claims_sign(claims, &f->issuer, f->config.identity->record.id, text, &error) !=
+        FLY_OK) {
+        refuse(call, error.status, FLY__V1__REASON__REASON_NONE, error.text, NULL);
+        return;
+    }
+    reply.token = text;
+    rpc_call_reply(call, &reply.base);
+    sodium_memzero(text, sizeof text);
+}
+
+static struct token_claims claims_for(const char *subject, uint32_t scopes, int64_t wall_ms,
+                                      int64_t life_ms)
+{
+    struct token_claims claims = {.issuer = "flylight",
+                                  .scopes = scopes,
+                                  .issued_ms = wall_ms,
+                                  .not_before_ms = wall_ms,
+                                  .expires_ms = wall_ms + life_ms};
+    uint8_t random[16];
+
+    (void)fly_copy_string(claims.subject, sizeof claims.subject, subject);
+    randombytes_buf(random, sizeof random);
+    fly_hex_encode(random, sizeof random, claims.id);
+    return claims;
+}
+
+/* --- Login --- */
+
+/* False: refused here. */
+static bool read_login(const struct front *f, struct rpc_call *call, int64_t wall_ms,
+                       struct invite *out)
+{
+    const Fly__V1__LoginRequest *q = (const Fly__V1__LoginRequest *)rpc_call_request(call);
+    struct fly_error error;
+
+    if (invite_decode(q->invite, out, &error) != FLY_OK) {
+        refuse(call, error.status, FLY__V1__REASON__REASON_TOKEN_INVALID, error.text, NULL);
+    } else if (!invite_sealed_by(out, &f->issuer)) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "the invite is not of this cluster", NULL);
+    } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
+               "the invite has expired", "ask for another one: flyrpc invite");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static void login(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const int64_t wall_ms = front_wall_ms(f, now);
+    const struct token_claims own =
+        claims_for(CLAIM_SUBJECT, TOKEN_SCOPE_LAUNCH, wall_ms, CLAIM_TOKEN_MS);
+    struct owner_call claim = {.kind = OWNER_CANCEL, .subject = CLAIM_SUBJECT};
+    struct invite invite;
+    char token[TOKEN_TEXT_MAX + 1];
+    struct fly_error error;
+
+    if (!issues(f, call) || !read_login(f, call, wall_ms, &invite) ||
+        !front_hosts_agree(f, call, SOFTWARE_INVITES)) {
+        return;
+    }
+    /* another node asks for a token even here */
+    FLY_CHECK(token_claims_sign(&own, &f->issuer, f->config.identity->record.id, token, &error) ==
+              FLY_OK);
+    invite_key(&invite, &claim.key);
+    claim.ticket = front_slot_take(&f->directs, call);
+    if (claim.ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+    } else if (!router_call(f->config.router, f->config.root_tag, &claim, token, call, now)) {
+        refuse(front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
+               FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+               "the owner of the cluster's first slice cannot be reached: the invite was not used",
+               "try again; `flyrpc slice list` shows why");
+    }
+    sodium_memzero(token, sizeof token);
+}
+
+void front_login_answer(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                        struct owner_now now)
+{
+    const int64_t wall_ms = front_wall_ms(f, now);
+    struct invite invite;
+    char id[INVITE_ID_TEXT_SIZE];
+
+    if (a->code != OWNER_CANCELLED) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                     "try again; if the invite is used up then, ask for another one",
+                     "whether the invite was used before cannot be told now");
+        return;
+    }
+    if (a->replayed) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "the invite was used already: it is good for one sign-in",
+               "ask for another one: flyrpc invite");
+        return;
+    }
+    if (!read_login(f, call, wall_ms, &invite)) {
+        return;
+    }
+    struct token_claims claims =
+        claims_for(invite.subject, invite.scopes, wall_ms, invite.session_s * INT64_C(1000));
+    claims.renew_s = invite.session_s;
+    invite_id_format(&invite, id);
+    fly_log_info("node.signed_in", F_STR("subject", claims.subject), F_STR("token", claims.id),
+                 F_STR("invite", id));
+    reply_token(f, call, &claims);
+}
+
+/* --- Renew --- */
+
+static void renew(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const char *text = front_token(call);
+    const int64_t wall_ms = front_wall_ms(f, now);
+    struct token_claims claims;
+
+    if (!issues(f, call)) {
+        return;
+    }
+    /* it was verified when it was shown */
+    if (text == NULL || !token_claims_peek(text, &claims) || claims.renew_s == 0) {
+        refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "this token is not one that can be renewed", NULL);
+        return;
+    }
+    claims.issued_ms = claims.not_before_ms = wall_ms;
+    claims.expires_ms = wall_ms + claims.renew_s * INT64_C(1000);
+    reply_token(f, call, &claims);
+}
+
+/* --- CreateToken --- */
+
+/* Of who may only pass on a part of what he has: it ends when his own token does, by time or by
+ * revocation, which goes by the beginning of the id. False: refused here. */
+static bool make_part(struct rpc_call *call, const struct gate_peer *own,
+                      struct token_claims *claims)
+{
+    char id[TOKEN_ID_SIZE + PART_SIZE];
+
+    int size = snprintf(id, sizeof id, "%s.%.*s", own->id, PART_SIZE - 2, claims->id);
+    if (size >= TOKEN_ID_SIZE) {
+        refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "this token was passed on too often: make it from an earlier one", NULL);
+        return false;
+    }
+    memcpy(claims->id, id, (size_t)size + 1);
+    claims->expires_ms =
+        claims->expires_ms < own->expires_ms ? claims->expires_ms : own->expires_ms;
+    return true;
+}
+
+static void create_token(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const Fly__V1__CreateTokenRequest *q =
+        (const Fly__V1__CreateTokenRequest *)rpc_call_request(call);
+    const int64_t life_ms = q->life_s != 0 ? q->life_s * INT64_C(1000) : TOKEN_LIFE_MS;
+    const struct gate_peer *own = front_user(call);
+    uint32_t scopes = 0;
+
+    if (!issues(f, call)) {
+        return;
+    }
+    if (!fly_name_ok(q->subject) || !token_scopes_parse(q->scope, ' ', &scopes) ||
+        life_ms > INVITE_SESSION_MAX_MS) {
+        refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
+               "a token needs a subject of a-z, 0-9 and -, scopes that exist, and 365 days at most",
+               NULL);
+    } else if ((scopes & ~own->scopes) != 0) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+               "nobody can give scopes that his own token lacks", NULL);
+    } else if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(own->subject, q->subject) != 0) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+               "a token for somebody else needs the scope admin", NULL);
+    } else {
+        struct token_claims claims = claims_for(q->subject, scopes, front_wall_ms(f, now), life_ms);
+        if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && !make_part(call, own, &claims)) {
+            return;
+        }
+        reply_token(f, call, &claims);
+    }
+}
+
+bool front_sign_in(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const struct rpc_method *method = rpc_call_method(call);
+
+    if ((f->config.roles & NODE_ROLE_EDGE) == 0) {
+        return false;
+    }
+    if (method == &rpc_edge_authority) {
+        authority(f, call);
+    } else if (method == &rpc_edge_invite) {
+        make_invite(f, call, now);
+    } else if (method == &rpc_edge_login) {
+        login(f, call, now);
+    } else if (method == &rpc_edge_renew) {
+        renew(f, call, now);
+    } else if (method == &rpc_edge_create_token) {
+        create_token(f, call, now);
+    } else {
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,499 @@
+/*
+ * front_parts - the insides of the front, for front.c and the front_*.c.
+ */
+#ifndef FLY_NODE_FRONT_PARTS_H
+#define FLY_NODE_FRONT_PARTS_H
+
+#include "fly/v1/edge.pb-c.h"
+#include "node/edge/launch.h"
+#include "node/edge/sweep.h"
+#include "node/front/core/front.h"
+#include "node/host/ticket.h"
+#include "node/images/fetch.h"
+#include "node/links/answer.h"
+#include "node/links/hosts.h"
+#include "node/links/peer.h"
+#include "node/links/router.h"
+#include "node/links/streams.h"
+#include "proto/base/list.h"
+
+enum {
+    FRONT_LAUNCHES_MAX = 4096,
+    FRONT_DIRECTS_MAX = 4096,
+    FRONT_SERVED_MAX = 8192,  /* calls of other nodes at the owner here */
+    FRONT_QUERIES_MAX = 1024, /* lists and look-ups over slices */
+    FRONT_WATCHERS_MAX = 1024,
+    FRONT_READERS_MAX = 128, /* of logs */
+    FRONT_LAUNCH_MS = 30000, /* of a launch that came without a deadline */
+    FRONT_LIST_MAX = 1000,
+    FRONT_LIST_DEFAULT = 500,
+    FRONT_REFUSAL_LOG_MS = 1000,
+    WATCH_BATCH_MAX = 256, /* events or VMs in one message */
+    WATCH_PACE_MS = 10,    /* events go out at once, or once in this time */
+    WATCH_PACE_MAX_MS = 10000,
+};
+
+/* A Launch or Cancel under way. */
+struct launch_slot {
+    struct rpc_call *call;         /* NULL: free */
+    struct together_run *together; /* NULL: it is the launch of one VM */
+    struct front_quota *quota;     /* that let it through; NULL: its user has none */
+    uint32_t generation;
+    struct fly_list link; /* in front.running or front.free_launches; never used: in none */
+    struct launch launch;
+};
+
+/* A Destroy under way, or a call of another node. */
+struct direct_slot {
+    struct rpc_call *call;
+    uint32_t generation;
+    uint32_t next_free;
+};
+
+/* All zero but for kind, slots and max: empty. A slot that was never needed is not touched, nor its
+ * page. */
+struct direct_table {
+    enum ticket_kind kind; /* of its calls' tickets */
+    struct direct_slot *slots;
+    uint32_t max;
+    uint32_t fresh;     /* slots from here on were never used */
+    uint32_t free_slot; /* + 1, of those given back */
+    uint32_t count;     /* in use */
+};
+
+struct together_run;
+struct watcher;
+struct watch_batches;
+
+enum query_kind {
+    QUERY_LIST = 1,
+    QUERY_STATUS,
+    QUERY_DESTROY,
+    QUERY_WANT,
+    QUERY_LOGS,
+    QUERY_EXEC,
+    QUERY_KEEPER
+};
+
+struct query;
+
+/* What makes several VMs of one launch, one part after the other in its slot: front_together.c. */
+struct launch_parts {
+    void (*begin)(struct front *f, struct launch_slot *slot, struct launch_spec *spec);
+    /* A part of it has ended: the next turn goes on, or the call is answered now. */
+    void (*ended)(struct front *f, struct launch_slot *slot);
+    void (*turn)(struct front *f, struct launch_slot *slot, struct owner_now now);
+    /* The node stops. */
+    void (*abandon)(struct front *f, struct launch_slot *slot);
+};
+extern const struct launch_parts front_together_parts;
+
+struct front {
+    struct front_config config;
+    const struct launch_parts *parts;
+    struct host *host; /* NULL: this node owns no slice */
+    struct gate gate;
+    struct fly_rng rng;
+    struct launch_slot *launches;
+    struct fly_list running;
+    struct fly_list free_launches;
+    uint32_t fresh_launch; /* slots from here on were never used: their pages are not there */
+    uint32_t running_count;
+    int64_t next_due_ms; /* of the launches */
+    struct direct_table directs;
+    struct direct_table served;
+    struct fly_list watchers;
+    uint32_t watcher_count;
+    uint64_t watcher_next_id;
+    struct watch_batches *batches;
+    int64_t watch_due_ms; /* an owner is asked again */
+    int64_t execs_due_ms; /* a token expires */
+    struct fly_list queries;
+    uint32_t query_count;
+    uint64_t query_next_id;
+    struct fly_list readers; /* of logs */
+    uint32_t reader_count;
+    uint64_t reader_next_id;
+    struct front_work *work; /* queues */
+    struct sweep sweep;
+    struct fly_list successions; /* front_failover.c */
+    uint32_t succession_count;
+    uint32_t succession_generation;
+    uint64_t machines_nonce; /* of this run: places in its pages of machines are its own */
+    int64_t refusal_log_ms;  /* no line about a refused node before */
+    uint64_t refusals_unlogged;
+    struct front_tokens *tokens;
+    struct front_cordons *cordons;
+    struct fly_list quotas; /* of those who launch now */
+    uint32_t quota_waiting;
+    uint64_t settings_taken; /* version of the book's settings that the catalog has */
+    struct steps *steps;
+    struct history_store *history; /* of the slice here; NULL: there is none */
+    struct rates reads;            /* of people, by peer_tenant */
+    struct rates changes;
+    struct status_page *page; /* NULL: nobody watches this node */
+    int64_t figures_ms;
+    uint64_t tokens_checked;        /* version of the book for which all watchers were looked at */
+    struct token_secret_key issuer; /* of user tokens, if `issues` */
+    bool issues;
+    bool open; /* the cluster is known here: users are served */
+    bool stopping;
+};
+
+struct vm_query {
+    const char *region;  /* NULL, empty: all */
+    enum vm_state state; /* 0: all that are not destroyed */
+    bool any_state;      /* destroyed ones too */
+    bool running;        /* only those with a workload */
+    const char *machine; /* NULL, empty: any; likewise the next three */
+    const char *name_prefix;
+    const char *subject;
+    const char *label;
+    size_t prefix_digits; /* of the id, with their value */
+    uint64_t prefix;
+    uint64_t after; /* creation number */
+};
+
+struct found_vm {
+    uint64_t number;
+    uint32_t slot;
+};
+
+/* front_vms.c: the first `max` VMs that match, in the order of creation; *out is the caller's to
+ * free. O(max) where most VMs match and live, else O(records). */
+size_t front_find_vms(const struct slice_state *s, const struct vm_query *q, size_t max,
+                      struct found_vm **out);
+/* Answers another node's call with a page of them. */
+void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__SliceListRequest *q);
+/* Whether region, machine, name, subject and labels are as wanted. */
+bool front_vm_named(const struct vm_query *q, const char *region, const char *machine,
+                    const char *name, const char *subject, const char *labels);
+
+/* The region's entry, or the call is refused with the nearest one as a hint. */
+const struct catalog_region *front_region(struct front *f, struct rpc_call *call, const char *code);
+
+/* front_call.c. Who the call's connection speaks for: the user; never NULL. */
+const struct gate_peer *front_user(const struct rpc_call *call);
+/* How long its token is good, which no stream outlives; a node has none: INT64_MAX. */
+int64_t front_token_left_ms(const struct rpc_call *call, int64_t wall_ms);
+/* Its token, to be shown to owners; NULL: none. */
+const char *front_token(const struct rpc_call *call);
+struct direct_table front_slots_make(enum ticket_kind kind, uint32_t max);
+/* A ticket for the call; 0: all slots are taken. */
+uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call);
+/* The ticket of slot i as it is used now. */
+uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
+/* The call of a ticket, whose slot is free from now on; NULL: it was answered before. */
+struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
+/* Whether the slice here has the VM. */
+bool front_is_here(const struct front *f, uint64_t vm);
+/* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */
+const struct gossip_member *front_show_token(struct front *f, const struct rpc_call *call,
+                                             const struct gossip_member *owner,
+                                             uint8_t hash[static TOKEN_HASH_SIZE]);
+/* Who else has a slice, and was shown the caller's token; NULL: nobody can be asked now. */
+const struct gossip_member *front_owner_away(struct front *f, const struct rpc_call *call,
+                                             uint32_t slice, uint8_t hash[static TOKEN_HASH_SIZE]);
+/* End the call as refusal_send and refusal_turn_away do, with what refusal_set takes. */
+__attribute__((format(printf, 6, 7))) void front_refuse(struct rpc_call *call,
+                                                        enum fly_status status,
+                                                        Fly__V1__Reason reason, bool retryable,
+                                                        const char *hint, const char *format, ...);
+__attribute__((format(printf, 6, 7))) void
+front_turn_away(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
+                bool retryable, const char *hint, const char *format, ...);
+void front_refuse_away(struct rpc_call *call);
+/* "too many WHAT are under way at this edge" */
+void front_refuse_overloaded(struct rpc_call *call, const char *what);
+
+/* Fills in a VM as it is known at the edge. */
+void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm *vm);
+/* The same with its place, whose texts the message borrows. */
+void front_vm_fill_place(const struct front *f, struct vm_message *m, const struct vm *vm,
+                         struct ingress_place *place);
+
+void front_launch(struct front *f, struct rpc_call *call, struct owner_now now);
+/* What a Run has in common with it: region, size, name and key. False: refused here. */
+bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
+                       struct launch_spec *spec);
+void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                        struct owner_now now);
+/* The slices to try for an allocation, in each of its regions. */
+void front_launch_choose(struct front *f, struct launch_spec *spec);
+/* Goes on with another part of it. */
+void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
+                        struct owner_now now);
+/* Why it got no VM: into `r`, but for the tags. */
+void front_launch_say(struct front *f, const struct launch *l, struct refusal *r);
+void front_launch_say_unknown(const char *why, struct refusal *r);
+/* With what its regions have instead. */
+void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r);
+/* Its call was answered. */
+void front_launch_over(struct front *f, struct launch_slot *slot);
+/* The launch of a ticket; NULL: off the path, of a launch that has ended. */
+struct launch_slot *front_launch_of(struct front *f, uint64_t ticket);
+void front_cancel_key(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
+/* Launches whose time has come. */
+void front_launch_turn(struct front *f, struct owner_now now);
+/* Ends every launch as it stands. */
+void front_launch_abandon(struct front *f, struct owner_now now);
+
+/* front_together.c: LaunchMany, several VMs with one call. */
+void front_launch_many(struct front *f, struct rpc_call *call, struct owner_now now);
+/* A VM of it was destroyed, or nobody knows. */
+void front_together_undone(struct front *f, uint64_t ticket, bool sure);
+
+void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
+void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now);
+
+/* Slices as a reply names them. */
+struct slice_texts {
+    char texts[STREAMS_MAX][SLICE_TEXT_SIZE];
+    char *pointers[STREAMS_MAX];
+    size_t count;
+};
+typedef bool slice_is(const struct catalog *c, uint32_t slice);
+/* All that are not forgotten and of which `is` says what is wanted. */
+void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct slice_texts *out);
+/* The tags of those from `from` on that are not forgotten, ascending; how many. */
+uint32_t front_slices_from(const struct front *f, uint32_t from, uint32_t out[static STREAMS_MAX]);
+
+void front_regions(struct front *f, struct rpc_call *call);
+/* front_machines.c: a page of the catalog's machines. */
+void front_list_machines(struct front *f, struct rpc_call *call);
+
+/* front_query.c: lists and look-ups that may need every slice's owner. */
+void front_list(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_status(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_destroy_vm(struct front *f, struct rpc_call *call, struct owner_now now);
+/* Want, Logs and Stats, whose VM must be known first. */
+void front_look_up(struct front *f, struct rpc_call *call, struct owner_now now);
+/* The VM of an ExecRequest, which is `first`. */
+void front_look_up_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
+                        struct owner_now now);
+void front_query_abandon(struct front *f);
+
+/* front_launch_regions.c: puts in the regions of a list such as "SIN,NRT,any". Key, size and
+ * workload are there. False: refused here. */
+bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,
+                          struct launch_spec *spec);
+/* front_no_room.c: why nobody took it. */
+void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r);
+
+/* front_hosts.c: nodes that run programs. Fills in the candidates, for a command that begins with
+ * `program` (may be NULL). */
+void front_hosts_choose(struct front *f, struct launch_spec *spec, const char *program);
+/* Whether a node of the region runs programs. */
+bool front_has_host(const struct front *f, const char *region);
+/* Whether the node of a slice does. */
+bool front_slice_runs(const struct front *f, uint32_t slice);
+/* Why none of the region that was tried last took it. */
+void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r);
+/* It said good-bye, or what it owned was declared lost. */
+bool front_host_is_gone(const struct front *f, const struct gossip_member *m);
+/* The first version whose owners end an allocation by themselves, and look at a packing. */
+enum { SOFTWARE_TTL = 6 << 8, SOFTWARE_PACKING = SOFTWARE_TTL };
+/* Those that read several launches and labels in a log. */
+enum { SOFTWARE_TOGETHER = 7 << 8, SOFTWARE_LABELS = SOFTWARE_TOGETHER };
+/* A node that is older, and that may come back; NULL: there is none. */
+const struct gossip_member *front_older_than(const struct front *f, uint32_t software);
+/* Whether all nodes are of this version; else refused here. */
+bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t software);
+
+/* front_env.c. The workload of a Run without its variables. False: refused here. */
+bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload);
+/* The same for the owner of a slice, with the variables sealed if it has a host. */
+void front_env_describe(const struct front *f, const struct rpc_call *call, uint32_t slice,
+                        struct owner_call *c);
+
+/* The cluster's time, by which tokens are judged: this node's clock may be wrong, or be set. */
+static inline int64_t front_wall_ms(const struct front *f, struct owner_now now)
+{
+    return now.boot_ms + f->config.directory->clock_ms;
+}
+
+/* front_run.c */
+void front_run(struct front *f, struct rpc_call *call, struct owner_now now);
+struct front_needs {
+    uint32_t scopes;   /* the user must have one of them */
+    uint32_t software; /* all nodes must be of this version, as gossip tells it */
+    /* The first word of its command, until another workload is looked at; NULL: it has none. */
+    const char *program;
+    bool image; /* it has one */
+    /* Unpacked, until another one is looked at. */
+    const Fly__V1__Workload *workload;
+};
+/* Checks a packed fly.v1.Workload, and tells what it needs. False: refused here. */
+bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
+                    struct front_needs *needs);
+
+/* All of a RunRequest. False: refused here. */
+bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                    struct front_needs *needs, struct owner_now now);
+
+/* front_logs.c. The VM is known, and the caller's to read. */
+void front_logs_begin(struct front *f, struct rpc_call *call, uint64_t vm);
+void front_logs_writable(struct front *f, const struct rpc_call *call);
+void front_logs_cancel(struct front *f, const struct rpc_call *call);
+void front_logs_stop(struct front *f);
+/* A page for another node, whose user may read it. */
+void front_logs_serve(struct front *f, struct rpc_call *call);
+
+/* Whether this VM of the slice here has a log, and a program that may run; else `error` says why.
+ */
+bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error);
+
+/* Asks the keeper of a VM of the slice here; `done` finds the call by its ticket in `served`. Else
+ * refused here. */
+void front_ask_keeper(struct front *f, struct rpc_call *call, const struct log_question *question,
+                      log_page_done *done);
+
+/* front_keeper.c: Stats and DeleteLog. The VM is known, and the caller's; or is of the slice here.
+ */
+void front_keeper_begin(struct front *f, struct rpc_call *call, uint64_t vm);
+void front_keeper_here(struct front *f, struct rpc_call *call, uint64_t vm);
+
+/* front_exec.c. The VM is known, and the caller's. `first` is moved. */
+void front_exec_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct rpc_reply *first);
+/* It is of the slice here. */
+void front_exec_here(struct front *f, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
+                     struct rpc_reply *first);
+
+/* front_upload.c */
+void front_upload(struct front *f, struct rpc_call *call);
+/* For this machine, of that user. */
+void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
+                       const Fly__V1__UploadRequest *q);
+
+/* front_user.c */
+/* Whether the user has one of these scopes; else refused here. */
+bool front_scope(struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                 uint32_t scope, struct owner_now now);
+/* What runs in a VM of `subject` is this user's business. False: refused here. */
+bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const char *subject);
+/* The user may have or touch a VM in that region; "": in all of them. False: refused here. */
+bool front_may_be_in(struct rpc_call *call, const struct gate_peer *user, const char *region);
+/* Whose things of that name a user means: others' only with the scope admin; "": everybody's. */
+char *front_whose(const struct gate_peer *user, const char *name, char *subject);
+/* The owner of a slice that another node asks for; NULL: refused here. */
+struct owner *front_leader(struct front *f, struct rpc_call *call, uint32_t tag);
+/* The user for whom that node asks, if his token has one of the scopes; NULL: refused here. */
+const struct gate_peer *front_presented(struct front *f, struct rpc_call *call, uint32_t scope,
+                                        ProtobufCBinaryData hash, struct owner_now now);
+/* Both in one. */
+const struct gate_peer *front_user_here(struct front *f, struct rpc_call *call, uint32_t slice,
+                                        uint32_t scope, ProtobufCBinaryData hash,
+                                        struct owner_now now);
+
+/* front_volumes.c: Volumes and ChangeVolume. */
+void front_slice_volumes(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_volumes(struct front *f, struct rpc_call *call);
+
+/* front_keep.c: KeepRelease, as a launch that makes no VM. */
+void front_keep_release(struct front *f, struct rpc_call *call, struct owner_now now);
+
+/* front_releases.c: Releases and DropReleases. */
+void front_slice_releases(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_releases(struct front *f, struct rpc_call *call, struct owner_now now);
+
+/* front_images.c */
+void front_slice_images(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_images(struct front *f, struct rpc_call *call);
+/* A part of a layer for another host. */
+void front_layer(struct front *f, struct rpc_call *call);
+
+/* front_destroy.c. The VM is known: destroys it, or asks for something else of what runs in it. */
+void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now);
+void front_want_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now);
+/* The answer to a DESTROY that nobody at this edge asked for. */
+void front_destroy_release(struct front *f, const struct owner_answer *a, struct owner_now now);
+void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
+void front_destroy_not_sent(struct front *f, uint64_t ticket);
+void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now);
+/* Ends every one that waits: its outcome is not known. */
+void front_destroy_abandon(struct front *f, struct owner_now now);
+
+/* front_sweep.c */
+void front_sweep_turn(struct front *f, struct owner_now now);
+void front_sweep_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
+void front_sweep_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
+void front_sweep_lost(struct front *f, uint64_t ticket, struct owner_now now);
+
+/* front_slice.c: the Slice service, where no other file has it. */
+void front_present(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_slice_call(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_slice_run(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_slice_logs(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_slice_keeper(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_slice_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
+                      struct owner_now now);
+void front_slice_upload(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_served_answer(struct front *f, const struct owner_answer *answer);
+void front_served_abandon(struct front *f);
+void front_replay(struct front *f, struct rpc_call *call);
+void front_machines(struct front *f, struct rpc_call *call);
+void front_slice_host(struct front *f, struct rpc_call *call);
+void front_slice_list(struct front *f, struct rpc_call *call);
+
+/* front_history.c: a page of what happened. */
+void front_history(struct front *f, struct rpc_call *call);
+void front_slice_past(struct front *f, struct rpc_call *call);
+
+/* front_trace.c: Trace of either service. False: the method is another one. */
+bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now now);
+
+/* front_figures.c */
+void front_figures_turn(struct front *f, struct owner_now now);
+int64_t front_figures_deadline(const struct front *f);
+
+/* front_move.c: MoveSlice and Lead. False: the method is another one. */
+bool front_move_call(struct front *f, struct rpc_call *call, struct owner_now now);
+
+/* front_cordon.c: machines that people cordoned. */
+void front_cordons_create(struct front *f);
+void front_cordons_destroy(struct front *f);
+bool front_cordons_idle(const struct front *f);
+void front_cordons_turn(struct front *f, struct owner_now now);
+int64_t front_cordons_deadline(const struct front *f);
+void front_cordons_abandon(struct front *f);
+/* Cordon of either service. False: the method is another one. */
+bool front_cordon_call(struct front *f, struct rpc_call *call, struct owner_now now);
+/* The last of its machines is so, or is not. */
+void front_cordon_answer(struct front *f, struct rpc_call *call, const struct owner_answer *answer);
+
+/* front_tokens.c: what is known of users' tokens, here and at other nodes. */
+const struct token_book *front_tokens_create(struct front *f);
+void front_tokens_destroy(struct front *f);
+bool front_tokens_idle(const struct front *f);
+void front_tokens_turn(struct front *f, struct owner_now now);
+int64_t front_tokens_deadline(const struct front *f);
+void front_tokens_abandon(struct front *f, struct owner_now now);
+/* Notes a token that is given out. False: too many live. */
+bool front_token_made(struct front *f, const struct token_claims *claims);
+/* True: refused here, since nobody told for long what was revoked, and that is to be strict. */
+bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms);
+/* Since another node told what was revoked; 0: there is none. */
+int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
+/* Puts it into the book, and answers the call when the disk has it. False: refused here. */
+bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
+                       struct owner_now now);
+/* Tokens, RevokeToken and TokenNotes. False: the method is another one. */
+bool front_tokens_call(struct front *f, struct rpc_call *call, struct owner_now now);
+
+/* front_sign_in.c. False: the method is another one. */
+bool front_sign_in(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_issuer_load(struct front *f);
+/* Whether its invite was used before. */
+void front_login_answer(struct front *f, struct rpc_call *call, const struct owner_answer *answer,
+                        struct owner_now now);
+
+void front_watch(struct front *f, struct rpc_call *call, struct owner_now now);
+void front_watch_cancel(struct front *f, struct rpc_call *call);
+void front_watch_writable(struct rpc_call *call);
+/* Ends all watches. */
+void front_watch_stop(struct front *f, enum fly_status status, const char *text);
+/* Sends what watchers have not seen. */
+void front_watch_turn(struct front *f, struct owner_now now);
+
+#endif

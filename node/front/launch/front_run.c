@@ -1,0 +1,197 @@
+/*
+ * front_run - Run and Want at the edge: a launch with something that runs, and what is wanted of it
+ * later.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/front/core/front_parts.h"
+#include "node/front/core/front_round.h"
+#include "node/volumes/place.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/model/failover.h"
+#include "proto/model/workload.h"
+
+/* The first versions that know of programs, of folders for them, of their variables, disks and
+ * architecture, of their images, volumes and links, and of releases. */
+enum {
+    SOFTWARE_RUNS = 2 << 8,
+    SOFTWARE_FOLDERS = 3 << 8,
+    SOFTWARE_ENV = 4 << 8,
+    SOFTWARE_DISKS = SOFTWARE_ENV,
+    SOFTWARE_ARCH = SOFTWARE_ENV,
+    SOFTWARE_IMAGES = 5 << 8,
+    SOFTWARE_RELEASES = 8 << 8,
+};
+
+bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
+                    struct front_needs *needs)
+{
+    static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    const Fly__V1__Workload *workload = NULL;
+    struct fly_error error;
+
+    if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK) {
+        needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
+        bool env = workload->env_commitment.len > 0 || workload->n_env > 0; /* of an old edge */
+        bool more = workload->image != NULL || workload->n_volumes > 0 || workload->n_links > 0 ||
+                    workload->open;
+        needs->software = workload->release != NULL          ? SOFTWARE_RELEASES
+                          : more                             ? SOFTWARE_IMAGES
+                          : env || workload->disk_bytes != 0 ? SOFTWARE_DISKS
+                          : workload->folder.len > 0         ? SOFTWARE_FOLDERS
+                                                             : SOFTWARE_RUNS;
+        needs->workload = workload;
+        needs->image = workload->image != NULL;
+        needs->program =
+            workload->n_command > 0 && workload->image == NULL ? workload->command[0] : NULL;
+        return true;
+    }
+    front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
+                    error.text);
+    return false;
+}
+
+/* --- with volumes --- */
+
+static void refuse_volumes(struct rpc_call *call, const struct fly_error *why)
+{
+    bool silent = why->status == FLY_UNAVAILABLE;
+
+    front_refuse(call, why->status,
+                 silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
+                        : FLY__V1__REASON__REASON_INVALID_SPEC,
+                 silent,
+                 silent ? "try again; if that host is lost for good, `flyrpc slice forget` says so"
+                        : "`flyrpc volume list` shows where volumes are",
+                 "%s", why->text);
+}
+
+/* Of the regions only the first that has them is left, with their host. False: `error` says what
+ * the first one lacks. */
+static bool place_by_volumes(struct launch_spec *spec, const Fly__V1__Workload *workload,
+                             const Fly__V1__VolumesReply *told, struct fly_error *error)
+{
+    const size_t count = spec->region_count + (spec->any ? told->n_volumes : 0);
+    struct fly_error later;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *code = i < spec->region_count ? spec->regions[i].code
+                                                  : told->volumes[i - spec->region_count]->region;
+        if (volumes_place(workload, code, told, &spec->only, i == 0 ? error : &later) != FLY_OK) {
+            continue;
+        }
+        if (spec->only != 0) {
+            struct launch_region region = {.candidates = {spec->only}, .candidate_count = 1};
+            (void)fly_copy_string(region.code, sizeof region.code, code);
+            spec->regions[0] = region;
+            spec->region_count = 1;
+        }
+        return true;
+    }
+    return false;
+}
+
+/* The hosts have told which volumes the user has, and the launch goes where they are. The call is
+ * read again: nothing else was kept of it. Two launches at the same moment may make one of a new
+ * name on two hosts; later ones go to one of these. */
+static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                       void *user)
+{
+    struct launch_spec *spec = user;
+    struct front_needs needs;
+    struct fly_bytes workload;
+    struct fly_error error = {0};
+
+    if (call == NULL || !front_env_take_out(f, call, &workload) ||
+        !front_workload(call, workload, &spec->workload, &needs)) {
+        free(spec);
+        return;
+    }
+    if (place_by_volumes(spec, needs.workload, (const Fly__V1__VolumesReply *)all, &error)) {
+        if (spec->only == 0) {
+            front_hosts_choose(f, spec, needs.program);
+        }
+        front_launch_begin(f, call, spec, host_now());
+    } else {
+        refuse_volumes(call, &error);
+    }
+    free(spec);
+}
+
+static void *copy_spec(const struct launch_spec *spec)
+{
+    struct launch_spec *copy = malloc(sizeof *copy);
+
+    FLY_CHECK(copy != NULL);
+    *copy = *spec;
+    return copy;
+}
+
+/* False: refused here. */
+static bool failover_agrees(const struct front *f, struct rpc_call *call,
+                            const struct launch_spec *spec, const Fly__V1__Workload *workload)
+{
+    if (failover_seconds(spec->labels) == 0) {
+        return true;
+    }
+    if (workload->n_volumes > 0) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                           "a volume stays on its host: an app with one has no failover",
+                           (struct fly_bytes){.size = 0});
+        return false;
+    }
+    return front_hosts_agree(f, call, FAILOVER_SOFTWARE);
+}
+
+bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
+                    struct front_needs *needs, struct owner_now now)
+{
+    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
+    static const Fly__V1__LaunchRequest nothing = FLY__V1__LAUNCH_REQUEST__INIT;
+    struct fly_bytes workload;
+
+    return front_env_take_out(f, call, &workload) &&
+           front_workload(call, workload, &spec->workload, needs) &&
+           front_scope(f, call, front_user(call), needs->scopes, now) &&
+           front_launch_read(f, call, q->launch != NULL ? q->launch : &nothing, spec) &&
+           failover_agrees(f, call, spec, needs->workload) &&
+           front_hosts_agree(f, call,
+                             spec->arch[0] != '\0' && needs->software < SOFTWARE_ARCH
+                                 ? SOFTWARE_ARCH
+                                 : needs->software);
+}
+
+void front_run(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    struct launch_spec spec = {.cancel = false};
+    struct front_needs needs;
+
+    if (front_run_read(f, call, &spec, &needs, now)) {
+        const char *other = needs.workload->port != 0 ? ingress_other(f->config.ingress, spec.name,
+                                                                      front_user(call)->subject)
+                                                      : NULL;
+        if (other != NULL) { /* home alone knows whether this key has a VM */
+            (void)fly_copy_string(spec.name_of, sizeof spec.name_of, other);
+            spec.only = LAUNCH_NOWHERE;
+            spec.region_count = 1;
+            front_launch_begin(f, call, &spec, now);
+            return;
+        }
+        spec.image = needs.image;
+        if (needs.workload->n_volumes > 0 && spec.together > 1) {
+            rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                               "a volume is one VM's: launch those that have one apart",
+                               (struct fly_bytes){.size = 0});
+            return;
+        }
+        if (needs.workload->n_volumes > 0) {
+            front_volumes_tell(f, call, on_volumes, copy_spec(&spec));
+            return;
+        }
+        front_hosts_choose(f, &spec, needs.program);
+        front_launch_begin(f, call, &spec, now);
+    }
+}

@@ -1,0 +1,178 @@
+/*
+ * front_figures - what a node says of itself to Prometheus (status_page.h), once a second.
+ *
+ * Names begin with flynode_. Labels have few values, which no user chooses.
+ */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/edge/token_book.h"
+#include "node/folder/renewal.h"
+#include "node/front/core/front_parts.h"
+#include "node/front/monitor/status_page.h"
+#include "proto/base/check.h"
+
+enum { EVERY_MS = 1000 };
+
+struct text {
+    char bytes[STATUS_PAGE_FIGURES_MAX];
+    size_t size;
+};
+
+__attribute__((format(printf, 2, 3))) static void put(struct text *t, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int size = vsnprintf(t->bytes + t->size, sizeof t->bytes - t->size, format, args);
+    va_end(args);
+    FLY_CHECK(size > 0 && t->size + (size_t)size < sizeof t->bytes);
+    t->size += (size_t)size;
+}
+
+static void name(struct text *t, const char *figure, const char *type, const char *help)
+{
+    put(t, "# HELP %s %s\n# TYPE %s %s\n", figure, help, figure, type);
+}
+
+/* One without labels. */
+static void one(struct text *t, const char *figure, const char *type, const char *help,
+                double value)
+{
+    name(t, figure, type, help);
+    put(t, "%s %.17g\n", figure, value);
+}
+
+static void put_members(struct text *t, const struct directory *d)
+{
+    static const struct {
+        enum gossip_state state;
+        const char *word;
+    } states[] = {{GOSSIP_ALIVE, "alive"},
+                  {GOSSIP_SUSPECT, "suspect"},
+                  {GOSSIP_DEAD, "dead"},
+                  {GOSSIP_LEFT, "left"}};
+
+    name(t, "flynode_members", "gauge", "Nodes of the cluster as this one sees them, by state.");
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
+        uint32_t count = 0;
+        for (uint32_t j = 0; j < d->member_count; j++) {
+            count += d->members[j].state == states[i].state ? 1 : 0;
+        }
+        put(t, "flynode_members{state=\"%s\"} %u\n", states[i].word, count);
+    }
+}
+
+/* Of the slice that is led here. */
+static void put_slice(struct text *t, const struct slice_state *s)
+{
+    const struct slice_totals *sum = slice_totals(s);
+    uint64_t cores[2] = {0};
+    uint64_t memory[2] = {0};
+    uint32_t cordoned = 0;
+
+    for (uint32_t slot = 0; slot < slice_machine_slots(s); slot++) {
+        const struct slice_machine *m = slice_machine_at(s, slot);
+        cordoned += m->name[0] != '\0' && m->cordoned ? 1 : 0;
+        cores[0] += m->cores - m->cores_used;
+        cores[1] += m->cores_used;
+        memory[0] += m->memory_bytes - m->memory_used_bytes;
+        memory[1] += m->memory_used_bytes;
+    }
+    one(t, "flynode_vms", "gauge", "VMs that are not destroyed, on machines of this node.",
+        sum->vms_started);
+    name(t, "flynode_machines", "gauge", "Machines that this node brought.");
+    put(t, "flynode_machines{cordoned=\"no\"} %u\nflynode_machines{cordoned=\"yes\"} %u\n",
+        sum->machines - cordoned, cordoned);
+    name(t, "flynode_cores", "gauge", "Cores of these machines.");
+    put(t, "flynode_cores{use=\"free\"} %" PRIu64 "\nflynode_cores{use=\"vms\"} %" PRIu64 "\n",
+        cores[0], cores[1]);
+    name(t, "flynode_memory_bytes", "gauge", "Memory of these machines.");
+    put(t,
+        "flynode_memory_bytes{use=\"free\"} %" PRIu64 "\nflynode_memory_bytes{use=\"vms\"} %" PRIu64
+        "\n",
+        memory[0], memory[1]);
+    one(t, "flynode_log_memory_bytes", "gauge", "Memory that the slice's VMs and keys take.",
+        (double)slice_memory_used(s));
+    one(t, "flynode_log_memory_max_bytes", "gauge", "What they may take: --slice-memory.",
+        (double)sum->memory_max);
+}
+
+/* Tokens at the door, by what became of them. */
+static void put_door(struct text *t, const struct gate_stats *stats)
+{
+    const struct {
+        const char *result;
+        uint64_t count;
+    } rows[] = {{"known", stats->good_hits},         {"checked", stats->verified},
+                {"junk_again", stats->bad_hits},     {"missing", stats->refused_missing},
+                {"invalid", stats->refused_invalid}, {"expired", stats->refused_expired},
+                {"rate", stats->refused_rate},       {"scope", stats->refused_scope},
+                {"revoked", stats->refused_revoked}};
+
+    name(t, "flynode_tokens_total", "counter", "Tokens that were shown, by what became of them.");
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        put(t, "flynode_tokens_total{result=\"%s\"} %" PRIu64 "\n", rows[i].result, rows[i].count);
+    }
+}
+
+static void put_self(struct text *t, const struct front *f, bool ready, struct owner_now now)
+{
+    struct credential own;
+
+    name(t, "flynode_info", "gauge", "Always 1.");
+    put(t, "flynode_info{version=\"%s\"} 1\n", FLY_VERSION);
+    one(t, "flynode_ready", "gauge", "Whether it serves: 0 or 1.", ready);
+    renewal_credential(f->config.identity, &own);
+    one(t, "flynode_certificate_left_seconds", "gauge", "Until its certificate ends.",
+        (double)(own.expires_ms - now.wall_ms) / 1000);
+    one(t, "flynode_revocations_unheard_seconds", "gauge",
+        "Since another node told which tokens were revoked; 0: there is none.",
+        (double)front_tokens_unheard_ms(f, now.boot_ms) / 1000);
+    one(t, "flynode_launches_active", "gauge", "Launches under way at this edge.",
+        f->running_count);
+    one(t, "flynode_watchers", "gauge", "Streams of events to users.", f->watcher_count);
+}
+
+enum fly_status front_watch_node(struct front *f, const char *address, struct rpc_server *server,
+                                 struct fly_error *error)
+{
+    return strcmp(address, "off") != 0 ? status_page_create(&f->page, address, server, error)
+                                       : FLY_OK;
+}
+
+void front_unwatch_node(struct front *f)
+{
+    status_page_destroy(f->page);
+    f->page = NULL;
+}
+
+void front_figures_turn(struct front *f, struct owner_now now)
+{
+    static struct text text; /* the loop's thread only */
+    struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
+    const bool leads = owner != NULL && owner_quarantined(owner) == NULL;
+
+    if (f->page == NULL || now.boot_ms < f->figures_ms) {
+        return;
+    }
+    f->figures_ms = now.boot_ms + EVERY_MS;
+    bool ready = f->open && !f->stopping &&
+                 (f->config.tag == 0 || leads ||
+                  directory_led_by_another(f->config.directory, f->config.tag));
+    text.size = 0;
+    put_self(&text, f, ready, now);
+    put_members(&text, f->config.directory);
+    put_door(&text, &f->gate.stats);
+    if (leads) {
+        put_slice(&text, owner_state(owner));
+    }
+    status_page_tell(f->page, ready, text.bytes, text.size);
+}
+
+int64_t front_figures_deadline(const struct front *f)
+{
+    return f->page != NULL ? f->figures_ms : INT64_MAX;
+}

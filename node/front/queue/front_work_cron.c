@@ -1,0 +1,232 @@
+/*
+ * front_work_cron - the node that leads an app's queue is its worker: it leases a job when a copy
+ * of the app runs, has that copy's host run the entry, and answers with how it ended
+ * (docs/decisions/0027).
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/work.rpc.h"
+#include "node/exec/cron_runs.h"
+#include "node/front/queue/front_work_parts.h"
+#include "proto/base/check.h"
+#include "proto/model/app_cron.h"
+
+enum { LEASE_MS = 60000, CRONS_MAX = 256, SOFTWARE_CRON = 11 << 8, WORDS_SIZE = 256 };
+
+struct cron_job {
+    struct fly_list link;
+    struct front_work *work;
+    uint32_t slice;
+    uint64_t number;
+    uint64_t lease;
+    uint64_t vm;
+    int64_t extend_ms;
+};
+
+/* NULL: its log cannot be told anything now, and the lease ends by itself. */
+static struct owner *owner_of(const struct front_work *w, uint32_t slice)
+{
+    struct owner *owner = router_owner(w->front->config.router, slice);
+
+    return owner != NULL && owner_ready(owner) && owner_quarantined(owner) == NULL ? owner : NULL;
+}
+
+static void tell(const struct cron_job *j, enum work_command_type type, const char *words)
+{
+    struct owner *owner = owner_of(j->work, j->slice);
+    const struct desk_call c = {.command = {.type = type,
+                                            .number = j->number,
+                                            .lease = j->lease,
+                                            .ms = LEASE_MS,
+                                            .data = {(const uint8_t *)words, strlen(words)}}};
+
+    if (owner != NULL) {
+        desk_call(owner_desk(owner), &c, host_now().boot_ms);
+    }
+}
+
+static void finish(struct cron_job *j, enum work_command_type type, const char *words)
+{
+    tell(j, type, words);
+    fly_list_drop(&j->link);
+    j->work->cron_count--;
+    free(j);
+}
+
+static void on_ended(void *user, uint64_t context, uint32_t code, const char *fault)
+{
+    struct cron_job *j = user;
+    char words[WORDS_SIZE];
+    char vm[VMID_TEXT_SIZE];
+
+    (void)context;
+    vmid_format(j->vm, vm);
+    if (fault != NULL) {
+        (void)snprintf(words, sizeof words, "in copy %s: %.200s", vm, fault);
+    } else {
+        (void)snprintf(words, sizeof words, "exit code %u: `flyrpc logs %s` has what it printed",
+                       code, vm);
+    }
+    finish(j, fault == NULL && code == 0 ? WORK_DONE : WORK_NEVER, words);
+}
+
+static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+{
+    if (reply->status == FLY_OK) {
+        on_ended(user, context, ((const Fly__V1__WorkCronReply *)reply->message)->exit_code, NULL);
+    } else if (reply->sent) {
+        on_ended(user, context, 0, reply->text);
+    } else {
+        finish(user, WORK_GIVE_BACK, "");
+    }
+    rpc_reply_fini(reply);
+}
+
+/* --- where --- */
+
+static bool can_be_asked(const struct front *f, uint64_t vm)
+{
+    const struct gossip_member *host = directory_host(f->config.directory, vmid_tag(vm));
+
+    return vmid_tag(vm) == f->config.tag
+               ? f->config.logs != NULL
+               : host != NULL && directory_serves(host) && host->meta.software >= SOFTWARE_CRON;
+}
+
+/* The newest copy that runs of the app whose queue it is; 0: there is none. */
+static uint64_t copy_of(const struct front *f, const char *queue, char subject[FLY_SUBJECT_SIZE])
+{
+    const struct named_vm *best = NULL;
+    char app[FLY_NAME_SIZE];
+
+    if (!app_cron_queue_read(queue, subject, app)) {
+        return 0;
+    }
+    struct index_cursor cursor = names_find(f->config.names, app);
+    for (const struct named_vm *vm = NULL; (vm = names_next(f->config.names, app, &cursor));) {
+        if (vm->state == VM_STARTED && strcmp(vm->subject, subject) == 0 &&
+            can_be_asked(f, vm->id) && (best == NULL || vm->created_ms > best->created_ms)) {
+            best = vm;
+        }
+    }
+    return best != NULL ? best->id : 0;
+}
+
+/* False: nothing was begun. */
+static bool begin(struct cron_job *j, char *entry)
+{
+    const struct front_config *config = &j->work->front->config;
+    const struct rpc_call_options options = {.timeout_ms = 0};
+    Fly__V1__WorkCronRequest q = FLY__V1__WORK_CRON_REQUEST__INIT;
+
+    if (vmid_tag(j->vm) == config->tag) {
+        return cron_runs_begin(config->cron_runs, j->vm, entry, on_ended, j, 0);
+    }
+    q.vm = j->vm;
+    q.entry = entry;
+    return links_call(
+               config->links, &directory_host(config->directory, vmid_tag(j->vm))->credential.id,
+               &rpc_work_cron, &q.base, &options, host_now().boot_ms, on_reply, j, 0) == FLY_OK;
+}
+
+/* --- the queue's side --- */
+
+void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
+                      const struct desk_answer *a)
+{
+    const struct work *work = slice_work(owner_state(owner));
+    const struct work_job *job = work_job_at(work, a->slot);
+    struct cron_job *j = malloc(sizeof *j);
+    char entry[APP_CRON_NAME_SIZE] = "";
+    char subject[FLY_SUBJECT_SIZE];
+    char who[WORK_NAME_SIZE];
+
+    FLY_CHECK(j != NULL);
+    *j = (struct cron_job){.work = w,
+                           .slice = slice,
+                           .number = a->number,
+                           .lease = a->lease,
+                           .vm = copy_of(w->front, work_queue_at(work, job->queue)->name, subject),
+                           .extend_ms = host_now().boot_ms + LEASE_MS / 3};
+    fly_list_append(&w->crons, &j->link);
+    w->cron_count++;
+    w->cron_ms = 0; /* another job may wait behind it */
+    if (work_read_who(work, job->data, job->data_size, who) < sizeof entry && !job->data_away) {
+        work_read(work, job->data, job->data_size, (uint8_t *)entry);
+    }
+    if (strcmp(who, subject) != 0) {
+        finish(j, WORK_NEVER, "only the app's own user has its [cron] run");
+    } else if (!app_cron_name_ok(entry)) {
+        finish(j, WORK_NEVER, "its data is not the name of an entry of [cron]");
+    } else if (j->vm == 0 || !begin(j, entry)) {
+        finish(j, WORK_GIVE_BACK, "");
+        w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
+    }
+}
+
+bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, struct owner_now now)
+{
+    const struct work *work = slice_work(owner_state(owner));
+    struct desk_call lease = {.ticket = WORK_CRON_TICKET,
+                              .command = {.type = WORK_LEASE, .ms = LEASE_MS}};
+    char subject[FLY_SUBJECT_SIZE];
+    bool asked = false;
+
+    for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
+        struct cron_job *j = FLY_CONTAINER(at, struct cron_job, link);
+        if (j->slice == slice && now.boot_ms >= j->extend_ms) {
+            j->extend_ms = now.boot_ms + LEASE_MS / 3;
+            tell(j, WORK_EXTEND, "");
+        }
+    }
+    (void)fly_copy_string(lease.command.who, sizeof lease.command.who, w->front->config.node_name);
+    for (uint32_t i = 0; i < work_queue_slots(work) && w->cron_count < CRONS_MAX; i++) {
+        const struct work_queue *queue = work_queue_at(work, i);
+        if (work_ready(queue) > 0 && copy_of(w->front, queue->name, subject) != 0 &&
+            owner_of(w, slice) != NULL) {
+            memcpy(lease.command.queue, queue->name, sizeof queue->name);
+            desk_call(owner_desk(owner), &lease, now.boot_ms);
+            asked = true;
+        }
+    }
+    return asked;
+}
+
+/* --- the host's side --- */
+
+static void on_served(void *user, uint64_t ticket, uint32_t code, const char *fault)
+{
+    struct rpc_call *call = front_slot_give(&((struct front *)user)->served, ticket);
+    Fly__V1__WorkCronReply reply = FLY__V1__WORK_CRON_REPLY__INIT;
+
+    reply.exit_code = code;
+    if (call != NULL && fault != NULL) {
+        rpc_call_fail(call, FLY_ABORTED, fault, (struct fly_bytes){.size = 0});
+    } else if (call != NULL) {
+        rpc_call_reply(call, &reply.base);
+    }
+}
+
+void work_cron_serve(struct front_work *w, struct rpc_call *call)
+{
+    const Fly__V1__WorkCronRequest *q = (const Fly__V1__WorkCronRequest *)rpc_call_request(call);
+    struct front *f = w->front;
+
+    if (!app_cron_name_ok(q->entry) || vmid_tag(q->vm) != f->config.tag) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "that is no entry of a VM here",
+                           (struct fly_bytes){.size = 0});
+        return;
+    }
+    const uint64_t ticket = front_slot_take(&f->served, call);
+    if (ticket != 0 &&
+        cron_runs_begin(f->config.cron_runs, q->vm, q->entry, on_served, f, ticket)) {
+        return;
+    }
+    if (ticket != 0) {
+        (void)front_slot_give(&f->served, ticket);
+    }
+    rpc_call_turn_away(call, FLY_UNAVAILABLE, "this host cannot run it now",
+                       (struct fly_bytes){.size = 0});
+}

@@ -1,0 +1,105 @@
+/*
+ * front_images - what hosts keep of images: Images and PruneImages ask each of them, and Layer
+ * gives another host a part of what is here.
+ */
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
+#include "node/front/core/front_round.h"
+
+static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
+                                            const void *what)
+{
+    static Fly__V1__SliceImagesRequest q;
+
+    fly__v1__slice_images_request__init(&q);
+    q.slice = slice;
+    q.token_hash = token_hash;
+    q.prune = *(const bool *)what;
+    return &q.base;
+}
+
+static void complete(const struct front *f, char *machine, ProtobufCMessage *message)
+{
+    Fly__V1__ImagesReply *reply = (Fly__V1__ImagesReply *)message;
+
+    for (size_t i = 0; i < reply->n_images; i++) {
+        reply->images[i]->machine = machine;
+        reply->images[i]->region = (char *)(uintptr_t)f->config.region;
+    }
+}
+
+static uint64_t *total(ProtobufCMessage *reply)
+{
+    return &((Fly__V1__ImagesReply *)reply)->freed_bytes;
+}
+
+#define IMAGES_KIND(question_)                                                                     \
+    {                                                                                              \
+        .reply = &fly__v1__images_reply__descriptor, .method = &rpc_slice_images,                  \
+        .question = (question_), .request = make_request, .complete = complete, .total = total     \
+    }
+static const struct round_kind kinds[] = {IMAGES_KIND(AGENT_IMAGES),
+                                          IMAGES_KIND(AGENT_IMAGES_PRUNE)};
+static const struct agent_upload nothing;
+
+void front_images(struct front *f, struct rpc_call *call)
+{
+    bool prune = rpc_call_method(call) == &rpc_edge_prune_images;
+
+    (void)front_round(f, call, &kinds[prune], &prune, &nothing, front_round_answer, NULL);
+}
+
+void front_slice_images(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const Fly__V1__SliceImagesRequest *q =
+        (const Fly__V1__SliceImagesRequest *)rpc_call_request(call);
+
+    if (front_user_here(f, call, q->slice, q->prune ? TOKEN_SCOPE_ADMIN : TOKEN_SCOPE_READ,
+                        q->token_hash, now) != NULL) {
+        front_round_here(f, call, &kinds[q->prune != 0], &nothing);
+    }
+}
+
+/* --- layers --- */
+
+static void on_part(void *user, uint64_t ticket, const struct agent_told *told)
+{
+    struct front *f = user;
+    struct rpc_call *call = front_slot_give(&f->served, ticket);
+    Fly__V1__LayerReply reply = FLY__V1__LAYER_REPLY__INIT;
+    struct fly_workload digest;
+
+    if (call == NULL) {
+        return;
+    }
+    const Fly__V1__LayerRequest *q = (const Fly__V1__LayerRequest *)rpc_call_request(call);
+    memcpy(digest.bytes, q->digest.data, sizeof digest.bytes);
+    if (told->error.status == FLY_OK) {
+        reply.size = told->have;
+        reply.bytes =
+            (ProtobufCBinaryData){told->bytes.size, (uint8_t *)(uintptr_t)told->bytes.data};
+        rpc_call_reply(call, &reply.base);
+    } else if (told->error.status == FLY_NOT_FOUND &&
+               fetch_soon(f->config.fetch, &digest, q->slice)) {
+        rpc_call_reply(call, &reply.base);
+    } else {
+        rpc_call_fail(call, told->error.status, told->error.text, (struct fly_bytes){.size = 0});
+    }
+}
+
+void front_layer(struct front *f, struct rpc_call *call)
+{
+    const Fly__V1__LayerRequest *q = (const Fly__V1__LayerRequest *)rpc_call_request(call);
+    struct agent_upload about = {.offset = q->offset};
+
+    if (q->digest.len != sizeof about.digest.bytes) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "a layer has a digest of 32 bytes",
+                           (struct fly_bytes){.size = 0});
+        return;
+    }
+    memcpy(about.digest.bytes, q->digest.data, sizeof about.digest.bytes);
+    front_ask_agent(f, call, AGENT_LAYER_GET, &about, on_part, f);
+}

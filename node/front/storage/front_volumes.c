@@ -1,0 +1,124 @@
+/* front_volumes - what hosts have of users' volumes, and do with them. No table says where one is.
+ */
+#include <stdlib.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
+#include "node/front/core/front_round.h"
+
+enum { QUESTION_MAX = 512 };
+
+static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
+                                            const void *what)
+{
+    static Fly__V1__SliceVolumesRequest q;
+
+    fly__v1__slice_volumes_request__init(&q);
+    q.slice = slice;
+    q.token_hash = token_hash;
+    q.change = (Fly__V1__ChangeVolumeRequest *)(uintptr_t)what;
+    return &q.base;
+}
+
+static void complete(const struct front *f, char *machine, ProtobufCMessage *message)
+{
+    Fly__V1__VolumesReply *reply = (Fly__V1__VolumesReply *)message;
+
+    for (size_t i = 0; i < reply->n_volumes; i++) {
+        reply->volumes[i]->machine = machine;
+        reply->volumes[i]->region = (char *)(uintptr_t)f->config.region;
+        reply->volumes[i]->slice = f->config.tag;
+    }
+}
+
+static const struct round_kind kind = {.reply = &fly__v1__volumes_reply__descriptor,
+                                       .method = &rpc_slice_volumes,
+                                       .question = AGENT_VOLUMES,
+                                       .request = make_request,
+                                       .complete = complete};
+
+/* False: it cannot be a question. */
+static bool pack(const Fly__V1__ChangeVolumeRequest *q, uint8_t out[static QUESTION_MAX],
+                 struct agent_upload *about)
+{
+    bool ok = fly__v1__change_volume_request__get_packed_size(q) <= QUESTION_MAX;
+
+    *about = (struct agent_upload){.size = 0};
+    about->bytes = (struct fly_bytes){out, ok ? fly__v1__change_volume_request__pack(q, out) : 0};
+    return ok;
+}
+
+static void refuse_question(struct rpc_call *call)
+{
+    front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false,
+                 "`flyrpc volume list` shows those there are", "this is no name of a volume");
+}
+
+static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__ChangeVolumeRequest *q,
+                    round_done *done, void *user)
+{
+    uint8_t packed[QUESTION_MAX];
+    struct agent_upload about;
+
+    if (!pack(q, packed, &about)) {
+        refuse_question(call);
+        return false;
+    }
+    return front_round(f, call, &kind, q, &about, done, user);
+}
+
+void front_volumes(struct front *f, struct rpc_call *call)
+{
+    const ProtobufCMessage *request = rpc_call_request(call);
+    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+
+    if (rpc_call_method(call) == &rpc_edge_volumes) {
+        q.name = ((const Fly__V1__VolumesRequest *)request)->name;
+    } else {
+        const Fly__V1__ChangeVolumeRequest *given = (const Fly__V1__ChangeVolumeRequest *)request;
+        if (given->name[0] == '\0') {
+            refuse_question(call);
+            return;
+        }
+        q = *given;
+    }
+    q.subject = front_whose(front_user(call), q.name, q.subject);
+    (void)ask_all(f, call, &q, front_round_answer, NULL);
+}
+
+void front_slice_volumes(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const Fly__V1__SliceVolumesRequest *asked =
+        (const Fly__V1__SliceVolumesRequest *)rpc_call_request(call);
+    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+    uint8_t packed[QUESTION_MAX];
+    struct agent_upload about;
+
+    q = asked->change != NULL ? *asked->change : q;
+    /* who launches asks where they are */
+    const bool tells =
+        asked->change != NULL && q.change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
+    const struct gate_peer *user =
+        front_user_here(f, call, asked->slice, TOKEN_SCOPE_RUN | (tells ? TOKEN_SCOPE_READ : 0),
+                        asked->token_hash, now);
+    if (user == NULL) {
+        return;
+    }
+    q.subject = front_whose(user, q.name, q.subject);
+    if (pack(&q, packed, &about)) {
+        front_round_here(f, call, &kind, &about);
+    } else {
+        refuse_question(call);
+    }
+}
+
+void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done, void *user)
+{
+    Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+
+    q.subject = (char *)(uintptr_t)front_user(call)->subject;
+    if (!ask_all(f, call, &q, done, user)) {
+        free(user);
+    }
+}

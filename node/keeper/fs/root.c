@@ -1,0 +1,327 @@
+#include "node/keeper/fs/root.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/keeper/fs/detour.h"
+#include "node/keeper/fs/disk.h"
+#include "node/keeper/fs/upper.h"
+
+#define MOUNTS "bundle/mounts"
+
+enum {
+    OPTIONS_SIZE = 4096, /* mount(2) takes no more */
+    PATH_SIZE = 64,
+    ETC_FILE_MAX = 65536,
+    SPARE_FILES = 8
+};
+
+/* --- the VM's ids --- */
+
+static bool put_map(pid_t pid, const char *name, uint32_t ids)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    bool ok = fd >= 0 && dprintf(fd, "0 %u %d\n", ids, VM_IDS) > 0;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return ok;
+}
+
+/* A user namespace that maps an image's numbers to the VM's ids. The kernel makes one only for a
+ * process, which then has nothing to do. -1: errno. */
+static int open_ids(uint32_t ids)
+{
+    char path[PATH_SIZE];
+    pid_t keeper = getpid();
+    pid_t pid = (pid_t)syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, NULL, NULL, NULL, NULL);
+
+    if (pid == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        while (getppid() == keeper) {
+            (void)pause();
+        }
+        _exit(0);
+    }
+    if (pid < 0) {
+        return -1;
+    }
+    (void)snprintf(path, sizeof path, "/proc/%d/ns/user", pid);
+    int fd = put_map(pid, "uid_map", ids) && put_map(pid, "gid_map", ids)
+                 ? open(path, O_RDONLY | O_CLOEXEC)
+                 : -1;
+    int error = errno;
+    (void)kill(pid, SIGKILL);
+    (void)waitpid(pid, NULL, 0);
+    errno = error;
+    return fd;
+}
+
+/* --- mounts --- */
+
+static enum fly_status refuse(struct fly_error *error, const char *what, const char *path)
+{
+    const char *why = errno == EINVAL || errno == ENOSYS
+                          ? "its file system or this kernel cannot map users: it takes Linux 5.19, "
+                            "and ext4, xfs or btrfs"
+                          : strerror(errno);
+
+    return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s %s: %s", what, path, why);
+}
+
+/* The folder `source` at `target`, which is new, with the VM's ids. False: errno. */
+static bool mount_mapped(const char *source, const char *target, int ids, uint64_t attributes)
+{
+    struct mount_attr how = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
+                                         attributes,
+                             .userns_fd = (unsigned)ids};
+    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    bool ok = tree >= 0 && mount_setattr(tree, "", AT_EMPTY_PATH, &how, sizeof how) == 0 &&
+              mkdir(target, 0755) == 0 &&
+              move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0;
+    int error = errno;
+
+    if (tree >= 0) {
+        (void)close(tree);
+    }
+    errno = error;
+    return ok;
+}
+
+/* The file system in the file *source, which is then where that is mounted. False: errno. */
+static bool mount_inner(const char **source, char path[static PATH_SIZE], size_t i)
+{
+    char made[PATH_SIZE + 16];
+    struct stat info;
+
+    if (stat(*source, &info) != 0 || S_ISDIR(info.st_mode)) {
+        return true;
+    }
+    (void)snprintf(path, PATH_SIZE, MOUNTS "/disk-%zu", i);
+    if (mkdir(path, 0755) != 0 || !disk_mount(*source, path)) {
+        return false;
+    }
+    *source = path;
+    (void)snprintf(made, sizeof made, "%s/lost+found", path);
+    (void)rmdir(made); /* programs want a new volume empty */
+    return true;
+}
+
+static enum fly_status mount_volumes(const json_t *volumes, int ids, struct fly_error *error)
+{
+    char target[PATH_SIZE];
+    char inner[PATH_SIZE];
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const char *source =
+            json_string_value(json_object_get(json_array_get(volumes, i), "source"));
+        if (!mount_inner(&source, inner, i)) {
+            bool busy = errno == EAGAIN || errno == EBUSY;
+            return fly_error_set(
+                error, busy ? FLY_ABORTED : FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
+                busy ? "another VM still has it, or a copy is being made" : strerror(errno));
+        }
+        (void)snprintf(target, sizeof target, "bundle/" ROOT_VOLUME, i);
+        if (!mount_mapped(source, target, ids, 0)) {
+            return refuse(error, "a volume cannot be mounted:", source);
+        }
+    }
+    return FLY_OK;
+}
+
+/* --- the image --- */
+
+static enum fly_status mount_layers(const struct vm *vm, int ids, struct fly_error *error)
+{
+    /* without what an archive could use to name another layer's files */
+    char options[OPTIONS_SIZE] = "index=off,metacopy=off,redirect_dir=nofollow,"
+                                 "upperdir=data/upper,workdir=data/work,lowerdir=";
+    size_t count = json_array_size(vm->layers);
+    size_t used = strlen(options);
+    char target[PATH_SIZE];
+    bool ok = true;
+
+    for (size_t i = 0; i < count; i++) {
+        const char *source = json_string_value(json_array_get(vm->layers, i));
+        (void)snprintf(target, sizeof target, UPPER_LAYER, i);
+        if (!mount_mapped(source, target, ids, MOUNT_ATTR_RDONLY)) {
+            return refuse(error, "a layer of its image cannot be mounted:", source);
+        }
+        ok = ok && detour_make(vm, i);
+    }
+    if (ok && !detour_name_layers(count, options + used, sizeof options - used)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "its image has too many layers: %zu",
+                             count);
+    }
+    if (ok && upper_make(vm) &&
+        mount("overlay", "bundle/" ROOT_FOLDER, "overlay", MS_NOSUID | MS_NODEV, options) == 0) {
+        return FLY_OK;
+    }
+    return fly_error_set(error, FLY_FAILED_PRECONDITION, "its image cannot be mounted: %s",
+                         errno == ENODEV   ? "this kernel has no overlayfs: modprobe overlay"
+                         : errno == EINVAL ? "overlayfs refuses: it takes Linux 5.19, and a state "
+                                             "folder that is not on an overlayfs itself"
+                                           : strerror(errno));
+}
+
+/* One file of the VM's own, instead of whatever the image has there. False: errno. */
+static bool put_file(int etc, const char *name, uint32_t ids)
+{
+    char path[PATH_SIZE];
+
+    (void)snprintf(path, sizeof path, "bundle/root/etc/%s", name);
+    int from = open(path, O_RDONLY | O_CLOEXEC);
+    bool room = unlinkat(etc, name, 0) == 0 || errno == ENOENT;
+    int to = room ? openat(etc, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644) : -1;
+    bool ok = from >= 0 && to >= 0 && fchown(to, ids, ids) == 0 &&
+              sendfile(to, from, NULL, ETC_FILE_MAX) >= 0;
+    int error = errno;
+    if (from >= 0) {
+        (void)close(from);
+    }
+    if (to >= 0) {
+        (void)close(to);
+    }
+    errno = error;
+    return ok;
+}
+
+/* A folder of the image; links lead no further than to its own root. -1: errno. */
+static int open_inside(int top, const char *path)
+{
+    struct open_how how = {.flags = O_DIRECTORY | O_RDONLY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
+
+    return (int)syscall(SYS_openat2, top, path, &how, sizeof how);
+}
+
+/* The VM's name and name server are the host's to say. Its program may change them: these are its
+ * own files. Without room for them it begins all the same: only it can make some. */
+static enum fly_status put_etc(int top, uint32_t ids, struct fly_error *error)
+{
+    static const char *const names[] = {"hosts", "hostname", "resolv.conf"};
+    struct stat info;
+
+    if (mkdirat(top, "etc", 0755) == 0) {
+        (void)fchownat(top, "etc", ids, ids, AT_SYMLINK_NOFOLLOW);
+    }
+    int etc = open_inside(top, "etc");
+    bool ok = etc >= 0 && fstat(etc, &info) == 0;
+    for (size_t i = 0; ok && i < sizeof names / sizeof names[0]; i++) {
+        ok = put_file(etc, names[i], ids) || errno == ENOSPC;
+    }
+    enum fly_status status =
+        ok ? FLY_OK
+           : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                           "/etc of its image cannot be written to: %s", strerror(errno));
+    if (etc >= 0) {
+        (void)futimens(etc, (const struct timespec[2]){info.st_atim, info.st_mtim});
+        (void)close(etc);
+    }
+    return status;
+}
+
+static bool is_empty(const char *path)
+{
+    DIR *folder = opendir(path);
+    size_t count = 0;
+
+    while (folder != NULL && count <= 2 && readdir(folder) != NULL) {
+        count++;
+    }
+    if (folder != NULL) {
+        (void)closedir(folder);
+    }
+    return count == 2; /* . and .. */
+}
+
+/* An empty volume gets the owner and the mode of the folder that it covers, as with Docker: a
+ * program that is not root could not write to it. */
+static void adopt_volumes(int top, const json_t *volumes)
+{
+    char target[PATH_SIZE];
+    struct stat st;
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        int covered = open_inside(
+            top, json_string_value(json_object_get(json_array_get(volumes, i), "path")));
+        (void)snprintf(target, sizeof target, "bundle/" ROOT_VOLUME, i);
+        if (covered >= 0 && fstat(covered, &st) == 0 && is_empty(target)) {
+            (void)chown(target, st.st_uid, st.st_gid);
+            (void)chmod(target, st.st_mode & 07777);
+        }
+        if (covered >= 0) {
+            (void)close(covered);
+        }
+    }
+}
+
+/* overlayfs makes a few files for a moment when it is mounted. The VM may have as many as its disk
+ * can, and only its program can remove some: so there are always these to give way. */
+static void keep_spare(bool keep)
+{
+    char path[PATH_SIZE];
+
+    for (int i = 0; i < SPARE_FILES; i++) {
+        (void)snprintf(path, sizeof path, "data/spare.%d", i);
+        (void)(keep ? mknod(path, S_IFREG | 0600, 0) : unlink(path));
+    }
+}
+
+static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error *error)
+{
+    keep_spare(false);
+    enum fly_status status = mount_layers(vm, ids, error);
+
+    if (status == FLY_OK) {
+        int top = open("bundle/" ROOT_FOLDER, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+        status = put_etc(top, vm->ids, error);
+        adopt_volumes(top, vm->volumes);
+        (void)close(top);
+    }
+    keep_spare(true);
+    return status;
+}
+
+enum fly_status root_open(const struct vm *vm, struct fly_error *error)
+{
+    bool wanted = vm->layers != NULL || json_array_size(vm->volumes) > 0;
+
+    if (!wanted || access("bundle/" ROOT_FOLDER, F_OK) == 0) {
+        return FLY_OK;
+    }
+    if ((mkdir(MOUNTS, 0755) != 0 && errno != EEXIST) ||
+        mount("mounts", MOUNTS, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=755") != 0) {
+        return fly_error_set(error, FLY_UNAVAILABLE, MOUNTS ": %s", strerror(errno));
+    }
+    int ids = mkdir("bundle/" ROOT_FOLDER, 0755) == 0 ? open_ids(vm->ids) : -1;
+    enum fly_status status =
+        ids >= 0 ? mount_volumes(vm->volumes, ids, error)
+                 : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                                 "this kernel gives no user namespaces: %s", strerror(errno));
+    if (status == FLY_OK && vm->layers != NULL) {
+        status = open_image(vm, ids, error);
+    }
+    if (ids >= 0) {
+        (void)close(ids);
+    }
+    if (status != FLY_OK) {
+        (void)umount2(MOUNTS, MNT_DETACH);
+    }
+    return status;
+}

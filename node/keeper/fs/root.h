@@ -1,0 +1,29 @@
+/*
+ * root - what a VM sees of its host's folders, where that is more than a bind mount: the file
+ * system of its image, and its volumes. Shell.
+ *
+ * Layers and volumes have their users' numbers as an image has them, 0 to 65535, so that all VMs of
+ * a host can share them. Mounts of the VM's own map these to its ids. overlayfs joins the layers,
+ * and puts what the VM writes on its disk: it stays until the VM is destroyed.
+ *
+ * A volume is a folder, or a file with a file system, which one VM has at a time.
+ *
+ * Everything is mounted below `bundle/mounts`, where only the keeper and its VM see it: it goes
+ * with the last of them. Sources: mount_setattr(2), Documentation/filesystems/overlayfs.rst.
+ */
+#ifndef FLY_KEEPER_ROOT_H
+#define FLY_KEEPER_ROOT_H
+
+#include "node/keeper/base/vm.h"
+#include "proto/base/status.h"
+
+/* Below `bundle`. */
+#define ROOT_FOLDER "mounts/root"
+#define ROOT_VOLUME "mounts/volume-%zu" /* by its place in vm.json */
+
+/* In the keeper's folder, when `data` is there (disk.h). Mounts what vm.json names, once in a
+ * keeper's life; without image and volumes, nothing. On an error nothing is mounted, and its words
+ * say what is missing. ABORTED: a volume is still in use. */
+enum fly_status root_open(const struct vm *vm, struct fly_error *error);
+
+#endif

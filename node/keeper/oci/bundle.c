@@ -1,0 +1,286 @@
+#include "node/keeper/oci/bundle.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/guest/env.h"
+#include "node/guest/user.h"
+#include "node/keeper/fs/root.h"
+#include "node/keeper/oci/seccomp.h"
+#include "proto/base/check.h"
+
+enum { CPU_PERIOD_US = 100000 };
+
+static json_t *strings(const char *const *list)
+{
+    json_t *out = json_array();
+
+    for (; *list != NULL; list++) {
+        (void)json_array_append_new(out, json_string(*list));
+    }
+    return out;
+}
+
+/* --- process --- */
+
+/* The user's own come last: they win. An image may not have the host's language. */
+static json_t *environment(const struct vm *vm)
+{
+    json_t *all = json_pack("{s:s, s:s, s:s*, s:s}", "PATH",
+                            "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME",
+                            vm->layers != NULL ? USER_HOME : "/data", "LANG",
+                            vm->layers != NULL ? NULL : "C.UTF-8", "HOSTNAME", vm->name);
+    json_t *out = json_array();
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    if (vm->port != 0) {
+        (void)json_object_set_new(all, "PORT", json_sprintf("%u", vm->port));
+    }
+    if (vm->env != NULL) {
+        (void)json_object_update(all, (json_t *)vm->env);
+    }
+    json_object_foreach(all, name, value)
+    {
+        (void)json_array_append_new(out, json_sprintf("%s=%s", name, json_string_value(value)));
+    }
+    json_decref(all);
+    return out;
+}
+
+/* What images expect of their root: it prepares folders, and becomes another user. All of it ends
+ * at the VM's own ids. Of what Docker gives besides, raw sockets are left out for the kernel's
+ * sake; the rest is refused by seccomp.h, or means nothing in a user namespace. */
+static json_t *capabilities(const struct vm *vm)
+{
+    static const char *const none[] = {NULL};
+    static const char *const of_images[] = {
+        "CAP_CHOWN",  "CAP_DAC_OVERRIDE", "CAP_FOWNER",  "CAP_FSETID",           "CAP_KILL",
+        "CAP_SETGID", "CAP_SETUID",       "CAP_SETPCAP", "CAP_NET_BIND_SERVICE", NULL};
+    const char *const *list = vm->layers != NULL ? of_images : none;
+
+    return json_pack("{s:o, s:o, s:o, s:[], s:[]}", "bounding", strings(list), "effective",
+                     strings(list), "permitted", strings(list), "inheritable", "ambient");
+}
+
+static const char *begins_in(const struct vm *vm)
+{
+    return vm->folder != NULL           ? "/app"
+           : vm->layers == NULL         ? "/data"
+           : vm->image_start[0] != '\0' ? vm->image_start
+                                        : "/";
+}
+
+/* flyinit becomes the image's user, whom only the image knows. */
+static json_t *arguments(const struct vm *vm, const json_t *command)
+{
+    json_t *args = json_pack("[s]", "/run/flyinit");
+
+    if (vm->layers != NULL) {
+        (void)json_array_append_new(args, json_sprintf("--user=%s", vm->user));
+    }
+    (void)json_array_extend(args, (json_t *)command);
+    return args;
+}
+
+static json_t *process(const struct vm *vm, const json_t *command, json_t *env, bool terminal)
+{
+    return json_pack("{s:b, s:{s:i, s:i}, s:o, s:o, s:s, s:b, s:o}", "terminal", (int)terminal,
+                     "user", "uid", 0, "gid", 0, "args", arguments(vm, command), "env", env, "cwd",
+                     begins_in(vm), "noNewPrivileges", 1, "capabilities", capabilities(vm));
+}
+
+static char *text_of(json_t *all)
+{
+    FLY_CHECK(all != NULL);
+    char *text = json_dumps(all, JSON_INDENT(1));
+
+    json_decref(all);
+    FLY_CHECK(text != NULL);
+    return text;
+}
+
+char *bundle_process(const struct vm *vm, const json_t *command, const char *terminal)
+{
+    json_t *env = environment(vm);
+
+    if (terminal != NULL) {
+        (void)json_array_append_new(env, json_sprintf("TERM=%s", terminal));
+    }
+    return text_of(process(vm, command, env, terminal != NULL));
+}
+
+/* --- mounts --- */
+
+static void add_mount(json_t *mounts, const char *type, const char *source, const char *target,
+                      const char *options)
+{
+    json_t *list = json_array();
+
+    for (size_t size = 0; *options != '\0'; options += size + (options[size] == ',')) {
+        size = strcspn(options, ",");
+        (void)json_array_append_new(list, json_stringn(options, size));
+    }
+    (void)json_array_append_new(mounts, json_pack("{s:s, s:s, s:s, s:o}", "destination", target,
+                                                  "type", type, "source", source, "options", list));
+}
+
+static const char *const bind_read_only = "rbind,ro,nosuid,nodev";
+
+/* What a VM without an image finds: the host's programs, and places of its own. */
+static void add_host(json_t *mounts, const struct bundle_host *host)
+{
+    char path[PATH_MAX];
+
+    if (host->site != NULL) {
+        add_mount(mounts, "bind", host->site, "/run/flysite", bind_read_only);
+    }
+    add_mount(mounts, "bind", "/usr", "/usr", bind_read_only);
+    for (size_t i = 0; host->etc[i] != NULL; i++) {
+        add_mount(mounts, "bind", host->etc[i], host->etc[i], bind_read_only);
+    }
+    (void)snprintf(path, sizeof path, "%s/data", host->folder);
+    add_mount(mounts, "bind", path, "/data", "bind,rw,nosuid,nodev");
+}
+
+/* An outer folder before those in it, or it would cover them. */
+static void add_volumes(json_t *mounts, const struct vm *vm, const struct bundle_host *host)
+{
+    size_t first = json_array_size(mounts);
+    char source[PATH_MAX + 64];
+    const char *path = NULL;
+
+    for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
+        size_t at = first + i;
+        path = json_string_value(json_object_get(json_array_get(vm->volumes, i), "path"));
+        (void)snprintf(source, sizeof source, "%s/bundle/" ROOT_VOLUME, host->folder, i);
+        while (at > first && json_string_length(json_object_get(json_array_get(mounts, at - 1),
+                                                                "destination")) > strlen(path)) {
+            at--;
+        }
+        (void)json_array_insert_new(mounts, at,
+                                    json_pack("{s:s, s:s, s:s, s:[s, s, s, s]}", "destination",
+                                              path, "type", "bind", "source", source, "options",
+                                              "bind", "rw", "nosuid", "nodev"));
+    }
+}
+
+static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
+{
+    static const struct {
+        const char *type;
+        const char *target;
+        const char *options;
+    } fresh[] = {
+        {"proc", "/proc", "nosuid,noexec,nodev"},
+        {"sysfs", "/sys", "nosuid,noexec,nodev,ro"},
+        {"tmpfs", "/dev", "nosuid,strictatime,mode=755,size=65536k"},
+        {"devpts", "/dev/pts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620"},
+        {"mqueue", "/dev/mqueue", "nosuid,noexec,nodev"},
+    };
+    /* what is in them counts as memory, where the kernel counts it */
+    static const struct {
+        const char *target;
+        const char *options;
+    } writable[] = {{"/dev/shm", "noexec,mode=1777"}, {"/tmp", "mode=1777"}, {"/run", "mode=755"}};
+    size_t writable_count = vm->layers != NULL ? 1 : FLY_ARRAY_COUNT(writable);
+    json_t *mounts = json_array();
+    char options[128];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(fresh); i++) {
+        add_mount(mounts, fresh[i].type, fresh[i].type, fresh[i].target, fresh[i].options);
+    }
+    for (size_t i = 0; i < writable_count; i++) {
+        (void)snprintf(options, sizeof options, "nosuid,nodev,%s,size=%llu", writable[i].options,
+                       (unsigned long long)vm->memory_bytes);
+        add_mount(mounts, "tmpfs", "tmpfs", writable[i].target, options);
+    }
+    add_mount(mounts, "bind", host->init, "/run/flyinit", bind_read_only);
+    if (vm->env_file != NULL) {
+        add_mount(mounts, "bind", vm->env_file, ENV_FILE, bind_read_only);
+    }
+    if (vm->layers == NULL) {
+        add_host(mounts, host);
+    }
+    if (vm->folder != NULL) {
+        add_mount(mounts, "bind", vm->folder, "/app", bind_read_only);
+    }
+    add_volumes(mounts, vm, host);
+    return mounts;
+}
+
+/* --- linux --- */
+
+/* Only what this kernel can do: an OCI runtime refuses the rest, and the keeper has said so. */
+static json_t *resources(const struct vm *vm, const struct bundle_host *host)
+{
+    const struct cgroup_limits *can = &host->limits;
+    json_t *out = json_object();
+
+    if (can->cores) {
+        (void)json_object_set_new(out, "cpu",
+                                  json_pack("{s:I, s:i}", "quota",
+                                            (json_int_t)vm->cores * CPU_PERIOD_US, "period",
+                                            CPU_PERIOD_US));
+    }
+    if (can->memory) {
+        json_t *memory = json_pack("{s:I}", "limit", (json_int_t)vm->memory_bytes);
+        if (can->swap) { /* memory and swap together: none */
+            (void)json_object_set_new(memory, "swap", json_integer((json_int_t)vm->memory_bytes));
+        }
+        (void)json_object_set_new(out, "memory", memory);
+        if (host->oom_group) {
+            (void)json_object_set_new(out, "unified", json_pack("{s:s}", "memory.oom.group", "1"));
+        }
+    }
+    if (can->processes) {
+        (void)json_object_set_new(out, "pids",
+                                  json_pack("{s:I}", "limit", (json_int_t)vm->processes_max));
+    }
+    return out;
+}
+
+static json_t *ids(const struct vm *vm)
+{
+    return json_pack("[{s:i, s:I, s:i}]", "containerID", 0, "hostID", (json_int_t)vm->ids, "size",
+                     VM_IDS);
+}
+
+static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
+{
+    static const char *const masked[] = {"/proc/acpi",
+                                         "/proc/asound",
+                                         "/proc/kcore",
+                                         "/proc/keys",
+                                         "/proc/latency_stats",
+                                         "/proc/scsi",
+                                         "/proc/sched_debug",
+                                         "/proc/timer_list",
+                                         "/proc/timer_stats",
+                                         "/sys/firmware",
+                                         NULL};
+    static const char *const read_only[] = {
+        "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger", NULL};
+
+    return json_pack("{s:[{s:s}, {s:s}, {s:s}, {s:s}, {s:s}, {s:s}, {s:s}], s:o, s:o, s:s, s:o, "
+                     "s:o, s:o, s:o, s:{s:s}}",
+                     "namespaces", "type", "pid", "type", "ipc", "type", "uts", "type", "mount",
+                     "type", "network", "type", "user", "type", "cgroup", "uidMappings", ids(vm),
+                     "gidMappings", ids(vm), "cgroupsPath", host->cgroup, "resources",
+                     resources(vm, host), "seccomp", seccomp_profile(), "maskedPaths",
+                     strings(masked), "readonlyPaths", strings(read_only),
+                     /* port 80 needs no capability: the network is the VM's own */
+                     "sysctl", "net.ipv4.ip_unprivileged_port_start", "0");
+}
+
+char *bundle_config(const struct vm *vm, const struct bundle_host *host)
+{
+    bool image = vm->layers != NULL;
+
+    return text_of(json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o}", "ociVersion", "1.0.0",
+                             "root", "path", image ? ROOT_FOLDER : "root", "readonly", (int)!image,
+                             "hostname", vm->name, "process",
+                             process(vm, vm->command, environment(vm), false), "mounts",
+                             mounts_of(vm, host), "linux", linux_part(vm, host)));
+}

@@ -1,0 +1,468 @@
+#include "node/keeper/oci/run.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <poll.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "node/keeper/base/state.h"
+#include "node/keeper/oci/orphans.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum {
+    FOLDERS_OPEN = 8,
+    TOOL_MAX_MS = 60000, /* for one command of a runtime: its VM cannot be ended before */
+    TOOL_ALONE_MS = 1000 /* when the process that it is to start has ended */
+};
+
+/* --- the runtime's commands --- */
+
+static bool tool(struct run *run, enum run_stage stage, const char *const *arguments,
+                 const int fds[static CHILD_FDS])
+{
+    const char *argv[12] = {run->vm->runtime, "--root", run->root};
+    struct child_way way = {.argv = argv, .without_unified = run->cgroup->hybrid};
+
+    for (size_t i = 0; arguments[i] != NULL; i++) {
+        FLY_CHECK(i + 4 < FLY_ARRAY_COUNT(argv));
+        argv[i + 3] = arguments[i];
+    }
+    memcpy(way.fds, fds, sizeof way.fds);
+    run->stage = stage;
+    if (!child_start(run->children, &run->tool, &way)) {
+        return false;
+    }
+    loop_set(run->loop, &run->late, TOOL_MAX_MS);
+    return true;
+}
+
+static void on_late(struct loop_timer *timer)
+{
+    struct run *run = FLY_CONTAINER(timer, struct run, late);
+
+    output_say(run->output, "the runtime hangs, and is killed");
+    (void)kill(run->tool.pid, SIGKILL);
+}
+
+static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+    (void)st;
+    (void)type;
+    (void)ftw;
+    (void)remove(path);
+    return 0;
+}
+
+/* A runtime that was killed at its `delete` leaves processes, or notes by which the next `create`
+ * takes the VM for one that is there. */
+static void sweep(const struct run *run)
+{
+    cgroup_sweep(run->cgroup);
+    (void)nftw(run->root, remove_one, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+}
+
+/* Removes everything that is left of it; then the verdict is told. */
+static void dispose(struct run *run, enum run_stage stage)
+{
+    const char *const arguments[] = {"delete", "--force", run->vm->id, NULL};
+    const int fds[CHILD_FDS] = {0};
+
+    if (stage == RUN_CLEAN || run->is_refused) {
+        orphans_end(run->root);
+    }
+    if (!tool(run, stage, arguments, fds)) {
+        run->tool.ended(&run->tool, 0); /* sweep does what matters */
+    }
+}
+
+static void refuse(struct run *run, const char *words)
+{
+    run->is_refused = true;
+    (void)fly_copy_string(run->words, sizeof run->words, words);
+    if (run->first.pid != 0) {
+        (void)kill(run->first.pid, SIGKILL); /* then it is deleted */
+        return;
+    }
+    dispose(run, RUN_DELETE);
+}
+
+/* What the runtime printed last on stderr; the program has not begun yet. */
+static void refuse_as_told(struct run *run, const char *what, int status)
+{
+    char words[RUN_WORDS_SIZE];
+
+    if (WIFEXITED(status) && WEXITSTATUS(status) == CHILD_NOT_RUN &&
+        strcmp(run->vm->runtime, "crun") == 0) {
+        refuse(run, "crun is not installed: apt install crun");
+        return;
+    }
+    (void)snprintf(words, sizeof words, "%s %s: %s", run->vm->runtime, what,
+                   run->output->last[0] != '\0' ? run->output->last : "it failed without a word");
+    refuse(run, words);
+}
+
+static void create(struct run *run)
+{
+    const char *const arguments[] = {"create",      "--bundle",         "bundle",    "--pid-file",
+                                     run->pid_file, "--preserve-fds=2", run->vm->id, NULL};
+    int ends[2] = {-1, -1};
+    int told[2] = {-1, -1};
+    int let_go[2] = {-1, -1};
+
+    if (!output_open(run->output, ends)) {
+        refuse(run, strerror(errno));
+        return;
+    }
+    /* this folder tells the next keeper that there may be something to clean */
+    bool ok = (mkdir(run->root, 0700) == 0 || errno == EEXIST) && pipe2(told, O_CLOEXEC) == 0 &&
+              pipe2(let_go, O_CLOEXEC) == 0;
+    const int fds[CHILD_FDS] = {0, ends[0], ends[1], told[1], let_go[0]};
+    for (size_t i = 0; ok && i < FLY_ARRAY_COUNT(ends); i++) {
+        /* programs open /dev/stdout anew, and not every runtime sees to it that they may */
+        ok = fchown(ends[i], run->vm->ids, run->vm->ids) == 0;
+    }
+    run->told.fd = told[0];
+    run->let_go = let_go[1];
+    if (ok) {
+        (void)fcntl(told[0], F_SETFL, O_NONBLOCK);
+        ok = loop_watch(run->loop, &run->told, told[0], EPOLLONESHOT) &&
+             tool(run, RUN_CREATE, arguments, fds);
+    }
+    int error = errno;
+    for (int i = 1; i < CHILD_FDS; i++) {
+        (void)close(fds[i]);
+    }
+    if (!ok) {
+        refuse(run, strerror(error));
+    }
+}
+
+/* --- the network --- */
+
+static void finish(struct run *run);
+
+/* The program begins when flyinit stands and the network does, or never will. */
+static void let_go(struct run *run)
+{
+    if (run->stage == RUN_NETWORK && run->ready.fd < 0) {
+        run->stage = RUN_RUNNING;
+        run->running(run);
+        (void)close(run->let_go);
+        run->let_go = -1;
+    }
+}
+
+static void without_slirp(struct run *run, const char *why)
+{
+    char text[160];
+
+    (void)snprintf(text, sizeof text, "there is no way out of this VM: %s", why);
+    output_say(run->output, text);
+    loop_close(run->loop, &run->ready);
+    let_go(run);
+}
+
+static void on_slirp_ended(struct child *child, int status)
+{
+    struct run *run = FLY_CONTAINER(child, struct run, slirp);
+
+    if (run->stage == RUN_DELETE) {
+        if (run->tool.pid == 0) {
+            finish(run);
+        }
+        return;
+    }
+    without_slirp(run, WIFEXITED(status) && WEXITSTATUS(status) == CHILD_NOT_RUN
+                           ? "slirp4netns is not installed: apt install slirp4netns"
+                           : "slirp4netns has ended");
+}
+
+static void on_slirp_ready(struct loop_watch *watch, uint32_t events)
+{
+    struct run *run = FLY_CONTAINER(watch, struct run, ready);
+
+    (void)events;
+    loop_close(run->loop, watch);
+    let_go(run);
+}
+
+static bool start_slirp(struct run *run)
+{
+    char userns[64];
+    char pid[32];
+    int ready[2] = {-1, -1};
+    int end[2] = {-1, -1};
+    const char *const argv[] = {
+        "slirp4netns",  "--configure", "--mtu=65520", "--disable-host-loopback",
+        "--ready-fd=3", "--exit-fd=4", userns,        pid,
+        "tap0",         NULL};
+
+    (void)snprintf(userns, sizeof userns, "--userns-path=/proc/%d/ns/user", run->first.pid);
+    (void)snprintf(pid, sizeof pid, "%d", run->first.pid);
+    if (pipe2(ready, O_CLOEXEC) != 0 || pipe2(end, O_CLOEXEC) != 0) {
+        return false;
+    }
+    const struct child_way way = {
+        .argv = argv, .fds = {0, 0, 0, ready[1], end[0]}, .many_files = true};
+    bool ok = loop_watch(run->loop, &run->ready, ready[0], EPOLLIN) &&
+              child_start(run->children, &run->slirp, &way);
+    (void)close(ready[1]);
+    (void)close(end[0]);
+    run->slirp_end = end[1];
+    return ok;
+}
+
+static void start(struct run *run)
+{
+    const char *const arguments[] = {"start", run->vm->id, NULL};
+    const int fds[CHILD_FDS] = {0};
+
+    if (!inside_enter(&run->inside, run->first.pid)) {
+        refuse(run, "the VM's network cannot be entered");
+        return;
+    }
+    if (run->vm->out && !start_slirp(run)) {
+        without_slirp(run, strerror(errno));
+    }
+    if (!tool(run, RUN_START, arguments, fds)) {
+        refuse(run, strerror(errno));
+    }
+}
+
+/* --- the end --- */
+
+/* Before the runtime's or the kernel's work on its end is done. */
+static void on_told_closed(struct loop_watch *watch, uint32_t events)
+{
+    struct run *run = FLY_CONTAINER(watch, struct run, told);
+
+    (void)events;
+    run->ending(run);
+}
+
+/* What flyinit told is exact; without it, the runtime's process says as much as it can. */
+static void judge(struct run *run, int status)
+{
+    struct told told = {.kind = TOLD_CODE};
+    char size[FLY_TIME_TEXT_SIZE];
+    bool known = read(run->told.fd, &told, sizeof told) == (ssize_t)sizeof told;
+
+    if (known && told.kind == TOLD_REFUSED) {
+        run->is_refused = true;
+        (void)snprintf(run->words, sizeof run->words, "cannot run %s: %s",
+                       json_string_value(json_array_get(run->vm->command, 0)),
+                       strerror(told.number));
+        return;
+    }
+    if (known && told.kind == TOLD_NO_USER) {
+        run->is_refused = true;
+        (void)snprintf(run->words, sizeof run->words,
+                       "its image has no user '%.100s': name one that it has, or a number below %d",
+                       run->vm->user, VM_IDS);
+        return;
+    }
+    if (!known) {
+        told = WIFSIGNALED(status) ? (struct told){TOLD_SIGNAL, WTERMSIG(status)}
+                                   : (struct told){TOLD_CODE, WEXITSTATUS(status)};
+    }
+    run->end = (struct life_end){.known = true};
+    *(told.kind == TOLD_SIGNAL ? &run->end.signal : &run->end.code) = told.number;
+    if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
+        fly_size_format(run->vm->memory_bytes, size);
+        if (run->end.signal == SIGKILL) {
+            (void)snprintf(run->words, sizeof run->words, STATE_OVER_MEMORY "%s of memory", size);
+        } else { /* a shell or a supervisor outlives what it started */
+            (void)snprintf(run->words, sizeof run->words,
+                           "ended with %d after a part of it was " STATE_OVER_MEMORY "%s of memory",
+                           told.number, size);
+        }
+    } else if (run->end.code != 0 && cgroup_forks_refused(run->cgroup) > 0) {
+        (void)snprintf(run->words, sizeof run->words, "ended with %d: " STATE_OVER_PROCESSES "%u",
+                       run->end.code, run->vm->processes_max);
+    }
+}
+
+static void on_first_ended(struct child *child, int status)
+{
+    struct run *run = FLY_CONTAINER(child, struct run, first);
+
+    if (!run->is_refused) {
+        judge(run, status);
+    }
+    if (run->slirp.pid != 0) {
+        (void)kill(run->slirp.pid, SIGKILL);
+    }
+    if (run->tool.pid == 0) {
+        dispose(run, RUN_DELETE);
+    } else { /* the runtime ends first; crun waits for ever if it came too late */
+        loop_set(run->loop, &run->late, TOOL_ALONE_MS);
+    }
+}
+
+/* Nothing is left: the verdict is told. */
+static void finish(struct run *run)
+{
+    bool refused = run->is_refused;
+
+    sweep(run);
+    output_close(run->output);
+    inside_forget(&run->inside);
+    loop_close(run->loop, &run->ready);
+    loop_close(run->loop, &run->told);
+    if (run->slirp_end >= 0) {
+        (void)close(run->slirp_end);
+    }
+    if (run->let_go >= 0) {
+        (void)close(run->let_go);
+    }
+    run->slirp_end = -1;
+    run->let_go = -1;
+    run->stage = RUN_NONE;
+    if (refused) {
+        run->refused(run, run->words);
+    } else {
+        run->ended(run, run->end, run->words[0] != '\0' ? run->words : NULL);
+    }
+}
+
+static pid_t read_pid(const struct run *run)
+{
+    FILE *file = fopen(run->pid_file, "re");
+    int pid = 0;
+
+    if (file != NULL) {
+        if (fscanf(file, "%d", &pid) != 1) {
+            pid = 0;
+        }
+        (void)fclose(file);
+    }
+    return pid;
+}
+
+/* Whether it was seen already or not. */
+static bool first_has_ended(const struct run *run)
+{
+    siginfo_t info = {.si_pid = 0};
+
+    return run->first.pid == 0 ||
+           waitid(P_PID, (id_t)run->first.pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
+           info.si_pid != 0;
+}
+
+static void on_started(struct run *run, int status)
+{
+    if (status != 0 && !run->is_refused && !first_has_ended(run)) {
+        refuse_as_told(run, "start", status);
+        return;
+    }
+    if (status == 0 && !run->is_refused) {
+        run->stage = RUN_NETWORK;
+        let_go(run);
+    }
+    if (run->first.pid == 0) { /* a short life */
+        dispose(run, RUN_DELETE);
+    }
+}
+
+static void on_tool_ended(struct child *child, int status)
+{
+    struct run *run = FLY_CONTAINER(child, struct run, tool);
+
+    loop_unset(&run->late);
+    switch (run->stage) {
+    case RUN_CLEAN:
+        sweep(run);
+        run->stage = RUN_NONE;
+        run->cleaned(run);
+        return;
+    case RUN_CREATE:
+        if (status != 0 || !child_adopt(run->children, &run->first, read_pid(run))) {
+            output_close(run->output);
+            refuse_as_told(run, "create", status);
+            return;
+        }
+        start(run);
+        return;
+    case RUN_START:
+        on_started(run, status);
+        return;
+    case RUN_DELETE:
+        if (run->slirp.pid == 0) { /* else it ends next */
+            finish(run);
+        }
+        return;
+    case RUN_NONE:
+    case RUN_NETWORK:
+    case RUN_RUNNING:
+        FLY_UNREACHABLE();
+    }
+}
+
+bool run_init(struct run *run)
+{
+    char folder[PATH_MAX];
+
+    if (getcwd(folder, sizeof folder) == NULL) {
+        return false;
+    }
+    /* runtimes go into the bundle before they look at other paths */
+    (void)snprintf(run->root, sizeof run->root, "%s/run", folder);
+    (void)snprintf(run->pid_file, sizeof run->pid_file, "%s/bundle/pid", folder);
+    run->stage = RUN_NONE;
+    run->tool = (struct child){.ended = on_tool_ended};
+    run->late.due = on_late;
+    run->first = (struct child){.ended = on_first_ended};
+    run->slirp = (struct child){.ended = on_slirp_ended};
+    run->ready = (struct loop_watch){.fd = -1, .ready = on_slirp_ready};
+    run->told = (struct loop_watch){.fd = -1, .ready = on_told_closed};
+    run->slirp_end = -1;
+    run->let_go = -1;
+    return inside_init(&run->inside);
+}
+
+void run_clean(struct run *run)
+{
+    if (access(run->root, F_OK) != 0) { /* no runtime was at work here */
+        run->cleaned(run);
+        return;
+    }
+    dispose(run, RUN_CLEAN);
+}
+
+void run_begin(struct run *run)
+{
+    FLY_CHECK(run->stage == RUN_NONE);
+    run->is_refused = false;
+    run->words[0] = '\0';
+    run->end = (struct life_end){.known = false};
+    create(run);
+}
+
+bool run_lives(const struct run *run)
+{
+    struct pollfd told = {.fd = run->told.fd, .events = POLLIN};
+
+    return run->inside.vm >= 0 && poll(&told, 1, 0) == 0;
+}
+
+void run_signal(struct run *run, int number)
+{
+    bool running = run->first.pid != 0 && run->stage == RUN_RUNNING;
+
+    if (running && number != SIGKILL && run->let_go >= 0) {
+        refuse(run, ""); /* the program has not begun, and flyinit may not hear yet */
+    } else if (running || (run->first.pid != 0 && number == SIGKILL)) {
+        (void)kill(run->first.pid, number);
+    } else if (number == SIGKILL && run->stage == RUN_CREATE) {
+        (void)kill(run->tool.pid, number);
+    }
+}

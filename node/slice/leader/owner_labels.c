@@ -1,0 +1,70 @@
+/*
+ * owner_labels - labels as the leader counts them, and machines for VMs that keep away from them.
+ */
+#include <string.h>
+
+#include "node/slice/leader/owner_parts.h"
+
+void owner_labels_lead(struct owner *o)
+{
+    char labels[FLY_LABELS_SIZE];
+
+    if (slice_totals(o->state)->labelled == 0) {
+        return;
+    }
+    for (uint32_t slot = 0; slot < slice_record_slots(o->state); slot++) {
+        slice_vm_labels(o->state, slot, labels);
+        const struct slice_record *r = labels[0] != '\0' ? slice_record_at(o->state, slot) : NULL;
+        if (r != NULL && r->state != VM_DESTROYED) {
+            labels_add(&o->book.labels, r->subject, labels, r->machine);
+        }
+    }
+}
+
+void owner_labels_applied(struct owner *o)
+{
+    const struct slice_effects *e = &o->effects;
+    char labels[FLY_LABELS_SIZE];
+
+    if (!o->leading || slice_totals(o->state)->labelled == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < e->result_count; i++) {
+        const struct slice_result *r = &e->results[i];
+        const enum command_type type = e->types[i];
+        const bool came = command_launches(type);
+        if (r->code != SLICE_OK || (!came && type != COMMAND_DESTROY)) {
+            continue;
+        }
+        slice_vm_labels(o->state, r->record, labels);
+        if (labels[0] != '\0') {
+            (came ? labels_add : labels_drop)(
+                &o->book.labels, slice_record_at(o->state, r->record)->subject, labels, r->machine);
+        }
+    }
+}
+
+/* O(machines): no order of them knows their labels. An allocation leaves the host free for programs
+ * where it can. */
+uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
+{
+    const uint32_t host = slice_machine_find(o->state, o->host);
+    const bool least = c->packing == PACKING_BINPACK;
+    uint32_t best = SLICE_NONE;
+    uint32_t best_free = 0;
+
+    for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
+        if ((slot != host && workload_given(&c->workload)) ||
+            !book_fits(&o->book, o->state, slot, c->region, c->cores, c->memory_bytes) ||
+            labels_on(&o->book.labels, c->subject, c->not_with, slot)) {
+            continue;
+        }
+        uint32_t free = book_cores_free(&o->book, o->state, slot);
+        bool better = least ? free < best_free : free > best_free;
+        if (best == SLICE_NONE || best == host || (slot != host && better)) {
+            best = slot;
+            best_free = free;
+        }
+    }
+    return best;
+}

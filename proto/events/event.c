@@ -1,0 +1,281 @@
+#include "proto/events/event.h"
+
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "proto/events/event_parts.h"
+#include "proto/events/mp.h"
+
+enum {
+    FIELD_SEQ = 1,
+    FIELD_TYPE = 2,
+    FIELD_TIME = 3,
+    FIELD_VM = 4,
+    FIELD_NAME = 5,
+    FIELD_MACHINE = 6,
+    FIELD_REGION = 7,
+    FIELD_CORES = 8,
+    FIELD_MEMORY = 9,
+    FIELD_STATE = 10,
+    FIELD_CORES_FREE = 11,
+    FIELD_MEMORY_FREE = 12,
+    FIELD_PORT = 13,
+    FIELD_EXIT_CODE = 14,
+    FIELD_SIGNAL = 15,
+    FIELD_REASON = 16,
+    FIELD_RESTARTS = 17,
+    FIELD_HEALTHY = 18,
+    FIELD_TURN = 19,
+    FIELD_WANT = 20,
+    FIELD_BY = 21,
+};
+
+/* --- writing: msgpack-c into the caller's bytes --- */
+
+static int pack_into(void *context, const char *data, size_t size)
+{
+    struct fly_writer *w = context;
+
+    fly_put_bytes(w, data, size);
+    return w->failed ? -1 : 0;
+}
+
+void event_pack_head(msgpack_packer *packer, struct fly_writer *w, size_t pairs)
+{
+    msgpack_packer_init(packer, w, pack_into);
+    (void)msgpack_pack_map(packer, pairs);
+}
+
+void event_pack_pair(msgpack_packer *packer, unsigned key, uint64_t value)
+{
+    (void)msgpack_pack_unsigned_int(packer, key);
+    (void)msgpack_pack_uint64(packer, value);
+}
+
+/* What is 0 or "" is left out of a map. */
+struct number_field {
+    unsigned key;
+    uint64_t value;
+};
+
+struct text_field {
+    unsigned key;
+    const char *text;
+    size_t max;
+};
+
+static size_t count_texts(const struct text_field *texts, size_t count)
+{
+    size_t pairs = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t size = strnlen(texts[i].text, texts[i].max);
+        FLY_CHECK(size < texts[i].max && mp_text_ok(texts[i].text, size));
+        pairs += size != 0;
+    }
+    return pairs;
+}
+
+static size_t count_numbers(const struct number_field *numbers, size_t count)
+{
+    size_t pairs = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        pairs += numbers[i].value != 0;
+    }
+    return pairs;
+}
+
+static void pack_texts(msgpack_packer *packer, const struct text_field *texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t size = strlen(texts[i].text);
+        if (size != 0) {
+            (void)msgpack_pack_unsigned_int(packer, texts[i].key);
+            (void)msgpack_pack_str(packer, size);
+            (void)msgpack_pack_str_body(packer, texts[i].text, size);
+        }
+    }
+}
+
+static void pack_numbers(msgpack_packer *packer, const struct number_field *numbers, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (numbers[i].value != 0) {
+            event_pack_pair(packer, numbers[i].key, numbers[i].value);
+        }
+    }
+}
+
+/* Flattened: the compiler then sees through the packer's callback. */
+__attribute__((flatten)) size_t event_encode(const struct event *event,
+                                             uint8_t out[static EVENT_BODY_BYTES_MAX])
+{
+    const struct number_field numbers[] = {
+        {FIELD_CORES, event->cores},
+        {FIELD_MEMORY, event->memory_bytes},
+        {FIELD_STATE, event->state},
+        {FIELD_CORES_FREE, event->machine_cores_free},
+        {FIELD_MEMORY_FREE, event->machine_memory_free_bytes},
+        {FIELD_PORT, event->seen.port},
+        {FIELD_EXIT_CODE, event->seen.exit_code},
+        {FIELD_SIGNAL, event->seen.signal},
+        {FIELD_REASON, event->seen.reason},
+        {FIELD_RESTARTS, event->seen.restarts},
+        {FIELD_HEALTHY, event->seen.healthy},
+        {FIELD_TURN, event->turn},
+        {FIELD_WANT, event->want},
+    };
+    const struct text_field texts[] = {
+        {FIELD_NAME, event->name, sizeof event->name},
+        {FIELD_MACHINE, event->machine, sizeof event->machine},
+        {FIELD_REGION, event->region, sizeof event->region},
+    };
+    const struct text_field by = {FIELD_BY, event->by, sizeof event->by};
+    struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
+    msgpack_packer packer;
+
+    FLY_CHECK(event->seq != 0 && event->type != 0);
+    event_pack_head(&packer, &w,
+                    2 + (size_t)(event->time_ms != 0) + (size_t)(event->vm != 0) +
+                        count_texts(texts, FLY_ARRAY_COUNT(texts)) +
+                        count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1));
+    event_pack_pair(&packer, FIELD_SEQ, event->seq);
+    event_pack_pair(&packer, FIELD_TYPE, event->type);
+    if (event->time_ms != 0) {
+        (void)msgpack_pack_unsigned_int(&packer, FIELD_TIME);
+        (void)msgpack_pack_int64(&packer, event->time_ms);
+    }
+    if (event->vm != 0) {
+        event_pack_pair(&packer, FIELD_VM, event->vm);
+    }
+    pack_texts(&packer, texts, FLY_ARRAY_COUNT(texts));
+    pack_numbers(&packer, numbers, FLY_ARRAY_COUNT(numbers));
+    pack_texts(&packer, &by, 1);
+    FLY_CHECK(!w.failed);
+    return w.size;
+}
+
+/* --- reading --- */
+
+unsigned event_get_key(struct fly_reader *r, int64_t *last)
+{
+    uint64_t key = mp_get_uint_max(r, UINT32_MAX);
+
+    r->failed = r->failed || (int64_t)key <= *last;
+    *last = (int64_t)key;
+    return (unsigned)key;
+}
+
+static void get_seen(struct fly_reader *r, unsigned key, struct vm_seen *seen)
+{
+    switch (key) {
+    case FIELD_PORT:
+        seen->port = (uint16_t)mp_get_uint_max(r, UINT16_MAX);
+        break;
+    case FIELD_EXIT_CODE:
+        seen->exit_code = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_SIGNAL:
+        seen->signal = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_REASON:
+        seen->reason = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_RESTARTS:
+        seen->restarts = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_HEALTHY:
+        seen->healthy = mp_get_uint_max(r, 1) == 1;
+        break;
+    default:
+        mp_skip(r);
+    }
+}
+
+static void get_field(struct fly_reader *r, unsigned key, struct event *event)
+{
+    switch (key) {
+    case FIELD_SEQ:
+        event->seq = mp_get_uint(r);
+        break;
+    case FIELD_TYPE:
+        event->type = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_TIME:
+        event->time_ms = mp_get_int(r);
+        break;
+    case FIELD_VM:
+        event->vm = mp_get_uint(r);
+        break;
+    case FIELD_NAME:
+        mp_get_text(r, event->name, sizeof event->name);
+        break;
+    case FIELD_MACHINE:
+        mp_get_text(r, event->machine, sizeof event->machine);
+        break;
+    case FIELD_REGION:
+        mp_get_text(r, event->region, sizeof event->region);
+        break;
+    case FIELD_CORES:
+        event->cores = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_MEMORY:
+        event->memory_bytes = mp_get_uint(r);
+        break;
+    case FIELD_STATE:
+        event->state = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_CORES_FREE:
+        event->machine_cores_free = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_MEMORY_FREE:
+        event->machine_memory_free_bytes = mp_get_uint(r);
+        break;
+    case FIELD_TURN:
+        event->turn = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_WANT:
+        event->want = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_BY:
+        mp_get_text(r, event->by, sizeof event->by);
+        break;
+    default:
+        get_seen(r, key, &event->seen);
+    }
+}
+
+void event_get_body(struct fly_reader *r, uint32_t slice, uint64_t incarnation, struct event *out)
+{
+    struct event event = {.slice = slice, .incarnation = incarnation};
+    size_t pairs = mp_get_map(r);
+    int64_t last = -1;
+
+    for (size_t i = 0; i < pairs && !r->failed; i++) {
+        unsigned key = event_get_key(r, &last);
+        if (!r->failed) {
+            get_field(r, key, &event);
+        }
+    }
+    r->failed = r->failed || event.seq == 0 || event.type == 0;
+    if (!r->failed) {
+        *out = event;
+    }
+}
+
+enum fly_status event_decode(const void *data, size_t size, uint32_t slice, uint64_t incarnation,
+                             struct event *out, struct fly_error *error)
+{
+    struct fly_reader r = fly_reader_over(data, size);
+    struct event event;
+
+    FLY_CHECK(slice <= FLY_TAG_MAX);
+    event_get_body(&r, slice, incarnation, &event);
+    if (!fly_reader_done(&r)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "event: malformed near byte %zu of %zu",
+                             r.offset, size);
+    }
+    *out = event;
+    return FLY_OK;
+}

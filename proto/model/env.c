@@ -1,0 +1,160 @@
+#include "proto/model/env.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "proto/wire/validate.h"
+
+static const ProtobufCMessageDescriptor *const type = &fly__v1__workload__descriptor;
+
+_Static_assert(ENV_SEAL_SIZE == crypto_box_SEALBYTES, "a box");
+_Static_assert(ENV_KEY_SIZE == crypto_box_PUBLICKEYBYTES, "an agent's key");
+
+enum fly_status env_check_name(const char *name, struct fly_error *error)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789";
+
+    if (name[0] == '\0' || name[strspn(name, letters)] != '\0' ||
+        (name[0] >= '0' && name[0] <= '9')) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "variable '%.64s': a name has letters, digits and _, and no digit "
+                             "first",
+                             name);
+    }
+    if (strcmp(name, "PORT") == 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "variable PORT is Flylight's own: say the port with --port");
+    }
+    if (strncmp(name, "FLY_", 4) == 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "variable %.64s: names that begin with FLY_ are Flylight's own", name);
+    }
+    return FLY_OK;
+}
+
+/* By name, so that their order makes no other launch. */
+static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
+{
+    for (size_t i = 0; i < w->n_env; i++) {
+        Fly__V1__Variable *one = w->env[i];
+        size_t at = i;
+        int order = 1;
+        if (one->base.n_unknown_fields != 0) {
+            return fly_error_set(error, FLY_UNIMPLEMENTED,
+                                 "variable '%.64s' has something that this version does not know: "
+                                 "upgrade this node",
+                                 one->name);
+        }
+        if (env_check_name(one->name, error) != FLY_OK) {
+            return error->status;
+        }
+        while (at > 0 && (order = strcmp(w->env[at - 1]->name, one->name)) > 0) {
+            w->env[at] = w->env[at - 1];
+            at--;
+        }
+        w->env[at] = one;
+        if (at > 0 && order == 0) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "variable '%.64s' stands twice: leave one out", one->name);
+        }
+    }
+    return FLY_OK;
+}
+
+/* NULL: `error` says why. */
+static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *arena,
+                                 struct fly_error *error)
+{
+    fly_arena_reset(arena);
+    enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
+    if (status == FLY_RESOURCE_EXHAUSTED) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
+                            "there are too many words or variables: put them into a file");
+    }
+    if (status != FLY_OK) {
+        return NULL;
+    }
+    Fly__V1__Workload *w = (Fly__V1__Workload *)(void *)validate_unpack(type, packed, arena);
+    if (w->n_env > WORKLOAD_VARIABLES_MAX) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
+                            "there are %zu variables, and may be %d: put some into a file",
+                            w->n_env, WORKLOAD_VARIABLES_MAX);
+        return NULL;
+    }
+    return sort(w, error) == FLY_OK ? w : NULL;
+}
+
+static struct fly_bytes pack(const Fly__V1__Workload *w, struct fly_arena *arena)
+{
+    size_t size = fly__v1__workload__get_packed_size(w);
+    uint8_t *out = fly_arena_alloc(arena, size);
+
+    return (struct fly_bytes){out, out != NULL ? fly__v1__workload__pack(w, out) : 0};
+}
+
+static void commit(const struct env_launch *launch, struct fly_bytes env,
+                   uint8_t out[static ENV_KEY_SIZE])
+{
+    crypto_generichash_state state;
+
+    (void)crypto_generichash_init(&state, launch->cluster_key, ENV_KEY_SIZE, ENV_KEY_SIZE);
+    (void)crypto_generichash_update(&state, (const uint8_t *)launch->subject,
+                                    strlen(launch->subject) + 1);
+    (void)crypto_generichash_update(&state, launch->key.data, launch->key.size);
+    (void)crypto_generichash_update(&state, env.data, env.size);
+    (void)crypto_generichash_final(&state, out, ENV_KEY_SIZE);
+    sodium_memzero(&state, sizeof state);
+}
+
+enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *launch,
+                             struct fly_arena *arena, struct fly_bytes *workload,
+                             struct fly_bytes *env, struct fly_error *error)
+{
+    Fly__V1__Workload alone;
+    uint8_t commitment[ENV_KEY_SIZE];
+
+    *workload = packed;
+    *env = (struct fly_bytes){.size = 0};
+    if (packed.size > ENV_LAUNCH_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "command and variables have %zu bytes, and may have %d: put some of "
+                             "them into files",
+                             packed.size, ENV_LAUNCH_MAX);
+    }
+    Fly__V1__Workload *w = unpack(packed, arena, error);
+    if (w == NULL) {
+        return error->status;
+    }
+    const bool owned = w->n_volumes > 0 || w->release != NULL;
+    if (w->n_env == 0 && w->env_commitment.len == 0 && !owned) {
+        return FLY_OK;
+    }
+    if (owned) {
+        w->owner = (char *)(uintptr_t)launch->subject;
+    }
+    fly__v1__workload__init(&alone);
+    alone.env = w->env;
+    alone.n_env = w->n_env;
+    *env = pack(&alone, arena);
+    if (env->size > ENV_BYTES_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the variables have %zu bytes, and may have %d: put some of them into "
+                             "files",
+                             env->size, ENV_BYTES_MAX);
+    }
+    commit(launch, *env, commitment);
+    w->env_commitment = (ProtobufCBinaryData){w->n_env > 0 ? sizeof commitment : 0, commitment};
+    w->n_env = 0;
+    *workload = pack(w, arena);
+    return workload->size > 0 && env->data != NULL
+               ? FLY_OK
+               : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                               "there are too many words: put them into a script");
+}
+
+enum fly_status env_read(struct fly_bytes env, struct fly_arena *arena,
+                         const Fly__V1__Workload **out, struct fly_error *error)
+{
+    *out = unpack(env, arena, error);
+    return *out != NULL ? FLY_OK : error->status;
+}

@@ -1,0 +1,64 @@
+#include "proto/model/host_facts.h"
+
+#include <string.h>
+
+#include "proto/base/bytes.h"
+
+enum { LOAD_MAX = 1000000 };
+
+void host_facts_fill(struct host_message *message, const struct host_facts *facts)
+{
+    message->pb = (Fly__V1__Host)FLY__V1__HOST__INIT;
+    message->pb.arch = (char *)facts->arch;
+    message->pb.model = (char *)facts->model;
+    message->pb.cores = facts->cores;
+    message->pb.load = facts->load;
+    message->pb.memory_bytes = facts->memory_bytes;
+    message->pb.memory_free_bytes = facts->memory_free_bytes;
+    message->pb.uptime_s = facts->uptime_s;
+    for (uint32_t i = 0; i < facts->runtime_count; i++) {
+        message->runtimes[i] = (Fly__V1__HostRuntime)FLY__V1__HOST_RUNTIME__INIT;
+        message->runtimes[i].name = (char *)facts->runtimes[i].name;
+        message->runtimes[i].version = (char *)facts->runtimes[i].version;
+        message->pointers[i] = &message->runtimes[i];
+    }
+    message->pb.n_runtimes = facts->runtime_count;
+    message->pb.runtimes = message->pointers;
+}
+
+void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
+{
+    *out = (struct host_facts){.cores = pb->cores,
+                               .load = pb->load >= 0 && pb->load <= LOAD_MAX ? pb->load : 0,
+                               .memory_bytes = pb->memory_bytes,
+                               .memory_free_bytes = pb->memory_free_bytes,
+                               .uptime_s = pb->uptime_s};
+    (void)fly_copy_string(out->arch, sizeof out->arch, pb->arch);
+    (void)fly_copy_string(out->model, sizeof out->model, pb->model);
+    for (size_t i = 0; i < pb->n_runtimes && i < HOST_RUNTIMES_MAX; i++) {
+        struct host_runtime *to = &out->runtimes[out->runtime_count++];
+        (void)fly_copy_string(to->name, sizeof to->name, pb->runtimes[i]->name);
+        (void)fly_copy_string(to->version, sizeof to->version, pb->runtimes[i]->version);
+    }
+}
+
+const char *host_facts_runtime(const struct host_facts *facts, const char *name)
+{
+    for (uint32_t i = 0; i < facts->runtime_count; i++) {
+        if (strcmp(facts->runtimes[i].name, name) == 0) {
+            return facts->runtimes[i].version;
+        }
+    }
+    return NULL;
+}
+
+const struct host_facts *host_facts_find(const struct host_facts *all, uint32_t count,
+                                         uint32_t slice, const char *machine)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (all[i].slice == slice && strcmp(all[i].machine, machine) == 0) {
+            return &all[i];
+        }
+    }
+    return NULL;
+}

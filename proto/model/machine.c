@@ -1,0 +1,13 @@
+#include "proto/model/machine.h"
+
+const char *machine_state(bool reachable, bool cordoned, uint32_t cores_free,
+                          uint64_t memory_free_bytes)
+{
+    if (!reachable) {
+        return "unreachable";
+    }
+    if (cordoned) {
+        return "cordoned";
+    }
+    return cores_free == 0 || memory_free_bytes == 0 ? "full" : "free";
+}

@@ -1,0 +1,260 @@
+/*
+ * placement - the calls between an edge and the owner of a slice, and their answers, as plain C.
+ *
+ * DESIGN 4 in types: Open, Commit, Hold, Bind, Close, Done and what may be answered. node/slice
+ * decides them, node/edge drives them, neither knows the other's insides. Pure.
+ */
+#ifndef FLY_WIRE_PLACEMENT_H
+#define FLY_WIRE_PLACEMENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/status.h"
+#include "proto/model/key.h"
+
+enum {
+    FLY_NAME_SIZE = 64,    /* with the NUL, as EVENT_NAME_SIZE */
+    FLY_REGION_SIZE = 16,  /* with the NUL */
+    FLY_SUBJECT_SIZE = 64, /* with the NUL */
+    FLY_ARCH_SIZE = 16,    /* with the NUL */
+    FLY_LABELS_SIZE = 64,  /* with the NUL; commas between them */
+    FLY_NAMED_MAX = 78,    /* a VM's name and labels together */
+};
+
+/* A reservation at one leader: never reused. `slice` 0 means none. */
+struct hold_id {
+    uint32_t slice; /* tag */
+    uint64_t term;
+    uint64_t boot; /* random per start of the owner */
+    uint64_t counter;
+};
+
+bool hold_equal(const struct hold_id *a, const struct hold_id *b);
+
+/* Values equal fly.v1.VmState. An allocation is STARTED until it is DESTROYED. */
+enum vm_state {
+    VM_CREATING = 1,
+    VM_STARTED = 2, /* runs, and was healthy once if somebody asks for its health */
+    VM_STOPPING = 3,
+    VM_STOPPED = 4, /* ended as wanted, or by itself and well */
+    VM_DESTROYED = 6,
+    VM_FAILED = 7, /* ended otherwise, and is not started again */
+};
+
+/* What is wanted of a VM that runs a workload; 0 for an allocation. Values equal fly.v1.VmWant. */
+enum vm_want {
+    VM_WANT_RUN = 1,
+    VM_WANT_STOP = 2,
+    VM_WANT_RESTART = 3, /* only asked for: it becomes RUN, even where that was wanted already */
+};
+
+/* What an agent saw of a VM in its present turn. */
+struct vm_seen {
+    uint32_t restarts;
+    uint16_t port;     /* on its host; 0: none */
+    uint8_t exit_code; /* of its last end */
+    uint8_t signal;    /* that ended it; 0: none */
+    uint8_t reason;    /* fly.v1.VmReason */
+    bool healthy;
+};
+
+bool vm_seen_equal(const struct vm_seen *a, const struct vm_seen *b);
+/* As the log has it, and an agent's messages. */
+void vm_seen_put(struct fly_writer *w, const struct vm_seen *seen);
+void vm_seen_get(struct fly_reader *r, struct vm_seen *out);
+/* Whether an agent may see `state` of a VM of which `want` (RUN or STOP) is wanted. */
+bool vm_state_follows(enum vm_want want, enum vm_state state);
+
+/* A VM as an owner tells it. */
+struct vm {
+    uint64_t id; /* vmid.h */
+    uint64_t number;
+    char name[FLY_NAME_SIZE];
+    char region[FLY_REGION_SIZE];
+    char machine[FLY_NAME_SIZE];
+    char subject[FLY_SUBJECT_SIZE];
+    char labels[FLY_LABELS_SIZE]; /* "db,prod" */
+    uint32_t cores;
+    uint64_t memory_bytes;
+    enum vm_state state;
+    struct fly_workload workload; /* zero: an allocation, and so are the next three */
+    enum vm_want want;
+    uint32_t turn; /* grows with each want; what was seen belongs to one turn */
+    struct vm_seen seen;
+    uint64_t seq;    /* event of its last change */
+    int64_t ends_ms; /* wall, as the last entry had it: when its time is up; 0: never */
+    struct fly_key key;
+    int64_t created_ms; /* wall */
+    int64_t destroyed_ms;
+};
+
+/* A key at home here whose VM is elsewhere, or may be. */
+struct key_away {
+    struct fly_key key;
+    char subject[FLY_SUBJECT_SIZE];
+    struct hold_id hold;
+    uint64_t vm;      /* what the hold became; 0: bound, not known here */
+    int64_t since_ms; /* slice time of the bind */
+};
+
+/* Why a host with room does not take a workload. The later ones are nearer to taking it. */
+enum host_lack_kind {
+    HOST_LACKS_NOTHING,
+    HOST_LACKS_ARCH, /* it is of another architecture */
+    HOST_LACKS_PROGRAM,
+    HOST_LACKS_MEMORY, /* it is the machine's, but other programs use it */
+    HOST_LACKS_VOLUME, /* another VM has it */
+};
+
+struct host_lack {
+    enum host_lack_kind kind;
+    char machine[FLY_NAME_SIZE];
+    char what[FLY_NAME_SIZE]; /* PROGRAM: that it lacks; ARCH: that it has; VOLUME: the VM */
+    uint64_t memory_bytes;    /* MEMORY: of the machine */
+    uint64_t memory_free_bytes;
+    bool others; /* further hosts lack something too */
+};
+
+/* Which of the machines with room a VM gets. Values equal fly.v1.Packing. */
+enum vm_packing {
+    PACKING_NONE = 0, /* one with the most free cores, of any slice with room */
+    PACKING_SPREAD,   /* the same, of the slice that has the most */
+    PACKING_BINPACK,  /* one with the least free cores */
+};
+
+/* Whether words make labels: of letters, digits and ._=/:-, each once, commas between them. */
+bool labels_ok(const char *text);
+
+enum owner_machine_change {
+    OWNER_MACHINE_ADD = 1,
+    OWNER_MACHINE_RESIZE, /* refused below what is committed */
+    OWNER_MACHINE_REMOVE, /* refused with VMs */
+    /* Gets no new VM; what was promised of it goes on. Right behind its ADD: never had one. */
+    OWNER_MACHINE_CORDON,
+    OWNER_MACHINE_UNCORDON,
+};
+
+enum owner_call_kind {
+    OWNER_OPEN = 1, /* at home: host it (with `commit`: and commit at once), or say who does */
+    OWNER_COMMIT,   /* hold -> VM */
+    OWNER_HOLD,     /* not at home: reserve */
+    OWNER_BIND,     /* at home: the key belongs to `hold` elsewhere from now on */
+    OWNER_CLOSE,    /* end a hold for ever, or tell the VM that it became */
+    OWNER_DONE,     /* at home: the bound hold became `vm` */
+    OWNER_CANCEL,   /* at home: nothing will ever come of this key */
+    OWNER_DESTROY,
+    OWNER_RELEASE, /* at home: the VM elsewhere is gone */
+    /* The slice's own node only: */
+    OWNER_MACHINE, /* inventory, see `machine_change` */
+    OWNER_LOSS,    /* what others saw of this log and is not here is given up; ends a quarantine */
+    /* Of VMs with a workload. The answer tells the VM; `replayed`: this call changed nothing. */
+    OWNER_WANT,    /* start, stop, restart */
+    OWNER_OBSERVE, /* the agent saw it change */
+};
+
+/* The `cores` of an OPEN that asks what the key has become, and wants nothing new here: no slice
+ * has so many. The answer tells no room. */
+#define PLACEMENT_KEY_ONLY UINT32_MAX
+/* That of a HOLD that brings a host a description to keep, and wants no VM. The answer ELSEWHERE
+ * tells what the host lacks of it, if it does. */
+#define PLACEMENT_NO_VM (UINT32_MAX - 1)
+
+struct owner_call {
+    enum owner_call_kind kind;
+    uint64_t ticket; /* comes back in the answer; the caller's own */
+    struct fly_key key;
+    char subject[FLY_SUBJECT_SIZE];
+    struct fly_digest digest;
+    bool commit;         /* OPEN */
+    uint32_t count;      /* OPEN with `commit`, of an allocation: so many VMs, or the first of them
+                          * for which there is room. 0: one */
+    struct hold_id hold; /* COMMIT BIND CLOSE DONE */
+    struct hold_id
+        replaces; /* OPEN BIND CANCEL: bound hold that Close proved dead; slice 0: none */
+    uint64_t vm;  /* DONE DESTROY RELEASE WANT OBSERVE */
+    char region[FLY_REGION_SIZE]; /* OPEN HOLD; MACHINE add */
+    uint32_t cores;               /* OPEN HOLD; MACHINE */
+    uint64_t memory_bytes;
+    char name[FLY_NAME_SIZE];       /* OPEN HOLD: VM's, may be empty; MACHINE: the machine's */
+    char arch[FLY_ARCH_SIZE];       /* OPEN HOLD: of the host, for a workload; "": any */
+    uint32_t ttl_s;                 /* OPEN HOLD: an allocation's time; 0: none */
+    char labels[FLY_LABELS_SIZE];   /* OPEN HOLD: VM's */
+    char not_with[FLY_LABELS_SIZE]; /* OPEN HOLD: on no machine with a VM of these labels */
+    enum vm_packing packing;        /* OPEN HOLD */
+    struct fly_workload workload;   /* OPEN HOLD: only the host takes it; zero: an allocation */
+    struct fly_bytes description;   /* its packed bytes, borrowed: for the host's agent */
+    struct fly_bytes env;           /* its variables, sealed (env.h), borrowed likewise */
+    bool succeeds; /* OPEN HOLD COMMIT: without a user or a description; the host runs the release
+                    * that the labels name (failover.h) */
+    bool folder_missing;         /* the host lacks its folder: nothing new is made there */
+    bool disk_short;             /* … or free disk */
+    struct host_lack lack;       /* … or that */
+    enum fly_status host_status; /* other than OK: the host cannot take it now, as … */
+    const char *host_text;       /* … this says: static */
+    enum owner_machine_change machine_change; /* MACHINE */
+    uint64_t incarnation;                     /* LOSS: standing_loss() */
+    uint64_t seq;        /* LOSS; OBSERVE: the VM's, as the agent knew it: a later one stays */
+    enum vm_want want;   /* WANT */
+    uint32_t turn;       /* OBSERVE: in which it was seen; WANT: that the caller knew, 0: any */
+    enum vm_state state; /* OBSERVE */
+    struct vm_seen seen; /* OBSERVE */
+};
+
+enum owner_code {
+    OWNER_VM = 1, /* the key's VM (or the destroyed one), in `vm`; `replayed` when it was there */
+    OWNER_HELD,   /* in `hold` until it is committed, closed or expires */
+    OWNER_ELSEWHERE, /* OPEN, HOLD: no room here; `room` says how much there is */
+    OWNER_BOUND,     /* key is bound to `hold`; answers BIND with success when it is the caller's */
+    OWNER_VM_ELSEWHERE, /* key became VM `vm_id` in another slice */
+    OWNER_DEAD,         /* COMMIT, CLOSE: no VM came of this hold and none ever will */
+    OWNER_CANCELLED,    /* key is cancelled for good */
+    OWNER_DONE_OK,      /* DONE, RELEASE, MACHINE, LOSS: recorded */
+    OWNER_BUSY,         /* another try with this key is under way: ask again */
+    OWNER_KEY_REUSED,
+    OWNER_KEY_EXPIRED, /* too old; COMMIT, CLOSE: what came of the hold is forgotten, not dead */
+    OWNER_KEY_INVALID, /* minted in the future, or not at home here */
+    OWNER_NOT_FOUND,   /* DESTROY: no such VM; MACHINE: no such machine */
+    OWNER_REFUSED,     /* not done and never will be by this call: `status` and `text` say why */
+    OWNER_UNKNOWN,     /* proposed, outcome not known: ask again with the same key */
+};
+
+/* What a region of this slice could take, for refusals and tags. Cordoned machines are counted and
+ * count for nothing else: where all of them are, the reason is the cordon. */
+struct owner_room {
+    uint32_t machines;  /* of the region */
+    uint32_t cordoned;  /* of these */
+    uint32_t cores_max; /* of its largest machine */
+    uint64_t memory_max_bytes;
+    uint32_t cores_free_max; /* on one machine, now */
+    uint64_t memory_free_max_bytes;
+    bool fits_empty; /* some machine could hold the spec if it were empty */
+    /* The slice whose host has room now, but not the workload's folder; 0: none. */
+    uint32_t folder_missing;
+    bool disk_short;       /* a host has room now, but too little free disk */
+    bool apart;            /* a machine has room now, but a VM that it is not to stand beside */
+    struct host_lack lack; /* of a host that has room now */
+};
+
+/* The union of two rooms: the larger of each, as one answer tells of several owners. */
+void room_widen(struct owner_room *room, const struct owner_room *seen);
+
+struct owner_answer {
+    uint64_t ticket;
+    enum owner_call_kind kind;
+    enum owner_code code;
+    bool logged; /* an entry of the log led to it, which was applied just now */
+    bool replayed;
+    uint64_t vm_id;
+    struct vm vm;            /* OWNER_VM */
+    uint32_t more;           /* … and so many behind it, of the keys that follow (key_next) */
+    const struct vm *others; /* these, until the next answer is taken */
+    struct hold_id hold;     /* OWNER_HELD OWNER_BOUND OWNER_VM_ELSEWHERE */
+    uint32_t generation;     /* OWNER_BOUND */
+    struct owner_room room;  /* OWNER_ELSEWHERE */
+    enum fly_status status;  /* OWNER_REFUSED */
+    const char *text;        /* OWNER_REFUSED: static */
+};
+
+#endif

@@ -1,0 +1,371 @@
+#include "proto/model/workload.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "proto/base/id.h"
+#include "proto/model/placement.h"
+#include "proto/wire/validate.h"
+
+#define DISK_DEFAULT UINT64_C(1000000000)
+
+enum { USELESS_PORT = 8080 };
+
+const char *workload_health(const Fly__V1__Workload *w)
+{
+    return w->health[0] != '\0' ? w->health : w->port != 0 ? "tcp" : "none";
+}
+
+bool workload_is_site(const Fly__V1__Workload *w)
+{
+    return w->n_command == 0 && w->folder.len != 0 && w->image == NULL;
+}
+
+uint64_t workload_disk(const Fly__V1__Workload *w)
+{
+    bool writes = w->n_command != 0; /* our own programs do not */
+
+    return w->disk_bytes != 0 ? w->disk_bytes : writes ? DISK_DEFAULT : WORKLOAD_DISK_MIN;
+}
+
+uint64_t workload_volume(const Fly__V1__Volume *volume)
+{
+    return volume->size_bytes != 0 ? volume->size_bytes : DISK_DEFAULT;
+}
+
+void workload_make_useless(Fly__V1__Workload *w)
+{
+    w->useless = 1;
+    w->port = USELESS_PORT;
+    w->remove = 1;
+}
+
+bool workload_is_demo(const Fly__V1__Workload *w)
+{
+    return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
+           w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
+           w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0;
+}
+
+static bool health_ok(const char *health)
+{
+    size_t size = strlen(health);
+
+    if (health[0] != '/') {
+        return size == 0 || strcmp(health, "none") == 0 || strcmp(health, "tcp") == 0 ||
+               strcmp(health, "any") == 0;
+    }
+    for (size_t i = 0; i < size; i++) {
+        if (health[i] <= ' ' || health[i] > '~') {
+            return false;
+        }
+    }
+    return size <= WORKLOAD_HEALTH_MAX;
+}
+
+static enum fly_status check_command(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->useless != 0 && w->n_command != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a useless machine has its own program: leave the command out");
+    }
+    if (w->useless != 0 && (w->image != NULL || w->n_volumes != 0 || w->n_links != 0)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a useless machine has no image, volumes or links: leave them out");
+    }
+    if (w->useless != 0 && w->folder.len != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a useless machine has its own folder: leave yours out");
+    }
+    if (workload_is_site(w) && w->port == 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a folder without a command is a web site, and needs a port");
+    }
+    if (w->useless == 0 && !workload_is_site(w) &&
+        (w->n_command == 0 || w->command[0][0] == '\0')) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "there is no command: name the program that runs in the VM");
+    }
+    if (w->n_command > WORKLOAD_WORDS_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the command has %zu words, and may have %d: put it into a script",
+                             w->n_command, WORKLOAD_WORDS_MAX);
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_env(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->n_env > WORKLOAD_VARIABLES_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "there are %zu variables, and may be %d: put them into a file",
+                             w->n_env, WORKLOAD_VARIABLES_MAX);
+    }
+    for (size_t i = 0; i < w->n_env; i++) {
+        const char *name = w->env[i]->name;
+        if (name[0] == '\0' || strchr(name, '=') != NULL) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "variable '%.64s': a name must have a letter and no '='", name);
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(w->env[k]->name, name) == 0) {
+                return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                     "variable '%.64s' stands twice: leave one out", name);
+            }
+        }
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->port > UINT16_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "port %u: it must be 1 to 65535, or 0",
+                             w->port);
+    }
+    if (!health_ok(w->health)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "health '%.64s': it must be none, tcp, any, or a path such as /health",
+                             w->health);
+    }
+    if (w->port == 0 && strcmp(workload_health(w), "none") != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "health '%.64s' needs a port: say where the program listens",
+                             w->health);
+    }
+    if (w->ttl_s > WORKLOAD_TTL_MAX_S) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a VM's time to live may be %d days: leave it out for longer",
+                             WORKLOAD_TTL_MAX_S / 86400);
+    }
+    if (w->disk_bytes != 0 &&
+        (w->disk_bytes < WORKLOAD_DISK_MIN || w->disk_bytes > WORKLOAD_DISK_MAX)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a VM's disk may have 10 MB to 10 TB: leave it out for 1 GB");
+    }
+    if (w->folder.len != 0 && w->folder.len != FLY_WORKLOAD_SIZE) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the folder's digest has %zu bytes, and must have %d", w->folder.len,
+                             FLY_WORKLOAD_SIZE);
+    }
+    if (w->env_commitment.len != 0 && w->env_commitment.len != FLY_WORKLOAD_SIZE) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the variables' commitment has %zu bytes, and must have %d",
+                             w->env_commitment.len, FLY_WORKLOAD_SIZE);
+    }
+    return FLY_OK;
+}
+
+/* A place in a VM: absolute, without parts that lead elsewhere, and printable. */
+static bool path_ok(const char *path)
+{
+    size_t size = strlen(path);
+
+    for (size_t i = 0; i < size; i++) {
+        if ((unsigned char)path[i] < ' ' || path[i] == 0x7f) {
+            return false;
+        }
+    }
+    return path[0] == '/' && size <= WORKLOAD_PATH_MAX && strstr(path, "//") == NULL &&
+           strstr(path, "/./") == NULL && strstr(path, "/../") == NULL &&
+           (size < 2 || strcmp(path + size - 2, "/.") != 0) &&
+           (size < 3 || strcmp(path + size - 3, "/..") != 0);
+}
+
+static enum fly_status check_image(const Fly__V1__Image *image, struct fly_error *error)
+{
+    if (image->n_layers == 0 || image->n_layers > WORKLOAD_LAYERS_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the image has %zu layers, and must have 1 to %d", image->n_layers,
+                             WORKLOAD_LAYERS_MAX);
+    }
+    for (size_t i = 0; i < image->n_layers; i++) {
+        const Fly__V1__Layer *layer = image->layers[i];
+        if (layer->digest.len != FLY_WORKLOAD_SIZE || layer->size == 0 ||
+            layer->size > WORKLOAD_LAYER_MAX) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "layer %zu of the image must have a digest of %d bytes, and a "
+                                 "size of at most %llu GB",
+                                 i + 1, FLY_WORKLOAD_SIZE,
+                                 (unsigned long long)WORKLOAD_LAYER_MAX / 1000000000);
+        }
+        for (size_t k = 0; k < i; k++) { /* overlayfs takes none twice */
+            if (memcmp(image->layers[k]->digest.data, layer->digest.data, FLY_WORKLOAD_SIZE) == 0) {
+                return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                     "layers %zu and %zu of the image are the same: leave the "
+                                     "first one out",
+                                     k + 1, i + 1);
+            }
+        }
+    }
+    if (strlen(image->user) > WORKLOAD_USER_MAX || strpbrk(image->user, " \t\r\n") != NULL) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "the image's user '%.64s' is not a name or a number, such as 1000:1000", image->user);
+    }
+    if (image->folder[0] != '\0' && !path_ok(image->folder)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the image's folder '%.64s' is not an absolute path", image->folder);
+    }
+    return FLY_OK;
+}
+
+/* Whether a volume may stand there: not over what every VM needs. */
+static bool place_ok(const char *path)
+{
+    static const char *const taken[] = {"/proc", "/sys", "/dev", "/run"};
+
+    for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++) {
+        size_t size = strlen(taken[i]);
+        if (strncmp(path, taken[i], size) == 0 && (path[size] == '/' || path[size] == '\0')) {
+            return false;
+        }
+    }
+    return path_ok(path) && path[1] != '\0';
+}
+
+static enum fly_status check_volumes(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->owner[0] != '\0' && !fly_name_ok(w->owner)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.64s' owns no volumes", w->owner);
+    }
+    if (w->n_volumes > WORKLOAD_VOLUMES_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM may have %d volumes",
+                             WORKLOAD_VOLUMES_MAX);
+    }
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        const Fly__V1__Volume *v = w->volumes[i];
+        if (!fly_name_ok(v->name) || !place_ok(v->path)) {
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "volume '%.64s' at '%.64s': it needs a name of a-z, 0-9 and -, and "
+                "an absolute path that is not /, /dev, /proc, /run or /sys",
+                v->name, v->path);
+        }
+        if (v->size_bytes != 0 &&
+            (v->size_bytes < WORKLOAD_DISK_MIN || v->size_bytes > WORKLOAD_DISK_MAX)) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "volume '%.64s' may have 10 MB to 10 TB: leave its size out for "
+                                 "1 GB",
+                                 v->name);
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(w->volumes[k]->name, v->name) == 0 ||
+                strcmp(w->volumes[k]->path, v->path) == 0) {
+                return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                     "volume '%.64s' at '%.64s': another one has its name or its "
+                                     "path",
+                                     v->name, v->path);
+            }
+        }
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_links(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->n_links > WORKLOAD_LINKS_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM may have %d links",
+                             WORKLOAD_LINKS_MAX);
+    }
+    for (size_t i = 0; i < w->n_links; i++) {
+        const Fly__V1__Link *link = w->links[i];
+        if (!fly_name_ok(link->name) || strcmp(link->name, "localhost") == 0 || link->port == 0 ||
+            link->port > UINT16_MAX) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "link '%.64s:%u': it needs a VM's name and a port, such as "
+                                 "db:5432",
+                                 link->name, link->port);
+        }
+        for (size_t k = 0; k < i; k++) {
+            if (strcmp(w->links[k]->name, link->name) == 0 && w->links[k]->port == link->port) {
+                return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                     "link '%.64s:%u' stands twice: leave one out", link->name,
+                                     link->port);
+            }
+        }
+    }
+    return FLY_OK;
+}
+
+static enum fly_status check_release(const Fly__V1__Release *release, struct fly_error *error)
+{
+    const char *digest = release->digest;
+
+    return fly_name_ok(release->app) && release->number != 0 && digest[0] != '\0' &&
+                   digest[strspn(digest, "0123456789abcdef")] == '\0' &&
+                   strlen(digest) <= WORKLOAD_DIGEST_MAX &&
+                   strlen(release->source) <= WORKLOAD_SOURCE_MAX &&
+                   strlen(release->region) <= WORKLOAD_SOURCE_MAX &&
+                   strlen(release->arch) < FLY_ARCH_SIZE &&
+                   strlen(release->address) <= WORKLOAD_ADDRESS_MAX &&
+                   strlen(release->branch) <= WORKLOAD_SOURCE_MAX &&
+                   (release->made_of.len == 0 || release->made_of.len == FLY_WORKLOAD_SIZE)
+               ? FLY_OK
+               : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                               "release %u of '%.64s' is none: `flyrpc deploy` makes them",
+                               release->number, release->app);
+}
+
+static bool is_newer(const Fly__V1__Workload *w)
+{
+    bool newer = w->base.n_unknown_fields != 0 || w->restart > FLY__V1__RESTART__RESTART_NO;
+
+    for (size_t i = 0; i < w->n_env; i++) {
+        newer = newer || w->env[i]->base.n_unknown_fields != 0;
+    }
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        newer = newer || w->volumes[i]->base.n_unknown_fields != 0;
+    }
+    for (size_t i = 0; i < w->n_links; i++) {
+        newer = newer || w->links[i]->base.n_unknown_fields != 0;
+    }
+    newer = newer || (w->release != NULL && w->release->base.n_unknown_fields != 0);
+    newer = newer || (w->image != NULL && w->image->base.n_unknown_fields != 0);
+    for (size_t i = 0; w->image != NULL && i < w->image->n_layers; i++) {
+        newer = newer || w->image->layers[i]->base.n_unknown_fields != 0;
+    }
+    return newer;
+}
+
+enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
+                               const Fly__V1__Workload **out, struct fly_workload *digest,
+                               struct fly_error *error)
+{
+    const ProtobufCMessageDescriptor *type = &fly__v1__workload__descriptor;
+
+    if (packed.size > WORKLOAD_BYTES_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the command has %zu bytes, and may have %d: put it into a script",
+                             packed.size, WORKLOAD_BYTES_MAX);
+    }
+    fly_arena_reset(arena);
+    enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
+    if (status == FLY_RESOURCE_EXHAUSTED) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "there are too many words or variables: put them into a file");
+    }
+    if (status != FLY_OK) {
+        return status;
+    }
+    const Fly__V1__Workload *w =
+        (const Fly__V1__Workload *)(const void *)validate_unpack(type, packed, arena);
+    if (is_newer(w)) {
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "the workload asks for something that this version does not know: "
+                             "upgrade this node");
+    }
+    status = check_command(w, error);
+    status = status == FLY_OK ? check_env(w, error) : status;
+    status = status == FLY_OK ? check_rest(w, error) : status;
+    status = status == FLY_OK && w->image != NULL ? check_image(w->image, error) : status;
+    status = status == FLY_OK ? check_volumes(w, error) : status;
+    status = status == FLY_OK ? check_links(w, error) : status;
+    status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
+    if (status == FLY_OK && digest != NULL) {
+        (void)crypto_generichash(digest->bytes, sizeof digest->bytes, packed.data, packed.size,
+                                 NULL, 0);
+    }
+    *out = w;
+    return status;
+}

@@ -1,0 +1,824 @@
+#include "tests/unit/support/oracle_slice.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+#include "proto/model/vmid.h"
+
+static size_t records_max(const struct slice_config *config)
+{
+    return config->records_max + config->memory_max / SLICE_FINISHED_BYTES * 16;
+}
+
+struct oracle *oracle_create(const struct slice_config *config)
+{
+    struct oracle *o = calloc(1, sizeof *o);
+
+    FLY_CHECK(o != NULL);
+    o->config = *config;
+    o->machines = calloc(config->machines_max, sizeof *o->machines);
+    o->records = calloc(records_max(config), sizeof *o->records);
+    FLY_CHECK(o->machines != NULL && o->records != NULL);
+    return o;
+}
+
+void oracle_destroy(struct oracle *o)
+{
+    if (o != NULL) {
+        free(o->machines);
+        free(o->records);
+        free(o);
+    }
+}
+
+struct oracle *oracle_copy(const struct oracle *o)
+{
+    struct oracle *copy = oracle_create(&o->config);
+
+    copy->totals = o->totals;
+    copy->dying = o->dying;
+    copy->forgotten = o->forgotten;
+    memcpy(copy->machines, o->machines, o->config.machines_max * sizeof *o->machines);
+    copy->count = o->count;
+    memcpy(copy->records, o->records, o->count * sizeof *o->records);
+    return copy;
+}
+
+static struct oracle_record *find(const struct oracle *o, const char *subject,
+                                  const struct fly_key *key)
+{
+    for (uint32_t i = 0; i < o->count; i++) {
+        struct oracle_record *x = &o->records[i];
+        if (key_equal(&x->r.key, key) && strcmp(x->r.subject, subject) == 0) {
+            return x;
+        }
+    }
+    return NULL;
+}
+
+static struct oracle_record *find_vm(const struct oracle *o, uint64_t vm)
+{
+    for (uint32_t i = 0; i < o->count; i++) {
+        if (o->records[i].r.kind == RECORD_VM && !o->records[i].r.brief &&
+            o->records[i].r.vm == vm) {
+            return &o->records[i];
+        }
+    }
+    return NULL;
+}
+
+const struct slice_record *oracle_find(const struct oracle *o, const char *subject,
+                                       const struct fly_key *key)
+{
+    const struct oracle_record *x = find(o, subject, key);
+    return x == NULL ? NULL : &x->r;
+}
+
+const struct slice_record *oracle_vm(const struct oracle *o, uint64_t vm)
+{
+    const struct oracle_record *x = find_vm(o, vm);
+    return x == NULL ? NULL : &x->r;
+}
+
+static struct slice_machine *find_machine(const struct oracle *o, const char *name)
+{
+    for (uint32_t i = 0; i < o->config.machines_max; i++) {
+        if (name[0] != '\0' && strcmp(o->machines[i].name, name) == 0) {
+            return &o->machines[i];
+        }
+    }
+    return NULL;
+}
+
+/* In which order keys are forgotten: the brief ones first, and what is elsewhere last. */
+static int queue_of(const struct slice_record *r)
+{
+    if (r->brief) {
+        return 0;
+    }
+    if (!key_minted(&r->key)) {
+        return 2;
+    }
+    return r->kind == RECORD_DONE ? 3 : 1;
+}
+
+/* The one of a queue whose last life began first, if it is over at this time. */
+static struct oracle_record *oldest(const struct oracle *o, int queue, int64_t over_ms)
+{
+    struct oracle_record *first = NULL;
+
+    for (uint32_t i = 0; i < o->count; i++) {
+        struct oracle_record *x = &o->records[i];
+        if (x->r.expires_ms != 0 && x->r.expires_ms <= over_ms && queue_of(&x->r) == queue &&
+            (first == NULL || x->dying < first->dying)) {
+            first = x;
+        }
+    }
+    return first;
+}
+
+static void forget_the_old(struct oracle *o)
+{
+    int left = SLICE_PURGE_MAX;
+
+    for (int queue = 0; queue < 4; queue++) {
+        struct oracle_record *x = NULL;
+        while ((x = oldest(o, queue, o->totals.slice_ms)) != NULL && (left > 0 || x->behind)) {
+            uint32_t mint_s = key_mint_s(&x->r.key);
+            if (mint_s > o->totals.purged_mint_s) {
+                o->totals.purged_mint_s = mint_s;
+            }
+            *(x->r.brief ? &o->totals.finished : &o->totals.records) -= !x->behind;
+            o->forgotten++;
+            left -= !x->behind;
+            *x = o->records[--o->count];
+        }
+    }
+}
+
+/* Whether a record that has just become brief is the next of the newest other one. */
+static bool goes_on(const struct oracle *o, const struct oracle_record *x)
+{
+    const struct oracle_record *newest = NULL;
+
+    for (uint32_t i = 0; i < o->count; i++) {
+        const struct oracle_record *y = &o->records[i];
+        if (y != x && y->r.brief && (newest == NULL || y->dying > newest->dying)) {
+            newest = y;
+        }
+    }
+    if (!o->totals.series || newest == NULL) {
+        return false;
+    }
+    const struct slice_record *a = &newest->r;
+    const struct slice_record *b = &x->r;
+    const struct fly_key next = key_next(&a->key, 1);
+    return a->kind == RECORD_VM && b->kind == RECORD_VM && b->number == a->number + 1 &&
+           key_equal(&next, &b->key) && b->key.bytes[13] % 16 != 0 &&
+           strcmp(a->subject, b->subject) == 0 && a->expires_ms == b->expires_ms &&
+           memcmp(&a->digest, &b->digest, 3) == 0;
+}
+
+/* Of the minted keys in their last life the newest stay whole. */
+static void shorten(struct oracle *o)
+{
+    uint32_t whole = 0;
+
+    if (o->totals.memory_max == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < o->count; i++) {
+        whole += o->records[i].r.expires_ms != 0 && queue_of(&o->records[i].r) == 1;
+    }
+    for (; whole > o->totals.whole_max; whole--) {
+        struct oracle_record *x = oldest(o, 1, INT64_MAX);
+        x->r.brief = true;
+        x->r.expires_ms = (x->r.expires_ms + 999) / 1000 * 1000;
+        x->behind = goes_on(o, x);
+        o->totals.records--;
+        o->totals.finished += !x->behind;
+    }
+}
+
+/* --- how much memory it all takes, by the rule of the log --- */
+
+struct names {
+    char (*at)[FLY_NAME_SIZE + FLY_LABELS_SIZE + 16];
+    size_t count;
+};
+
+static void add_name(struct names *names, const char *a, const char *b)
+{
+    if (a[0] != '\0') {
+        (void)snprintf(names->at[names->count++], sizeof *names->at, "%s|%s", a, b);
+    }
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static uint64_t memory_used(const struct oracle *o)
+{
+    struct names names = {.at = calloc(4 * (size_t)o->count + 1, sizeof *names.at)};
+    uint64_t different = 0;
+
+    FLY_CHECK(names.at != NULL);
+    for (uint32_t i = 0; i < o->count; i++) {
+        const struct slice_record *r = &o->records[i].r;
+        char leader[64];
+        char labelled[FLY_NAME_SIZE + FLY_LABELS_SIZE];
+        add_name(&names, r->subject, "");
+        if (r->brief) {
+            continue;
+        }
+        (void)snprintf(leader, sizeof leader, "%x.%llx.%llx", r->hold.slice,
+                       (unsigned long long)r->hold.term, (unsigned long long)r->hold.boot);
+        add_name(&names, strcmp(leader, "0.0.0") == 0 ? "" : leader, "leader");
+        if (r->kind == RECORD_VM && r->labels[0] != '\0') {
+            (void)snprintf(labelled, sizeof labelled, "%s|%s",
+                           r->named == NAMED_BY_USER ? r->name : "", r->labels);
+            add_name(&names, labelled, "labelled");
+        } else if (r->kind == RECORD_VM && r->named == NAMED_BY_USER) {
+            add_name(&names, r->name, "");
+        }
+        if (r->kind == RECORD_VM && r->state == VM_DESTROYED) {
+            add_name(&names, r->machine_name, r->region);
+        }
+    }
+    qsort(names.at, names.count, sizeof *names.at, by_text);
+    for (size_t i = 0; i < names.count; i++) {
+        different += i == 0 || strcmp(names.at[i - 1], names.at[i]) != 0;
+    }
+    free(names.at);
+    return o->totals.records * (uint64_t)SLICE_RECORD_BYTES +
+           o->totals.finished * (uint64_t)SLICE_FINISHED_BYTES + different * SLICE_STRING_BYTES;
+}
+
+static bool has_room(const struct oracle *o)
+{
+    return o->totals.memory_max == 0
+               ? o->totals.records < o->config.records_max
+               : memory_used(o) + SLICE_RECORD_BYTES + 4 * SLICE_STRING_BYTES <=
+                     o->totals.memory_max;
+}
+
+static struct event *put_event(struct oracle *o, struct oracle_effects *out,
+                               struct oracle_result *result, enum event_type type)
+{
+    struct event *e = &out->events[out->event_count];
+
+    result->event = out->event_count++;
+    memset(e, 0, sizeof *e);
+    o->totals.seq++;
+    e->slice = o->totals.tag;
+    e->incarnation = o->totals.incarnation;
+    e->seq = o->totals.seq;
+    e->type = (uint8_t)type;
+    e->time_ms = out->head.wall_ms;
+    return e;
+}
+
+static void machine_event(struct event *e, const struct slice_machine *m)
+{
+    (void)fly_copy_string(e->machine, sizeof e->machine, m->name);
+    (void)fly_copy_string(e->region, sizeof e->region, m->region);
+    e->cores = m->cores;
+    e->memory_bytes = m->memory_bytes;
+    e->machine_cores_free = m->cores - m->cores_used;
+    e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+}
+
+static void vm_event(const struct oracle *o, struct event *e, const struct slice_record *r)
+{
+    const struct slice_machine *m = &o->machines[r->machine];
+
+    e->vm = r->vm;
+    e->state = (uint8_t)r->state;
+    (void)fly_copy_string(e->name, sizeof e->name, r->name);
+    (void)fly_copy_string(e->machine, sizeof e->machine, r->machine_name);
+    (void)fly_copy_string(e->region, sizeof e->region, r->region);
+    e->cores = r->cores;
+    e->memory_bytes = r->memory_bytes;
+    e->machine_cores_free = m->cores - m->cores_used;
+    e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
+    e->want = (uint8_t)r->want;
+    e->turn = r->turn;
+    e->seen = r->seen;
+}
+
+static bool size_is_sane(const struct command *c)
+{
+    return c->cores > 0 && c->cores <= SLICE_MACHINE_CORES_MAX && c->memory_bytes > 0 &&
+           c->memory_bytes <= UINT64_C(1) << 62;
+}
+
+static enum slice_code machine_command(struct oracle *o, const struct command *c,
+                                       struct oracle_effects *out, struct oracle_result *result)
+{
+    struct slice_machine *m = find_machine(o, c->name);
+
+    if (c->type == COMMAND_MACHINE_ADD) {
+        if (m != NULL) {
+            bool same = strcmp(m->region, c->region) == 0 && m->cores == c->cores &&
+                        m->memory_bytes == c->memory_bytes;
+            return same ? SLICE_REPLAYED : SLICE_EXISTS;
+        }
+        if (c->name[0] == '\0' || c->region[0] == '\0' || !size_is_sane(c)) {
+            return SLICE_NO_ROOM;
+        }
+        uint32_t slot = 0;
+        while (slot < o->config.machines_max && o->machines[slot].name[0] != '\0') {
+            slot++;
+        }
+        if (slot == o->config.machines_max) {
+            return SLICE_TABLE_FULL;
+        }
+        m = &o->machines[slot];
+        (void)fly_copy_string(m->name, sizeof m->name, c->name);
+        (void)fly_copy_string(m->region, sizeof m->region, c->region);
+        m->cores = c->cores;
+        m->memory_bytes = c->memory_bytes;
+        o->totals.machines++;
+        machine_event(put_event(o, out, result, EVENT_MACHINE_ADDED), m);
+        return SLICE_OK;
+    }
+    if (m == NULL) {
+        return SLICE_NOT_FOUND;
+    }
+    if (c->type == COMMAND_MACHINE_CORDON || c->type == COMMAND_MACHINE_UNCORDON) {
+        bool wanted = c->type == COMMAND_MACHINE_CORDON;
+        if (m->cordoned == wanted) {
+            return SLICE_REPLAYED;
+        }
+        m->cordoned = wanted;
+        machine_event(
+            put_event(o, out, result, wanted ? EVENT_MACHINE_CORDONED : EVENT_MACHINE_UNCORDONED),
+            m);
+        return SLICE_OK;
+    }
+    if (c->type == COMMAND_MACHINE_REMOVE) {
+        if (m->vm_count > 0) {
+            return SLICE_IN_USE;
+        }
+        m->cores = 0;
+        m->memory_bytes = 0;
+        machine_event(put_event(o, out, result, EVENT_MACHINE_REMOVED), m);
+        memset(m, 0, sizeof *m);
+        o->totals.machines--;
+        return SLICE_OK;
+    }
+    if (!size_is_sane(c)) {
+        return SLICE_NO_ROOM;
+    }
+    if (m->cores == c->cores && m->memory_bytes == c->memory_bytes) {
+        return SLICE_REPLAYED;
+    }
+    if (c->cores < m->cores_used || c->memory_bytes < m->memory_used_bytes) {
+        return SLICE_IN_USE;
+    }
+    m->cores = c->cores;
+    m->memory_bytes = c->memory_bytes;
+    machine_event(put_event(o, out, result, EVENT_MACHINE_RESIZED), m);
+    return SLICE_OK;
+}
+
+/* May LAUNCH, BIND, CANCEL go on? *x: the key's record, or NULL where it has none yet. */
+static enum slice_code may_go_on(struct oracle *o, const struct command *c, int64_t wall_ms,
+                                 struct oracle_record **x)
+{
+    *x = find(o, c->subject, &c->key);
+    if (*x == NULL) {
+        int64_t mint_ms = (int64_t)key_mint_s(&c->key) * 1000;
+        if (!key_minted(&c->key)) {
+            return SLICE_OK;
+        }
+        if (mint_ms - wall_ms > SLICE_KEY_FUTURE_MS) {
+            return SLICE_KEY_FUTURE;
+        }
+        bool forgotten = key_mint_s(&c->key) <= o->totals.purged_mint_s;
+        return forgotten || wall_ms - mint_ms > SLICE_KEY_LIFE_MS ? SLICE_KEY_EXPIRED : SLICE_OK;
+    }
+    const struct slice_record *r = &(*x)->r;
+    if (r->kind == RECORD_CANCELLED) {
+        return SLICE_CANCELLED;
+    }
+    if (c->type != COMMAND_CANCEL && memcmp(&r->digest, &c->digest, r->brief ? 3 : 16) != 0) {
+        return SLICE_KEY_REUSED;
+    }
+    if (r->kind == RECORD_VM) {
+        return SLICE_REPLAYED;
+    }
+    if (r->kind == RECORD_DONE) {
+        return SLICE_DONE_ELSEWHERE;
+    }
+    if (!hold_equal(&r->hold, &c->replaces)) {
+        return SLICE_BOUND;
+    }
+    bool before_a_loss = o->totals.lost_ms != 0 && r->created_ms <= o->totals.lost_ms;
+    return before_a_loss && c->type != COMMAND_CANCEL ? SLICE_KEY_EXPIRED : SLICE_OK;
+}
+
+static struct oracle_record *record_for(struct oracle *o, const struct command *c,
+                                        struct oracle_record *x)
+{
+    if (x != NULL) {
+        return x;
+    }
+    if (!has_room(o)) {
+        return NULL;
+    }
+    x = &o->records[o->count++];
+    o->totals.records++;
+    memset(x, 0, sizeof *x);
+    x->r.key = c->key;
+    x->r.machine = SLICE_NONE;
+    (void)fly_copy_string(x->r.subject, sizeof x->r.subject, c->subject);
+    return x;
+}
+
+static void last_life(struct oracle *o, struct oracle_record *x)
+{
+    bool minted = key_minted(&x->r.key);
+
+    x->dying = ++o->dying;
+    x->r.expires_ms = o->totals.slice_ms + (minted ? SLICE_KEY_LIFE_MS : SLICE_HASHED_KEY_LIFE_MS);
+}
+
+static enum slice_code launch(struct oracle *o, const struct command *c, struct oracle_effects *out,
+                              struct oracle_result *result, struct oracle_record **x)
+{
+    enum slice_code code = may_go_on(o, c, out->head.wall_ms, x);
+
+    if (code != SLICE_OK) {
+        return code;
+    }
+    if (strlen(c->name) + strlen(c->labels) > 78 || c->machine >= o->config.machines_max ||
+        o->machines[c->machine].name[0] == '\0' || c->cores == 0 || c->memory_bytes == 0) {
+        return SLICE_NO_ROOM;
+    }
+    struct slice_machine *m = &o->machines[c->machine];
+    if (c->cores > m->cores - m->cores_used ||
+        c->memory_bytes > m->memory_bytes - m->memory_used_bytes) {
+        return SLICE_NO_ROOM;
+    }
+    *x = record_for(o, c, *x);
+    if (*x == NULL) {
+        return SLICE_TABLE_FULL;
+    }
+    struct slice_record *r = &(*x)->r;
+    m->cores_used += c->cores;
+    m->memory_used_bytes += c->memory_bytes;
+    m->vm_count++;
+    o->totals.vms_created++;
+    o->totals.vms_started++;
+    r->kind = RECORD_VM;
+    r->digest = c->digest;
+    r->hold = c->hold;
+    r->number = o->totals.vms_created;
+    r->vm = vmid_make(o->totals.tag, r->number);
+    if (c->name[0] == '\0') {
+        r->named = out->head.version == 1 ? NAMED_BY_NUMBER : NAMED_BY_ID;
+        (out->head.version == 1 ? vmid_name_1 : vmid_name)(r->vm, r->name);
+    } else {
+        (void)fly_copy_string(r->name, sizeof r->name, c->name);
+    }
+    (void)fly_copy_string(r->labels, sizeof r->labels, c->labels);
+    r->machine = c->machine;
+    r->cores = c->cores;
+    r->memory_bytes = c->memory_bytes;
+    r->state = c->type == COMMAND_RUN ? VM_CREATING : VM_STARTED;
+    r->workload = c->workload;
+    r->want = c->type == COMMAND_RUN ? VM_WANT_RUN : 0;
+    r->turn = c->type == COMMAND_RUN;
+    (void)fly_copy_string(r->machine_name, sizeof r->machine_name, m->name);
+    (void)fly_copy_string(r->region, sizeof r->region, m->region);
+    r->created_ms = out->head.wall_ms;
+    if (c->type == COMMAND_LAUNCH_FOR) {
+        r->ends_ms = o->totals.slice_ms + c->ttl_s * INT64_C(1000);
+    }
+    vm_event(o, put_event(o, out, result, EVENT_VM_STARTED), r);
+    r->seq = o->totals.seq;
+    return SLICE_OK;
+}
+
+static enum slice_code bind(struct oracle *o, const struct command *c, int64_t wall_ms,
+                            struct oracle_record **x)
+{
+    enum slice_code code = may_go_on(o, c, wall_ms, x);
+
+    if (code == SLICE_BOUND && hold_equal(&(*x)->r.hold, &c->hold)) {
+        return SLICE_REPLAYED;
+    }
+    if (code != SLICE_OK) {
+        return code;
+    }
+    *x = record_for(o, c, *x);
+    if (*x == NULL) {
+        return SLICE_TABLE_FULL;
+    }
+    (*x)->r.kind = RECORD_BOUND;
+    (*x)->r.digest = c->digest;
+    (*x)->r.hold = c->hold;
+    (*x)->r.generation++;
+    (*x)->r.created_ms = o->totals.slice_ms;
+    return SLICE_OK;
+}
+
+static enum slice_code cancel(struct oracle *o, const struct command *c, int64_t wall_ms,
+                              struct oracle_record **x)
+{
+    enum slice_code code = may_go_on(o, c, wall_ms, x);
+
+    if (code == SLICE_CANCELLED) {
+        return SLICE_REPLAYED;
+    }
+    if (code == SLICE_KEY_EXPIRED && o->totals.purged_mint_s < key_mint_s(&c->key)) {
+        o->totals.purged_mint_s = key_mint_s(&c->key);
+    }
+    if (code != SLICE_OK) {
+        return code;
+    }
+    *x = record_for(o, c, *x);
+    if (*x == NULL) {
+        return SLICE_TABLE_FULL;
+    }
+    (*x)->r.kind = RECORD_CANCELLED;
+    last_life(o, *x);
+    return SLICE_OK;
+}
+
+static enum slice_code done(struct oracle *o, const struct command *c, struct oracle_record **x)
+{
+    *x = find(o, c->subject, &c->key);
+    if (*x == NULL) {
+        return SLICE_NOT_FOUND;
+    }
+    struct slice_record *r = &(*x)->r;
+    if (r->kind == RECORD_DONE && r->vm == c->vm) {
+        return SLICE_REPLAYED;
+    }
+    if (r->kind == RECORD_BOUND && hold_equal(&r->hold, &c->hold)) {
+        r->kind = RECORD_DONE;
+        r->vm = c->vm;
+        return SLICE_OK;
+    }
+    return SLICE_NOT_FOUND;
+}
+
+static enum slice_code release(struct oracle *o, const struct command *c, struct oracle_record **x)
+{
+    *x = find(o, c->subject, &c->key);
+    if (*x == NULL || (*x)->r.kind != RECORD_DONE || (*x)->r.vm != c->vm) {
+        return SLICE_NOT_FOUND;
+    }
+    if ((*x)->r.expires_ms != 0) {
+        return SLICE_REPLAYED;
+    }
+    last_life(o, *x);
+    return SLICE_OK;
+}
+
+static enum slice_code destroy(struct oracle *o, const struct command *c,
+                               struct oracle_effects *out, struct oracle_result *result,
+                               struct oracle_record **x)
+{
+    *x = find_vm(o, c->vm);
+    if (*x == NULL) {
+        return SLICE_NOT_FOUND;
+    }
+    struct slice_record *r = &(*x)->r;
+    if (r->state == VM_DESTROYED) {
+        return SLICE_REPLAYED;
+    }
+    struct slice_machine *m = &o->machines[r->machine];
+    m->cores_used -= r->cores;
+    m->memory_used_bytes -= r->memory_bytes;
+    m->vm_count--;
+    o->totals.vms_started--;
+    r->state = VM_DESTROYED;
+    r->ends_ms = 0;
+    r->destroyed_ms = out->head.wall_ms;
+    vm_event(o, put_event(o, out, result, EVENT_VM_DESTROYED), r);
+    r->machine = SLICE_NONE;
+    r->seq = o->totals.seq;
+    last_life(o, *x);
+    return SLICE_OK;
+}
+
+static enum slice_code want(struct oracle *o, const struct command *c, struct oracle_effects *out,
+                            struct oracle_result *result, struct slice_record *r)
+{
+    bool runs = r->state == VM_CREATING || r->state == VM_STARTED;
+    bool stops = r->want == VM_WANT_STOP;
+
+    if ((c->turn != 0 && c->turn != r->turn) || (c->want == VM_WANT_RUN && runs) ||
+        (c->want == VM_WANT_STOP && stops)) {
+        return SLICE_REPLAYED;
+    }
+    r->turn++;
+    r->want = c->want == VM_WANT_STOP ? VM_WANT_STOP : VM_WANT_RUN;
+    r->state = c->want == VM_WANT_STOP ? VM_STOPPING : VM_CREATING;
+    memset(&r->seen, 0, sizeof r->seen);
+    vm_event(o, put_event(o, out, result, EVENT_VM_CHANGED), r);
+    r->seq = o->totals.seq;
+    return SLICE_OK;
+}
+
+static enum slice_code observe(struct oracle *o, const struct command *c,
+                               struct oracle_effects *out, struct oracle_result *result,
+                               struct slice_record *r)
+{
+    static const bool may[3][VM_FAILED + 1] = {
+        [VM_WANT_RUN] =
+            {[VM_CREATING] = true, [VM_STARTED] = true, [VM_STOPPED] = true, [VM_FAILED] = true},
+        [VM_WANT_STOP] = {[VM_STOPPING] = true, [VM_STOPPED] = true, [VM_FAILED] = true},
+    };
+    bool late = c->turn != r->turn || c->seq != r->seq;
+    bool same = c->state == r->state && vm_seen_equal(&c->seen, &r->seen);
+
+    if (late || same || c->state > VM_FAILED || !may[r->want][c->state]) {
+        return SLICE_REPLAYED;
+    }
+    r->state = c->state;
+    r->seen = c->seen;
+    vm_event(o, put_event(o, out, result, EVENT_VM_CHANGED), r);
+    r->seq = o->totals.seq;
+    return SLICE_OK;
+}
+
+static enum slice_code run_command(struct oracle *o, const struct command *c,
+                                   struct oracle_effects *out, struct oracle_result *result,
+                                   struct oracle_record **x)
+{
+    *x = find_vm(o, c->vm);
+    if (*x == NULL || (*x)->r.turn == 0) {
+        *x = NULL;
+        return SLICE_NOT_FOUND;
+    }
+    if ((*x)->r.state == VM_DESTROYED) {
+        return SLICE_REPLAYED;
+    }
+    return (c->type == COMMAND_WANT ? want : observe)(o, c, out, result, &(*x)->r);
+}
+
+static enum slice_code loss(struct oracle *o, const struct command *c, int64_t wall_ms)
+{
+    uint64_t seen = o->totals.seq;
+    int64_t wall_s = wall_ms / 1000;
+
+    if (c->incarnation == o->totals.incarnation) {
+        if (c->seq <= seen) {
+            return SLICE_REPLAYED;
+        }
+    } else {
+        for (int i = 0; i < SLICE_LOST_MAX; i++) {
+            if (o->totals.lost[i] == c->incarnation) {
+                return SLICE_REPLAYED;
+            }
+        }
+    }
+    seen = c->seq > seen ? c->seq : seen;
+    if (c->incarnation == 0 || seen + c->margin > VMID_NUMBER_MAX ||
+        c->margin < SLICE_LOSS_MARGIN || c->margin > VMID_NUMBER_MAX || c->seq > VMID_NUMBER_MAX) {
+        return SLICE_NO_ROOM;
+    }
+    if (c->incarnation != o->totals.incarnation) {
+        for (int i = SLICE_LOST_MAX - 1; i > 0; i--) {
+            o->totals.lost[i] = o->totals.lost[i - 1];
+        }
+        o->totals.lost[0] = c->incarnation;
+    }
+    o->totals.lost_ms = o->totals.slice_ms;
+    o->totals.seq = seen + c->margin;
+    o->totals.vms_created = o->totals.seq;
+    if (wall_s > 0 && wall_s <= UINT32_MAX && wall_s > o->totals.purged_mint_s) {
+        o->totals.purged_mint_s = (uint32_t)wall_s;
+    }
+    return SLICE_OK;
+}
+
+static enum slice_code run(struct oracle *o, const struct command *c, struct oracle_effects *out,
+                           struct oracle_result *result, struct oracle_record **x)
+{
+    int64_t wall_ms = out->head.wall_ms;
+
+    if (c->type == COMMAND_FOUND) {
+        if (o->totals.tag != 0 || c->tag == 0 || c->tag > FLY_TAG_MAX || c->machines_max == 0 ||
+            c->records_max == 0) {
+            return SLICE_STALE;
+        }
+        o->totals.tag = c->tag;
+        o->totals.incarnation = c->incarnation;
+        o->totals.founded_ms = out->head.wall_ms;
+        o->totals.machines_max = c->machines_max;
+        o->totals.records_max = c->records_max;
+        return SLICE_OK;
+    }
+    if (o->totals.tag == 0) {
+        return SLICE_STALE;
+    }
+    if (c->type == COMMAND_LEAD) {
+        if (c->term <= o->totals.term) {
+            return SLICE_STALE;
+        }
+        o->totals.term = c->term;
+        o->totals.boot = out->head.boot;
+        return SLICE_OK;
+    }
+    if (out->head.boot != o->totals.boot) {
+        return SLICE_STALE;
+    }
+    switch (c->type) {
+    case COMMAND_LOSS:
+        return loss(o, c, wall_ms);
+    case COMMAND_MEMORY:
+        if (c->memory_bytes < SLICE_MEMORY_MIN || c->memory_bytes < memory_used(o)) {
+            return SLICE_NO_ROOM;
+        }
+        o->totals.memory_max = c->memory_bytes;
+        o->totals.whole_max = c->whole_max;
+        return SLICE_OK;
+    case COMMAND_SERIES:
+        o->totals.series = true;
+        return SLICE_OK;
+    case COMMAND_MACHINE_ADD:
+    case COMMAND_MACHINE_RESIZE:
+    case COMMAND_MACHINE_REMOVE:
+    case COMMAND_MACHINE_CORDON:
+    case COMMAND_MACHINE_UNCORDON:
+        return machine_command(o, c, out, result);
+    case COMMAND_LAUNCH:
+    case COMMAND_LAUNCH_FOR:
+    case COMMAND_RUN:
+        return launch(o, c, out, result, x);
+    case COMMAND_WANT:
+    case COMMAND_OBSERVE:
+        return run_command(o, c, out, result, x);
+    case COMMAND_BIND:
+        return bind(o, c, wall_ms, x);
+    case COMMAND_DONE:
+        return done(o, c, x);
+    case COMMAND_CANCEL:
+        return cancel(o, c, wall_ms, x);
+    case COMMAND_DESTROY:
+        return destroy(o, c, out, result, x);
+    case COMMAND_RELEASE:
+        return release(o, c, x);
+    case COMMAND_FOUND:
+    case COMMAND_LEAD:
+    case COMMAND_LAUNCH_NEXT:
+    case COMMAND_LABELLED:
+    default:
+        FLY_UNREACHABLE();
+    }
+}
+
+/* A launch is its subject's; else whoever released the key of zeros last, in this batch. */
+static void tell_asker(const struct oracle_effects *out, uint32_t at, struct event *e)
+{
+    static const uint8_t zeros[FLY_KEY_SIZE];
+    const struct command *c = &out->commands[at];
+
+    if (c->type == COMMAND_WANT || c->type == COMMAND_DESTROY) {
+        while (c->type != COMMAND_RELEASE || memcmp(c->key.bytes, zeros, sizeof zeros) != 0) {
+            if (c-- == out->commands) {
+                return;
+            }
+        }
+    } else if (c->type != COMMAND_LAUNCH && c->type != COMMAND_RUN &&
+               c->type != COMMAND_LAUNCH_FOR) {
+        return;
+    }
+    (void)fly_copy_string(e->by, sizeof e->by, c->subject);
+}
+
+enum fly_status oracle_apply(struct oracle *o, const uint8_t *data, size_t size,
+                             struct oracle_effects *out)
+{
+    struct fly_reader r = fly_reader_over(data, size);
+    enum fly_status status = entry_head_decode(&r, &out->head, NULL);
+
+    for (uint32_t i = 0; status == FLY_OK && i < out->head.count; i++) {
+        out->commands[i] = i > 0 ? out->commands[i - 1] : (struct command){.type = 0};
+        status = entry_command_decode(&r, &out->commands[i], NULL);
+        if (status == FLY_OK && out->commands[i].type == COMMAND_MEMORY &&
+            out->commands[i].memory_bytes > o->config.memory_max) {
+            status = FLY_RESOURCE_EXHAUSTED;
+        }
+    }
+    if (status == FLY_OK && !fly_reader_done(&r)) {
+        status = FLY_DATA_LOSS;
+    }
+    if (status != FLY_OK) {
+        return status;
+    }
+    out->count = out->head.count;
+    out->event_count = 0;
+    o->totals.wall_ms = out->head.wall_ms;
+    if (o->totals.slice_ms < out->head.slice_ms) {
+        o->totals.slice_ms = out->head.slice_ms;
+    }
+    shorten(o);
+    forget_the_old(o);
+    for (uint32_t i = 0; i < out->count; i++) {
+        struct oracle_record *x = NULL;
+        struct oracle_result *result = &out->results[i];
+        result->event = SLICE_NONE;
+        bool in_vain = out->commands[i].follows && result[-1].code != SLICE_OK &&
+                       result[-1].code != SLICE_REPLAYED;
+        result->code = in_vain ? result[-1].code : run(o, &out->commands[i], out, result, &x);
+        if (result->event != SLICE_NONE) {
+            tell_asker(out, i, &out->events[result->event]);
+        }
+        result->has_record = x != NULL;
+        if (x != NULL) {
+            result->record = x->r;
+        }
+    }
+    return FLY_OK;
+}
