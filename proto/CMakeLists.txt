@@ -40,7 +40,7 @@ target_sources(fly_rpc PRIVATE ${services})
 add_library(flylight::rpc ALIAS fly_rpc)
 fly_library(fly_door GLOB door/*.c LINK fly_rpc fly_feed)
 
-# For programs of others: find_package(flylight) or pkg-config (docs/RPC.md).
+# For programs of others: find_package(flylight) or pkg-config (docs/reference/RPC.md).
 if(PROJECT_IS_TOP_LEVEL)
     include(CMakePackageConfigHelpers)
     set(package ${CMAKE_INSTALL_LIBDIR}/cmake/flylight)

@@ -146,7 +146,7 @@ void api_old_refuse(struct http_call *call);
 /* This address may bring one more VM or app now. False: answered. */
 bool api_take_turn(struct api *api, struct http_call *call);
 
-/* {"id", "name", … "subject"} of docs/DASH.md. */
+/* {"id", "name", … "subject"} of docs/reference/DASH.md. */
 json_t *api_vm(const Fly__V1__Vm *vm);
 
 /* --- the cap on VMs (api_cap.c) --- */

@@ -1,8 +1,8 @@
 /*
  * frame - what a dash says to a browser over its WebSocket, and the fleet's snapshot: bytes.
  *
- * Little-endian. Layout in docs/DASH.md ("The wire"). One frame is made per flush and shared by all
- * browsers: nothing in it is about one of them.
+ * Little-endian. Layout in docs/reference/DASH.md ("The wire"). One frame is made per flush and
+ * shared by all browsers: nothing in it is about one of them.
  *
  *   FRAME    u8 kind=1, u8 version, u16 flags, u32 seq, f64 oldest_ms, u32 words, u32 moves,
  *            u32 tail_bytes; words × u32 (index << 8 | cell); moves × 8 {u32 index, u8 region's

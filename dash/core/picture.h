@@ -146,8 +146,9 @@ uint32_t picture_take_region(struct picture *p);
 bool picture_has_dirty(const struct picture *p);
 
 /* FNV-1a 64 over all machines, order-independent (the sum of each machine's hash over name, slice,
- * cores, cores_free, memory, memory_free, cordoned, as docs/DASH.md lays the bytes out): two
- * pictures of the same machines have the same, whatever their indices. O(1): kept at every change.
+ * cores, cores_free, memory, memory_free, cordoned, as docs/reference/DASH.md lays the bytes out):
+ * two pictures of the same machines have the same, whatever their indices. O(1): kept at every
+ * change.
  */
 uint64_t picture_hash(const struct picture *p);
 

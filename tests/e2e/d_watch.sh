@@ -6,7 +6,7 @@
 # liar says, and they count it.
 #
 # WATCH_EVENTS (default 2000), WATCH_FAULTS (4), WATCH_CLIENTS (8), WATCH_SEED; --long (the figures
-# of docs/BENCH.md): six owners, a million events by a bulk load beside the audited one, and a node killed
+# of docs/reference/BENCH.md): six owners, a million events by a bulk load beside the audited one, and a node killed
 # every few seconds until they are made. Resets are allowed only in a long run: an owner that is
 # killed keeps the events since its log's last snapshot, which comes after some ten thousand.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"

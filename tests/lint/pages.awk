@@ -50,6 +50,7 @@ FNR == 1 {
 {
     characters = $0
     gsub(/[\200-\277]/, "", characters)
+    gsub(/\]\([^)]*\)/, "]", characters) # a reader does not see the target of a link
     if (length(characters) > 120) {
         printf "%s:%d: %d characters, at most 120\n", FILENAME, FNR, length(characters)
         bad = 1

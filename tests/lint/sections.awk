@@ -1,4 +1,4 @@
-# sections.awk - reads docs/DESIGN.md, then the files that cite it: prints each "DESIGN n" or "DESIGN
+# sections.awk - reads docs/internals/DESIGN.md, then the files that cite it: prints each "DESIGN n" or "DESIGN
 # n.m" without a section n or a point m in it. "DESIGN 3.2, 4" and "DESIGN 4.2 to 4.8" cite two.
 # A citation may go on in the next line, behind what begins a comment there.
 

@@ -1,5 +1,5 @@
 /*
- * front_work - the service Work: queues of jobs (docs/WORK.md).
+ * front_work - the service Work: queues of jobs (docs/guides/WORK.md).
  *
  * A queue is at home in one slice, which follows from its name and the slices that there are; a
  * job's id names its slice. An edge hands a call to the node that leads it (Work.At), or serves it

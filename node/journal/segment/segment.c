@@ -1,8 +1,8 @@
 /*
  * segment - the wrap, and the walk over batches. See segment.h for the format.
  *
- * Source: raft/uv.h of libraft 0.15 and what its loader accepts (docs/decisions/0002-journal.md).
- * Pure.
+ * Source: raft/uv.h of libraft 0.15 and what its loader accepts
+ * (docs/internals/decisions/0002-journal.md). Pure.
  */
 #include "node/journal/segment/segment.h"
 #include "proto/base/bytes.h"

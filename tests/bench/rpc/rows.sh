@@ -93,7 +93,7 @@ row_6() {
     figure_tls tls_64 "$1" grpc callback queue/callback "${flight[@]}"
 }
 
-# gRPC's own batching of writes (buffer_hint) delivers nothing on an endless stream: see docs/BENCH.md
+# gRPC's own batching of writes (buffer_hint) delivers nothing on an endless stream: see docs/reference/BENCH.md
 row_7() {
     local kind reader
     figure stream_1 "$1" ours ours stream --mode stream

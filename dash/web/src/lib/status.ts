@@ -35,7 +35,7 @@ export function regionLook(region: Region, stale: boolean): Look {
   }
 }
 
-/** In the words that flyrpc and HTTP have for it (proto/model/machine.h). */
+/** In the words that flyrpc and HTTP have for it (proto/wire/machine.h). */
 export function machineLook(machine: Detail, unreachable: boolean): Look {
   if (unreachable) {
     return { tone: 'warn', word: 'unreachable' }
