@@ -23,7 +23,7 @@ fly_library(fly_agent GLOB agent/*.c folder/folder.c EXCEPT agent/agent_core.c a
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
     GLOB *.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
-        join/*.c links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
+        history/*.c join/*.c links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c folder/folder.c names/names.c names/plan.c
     LINK fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
         fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})

@@ -16,7 +16,7 @@
 #include "node/front/launch/front_quota.h"
 #include "node/front/queue/front_work.h"
 #include "node/front/watch/front_watch_parts.h"
-#include "node/host/history_store.h"
+#include "node/history/history_store.h"
 #include "node/images/fetch.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

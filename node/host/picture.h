@@ -5,7 +5,7 @@
 #ifndef FLY_NODE_PICTURE_H
 #define FLY_NODE_PICTURE_H
 
-#include "node/host/past_file.h"
+#include "node/history/past_file.h"
 #include "node/slice/leader/owner.h"
 
 struct picture {

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/host/history_files.h"
+#include "node/history/history_files.h"
 
 enum { SLICE = 7, LOG = 9, EVENTS = 8192, BYTES = 1 << 20, DAY_S = 24 * 3600 };
 

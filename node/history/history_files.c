@@ -1,4 +1,4 @@
-#include "node/host/history_files.h"
+#include "node/history/history_files.h"
 
 #include <dirent.h>
 #include <errno.h>

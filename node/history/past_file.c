@@ -1,4 +1,4 @@
-#include "node/host/past_file.h"
+#include "node/history/past_file.h"
 
 #include <stdlib.h>
 

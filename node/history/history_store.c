@@ -1,4 +1,4 @@
-#include "node/host/history_store.h"
+#include "node/history/history_store.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/host/history_files.h"
+#include "node/history/history_files.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 
