@@ -9,6 +9,14 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/command/auth/commands.h"
+#include "client/command/cluster/commands.h"
+#include "client/command/vm/commands.h"
+#include "client/deploy/commands.h"
+#include "client/rpc/commands.h"
+#include "client/top/commands.h"
+#include "client/watch/commands.h"
 #include "client/work/work.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"

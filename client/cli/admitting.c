@@ -1,6 +1,7 @@
 /* admitting - calls that only a node can answer that lets others in: it has the keys for it. */
 #include <string.h>
 
+#include "client/cli/admitting.h"
 #include "client/cli/command.h"
 #include "fly/v1/admin.rpc.h"
 

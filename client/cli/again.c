@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/cli/again.h"
 #include "client/cli/command.h"
 #include "proto/base/check.h"
 

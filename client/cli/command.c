@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
 #include "client/lib/config/context_renew.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 

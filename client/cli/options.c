@@ -9,7 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
 #include "client/lib/input/keytext.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"

@@ -12,6 +12,7 @@
 
 #include "client/app/rollout.h"
 #include "client/cli/command.h"
+#include "client/cli/vm_word.h"
 #include "client/lib/input/keytext.h"
 #include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"

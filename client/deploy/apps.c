@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_copies.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"

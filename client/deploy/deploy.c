@@ -12,6 +12,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_follow.h"
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_plan.h"

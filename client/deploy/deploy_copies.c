@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
 #include "client/lib/output/running.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"

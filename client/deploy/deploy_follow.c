@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "client/cli/again.h"
 #include "client/deploy/deploy_source.h"
 
 enum { EVERY_MS = 15000, HASH_SIZE = 65, SHORT_HASH = 8, ARGUMENTS_MAX = 600, BRANCH_SIZE = 300 };

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/lib/output/text.h"
 #include "client/lib/scratch.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"

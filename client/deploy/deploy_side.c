@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/again.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_copies.h"
 #include "proto/base/check.h"

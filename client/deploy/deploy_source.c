@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"

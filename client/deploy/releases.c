@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"

@@ -1,6 +1,8 @@
 /* flyrpc run - one more program with the files, packages and variables of an app. */
 #include <stdio.h>
 
+#include "client/cli/arguments.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
 #include "client/deploy/run_job.h"

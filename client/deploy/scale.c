@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

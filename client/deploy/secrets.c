@@ -4,6 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

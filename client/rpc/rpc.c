@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
 #include "client/lib/output/text.h"
+#include "client/rpc/commands.h"
 #include "fly/v1/reflection.rpc.h"
 #include "proto/base/check.h"
 

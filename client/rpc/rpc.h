@@ -8,6 +8,7 @@
 #define FLY_CLIENT_RPC_H
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/rpc/schema.h"
 
 command_main command_rpc_list;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/rpc/rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "proto/base/check.h"

@@ -1,6 +1,7 @@
 /* flyrpc rpc health - whether a server, or one service of it, serves; once, or at each change. */
 #include <stdio.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/rpc/rpc.h"

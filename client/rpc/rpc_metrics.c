@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/text.h"
 #include "client/rpc/rpc.h"
 #include "fly/v1/metrics.rpc.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/lib/input/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

@@ -5,6 +5,7 @@
 #ifndef FLY_CLIENT_LAUNCH_OPTIONS_H
 #define FLY_CLIENT_LAUNCH_OPTIONS_H
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/lib/input/keytext.h"
 #include "client/spec/program.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

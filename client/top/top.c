@@ -11,6 +11,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "client/top/commands.h"
 #include "client/top/top.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

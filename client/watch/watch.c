@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/watch/commands.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/watch/watch.h"

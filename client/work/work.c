@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/print.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

@@ -5,6 +5,7 @@
 #define FLY_CLIENT_WORK_H
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/lib/output/shape_work.h"
 #include "fly/v1/work.pb-c.h"
 

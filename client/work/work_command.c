@@ -1,6 +1,8 @@
 /* flyrpc work - queues of jobs: put them, do them, see what came of them (docs/guides/WORK.md). */
 #include <string.h>
 
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
 #include "client/work/work.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

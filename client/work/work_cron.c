@@ -1,6 +1,7 @@
 /* flyrpc work cron - plans: they put a job into a queue at each of their times. */
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/work/work_plans.h"

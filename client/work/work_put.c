@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/print.h"
 #include "client/work/work.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/work/work.h"

@@ -3,6 +3,9 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/auth/commands.h"
 #include "client/lib/config/context.h"
 #include "client/lib/output/text.h"
 #include "proto/auth/token_chain.h"

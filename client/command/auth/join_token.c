@@ -7,7 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/admitting.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/auth/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"

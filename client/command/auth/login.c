@@ -5,7 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/admitting.h"
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/auth/commands.h"
 #include "client/lib/config/context.h"
 #include "client/lib/config/sign_in.h"
 #include "fly/v1/edge.rpc.h"

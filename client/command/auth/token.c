@@ -2,7 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/auth/commands.h"
 #include "client/command/auth/token_edge.h"
 #include "client/lib/config/issuer.h"
 #include "client/lib/output/text.h"

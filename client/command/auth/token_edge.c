@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/admitting.h"
+#include "client/cli/print.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token_chain.h"

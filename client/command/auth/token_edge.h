@@ -3,6 +3,7 @@
 #define FLY_CLIENT_TOKEN_EDGE_H
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "proto/auth/token_claims.h"
 
 /* Has a token made; `subject` NULL: the caller's own. The exit code; a failure was shown. */

@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/command/cluster/cordon.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

@@ -9,6 +9,8 @@
 
 #include "client/cli/command.h"
 #include "client/cli/machine_list.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"

@@ -13,7 +13,10 @@
 #include <sys/wait.h>
 
 #include "client/app/rollout.h"
+#include "client/cli/again.h"
+#include "client/cli/print.h"
 #include "client/command/auth/token_edge.h"
+#include "client/command/cluster/commands.h"
 #include "client/command/cluster/cordon.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/text.h"

@@ -5,7 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/machine_list.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "fly/v1/admin.rpc.h"
 
 static bool has_role(const Fly__V1__Member *member, const char *role)

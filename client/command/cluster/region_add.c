@@ -2,7 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 

@@ -5,6 +5,8 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/output/regions.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"

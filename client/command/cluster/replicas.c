@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/council.rpc.h"

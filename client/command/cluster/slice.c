@@ -5,6 +5,9 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"

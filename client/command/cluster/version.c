@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 

@@ -2,6 +2,9 @@
 #include <stdio.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 

@@ -16,6 +16,8 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

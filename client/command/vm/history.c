@@ -2,7 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
+#include "client/command/vm/commands.h"
 #include "client/command/vm/launch_many.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/launching.h"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/print.h"
 #include "client/cli/vm_table.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"

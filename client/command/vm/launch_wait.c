@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "client/cli/print.h"
 #include "client/lib/logs.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"

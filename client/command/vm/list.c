@@ -3,8 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/print.h"
 #include "client/cli/vm_table.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

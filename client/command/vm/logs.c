@@ -11,7 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/command/vm/logs_copies.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"

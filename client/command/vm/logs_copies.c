@@ -8,6 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/again.h"
+#include "client/cli/print.h"
 #include "client/lib/logs.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"

@@ -8,6 +8,9 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 
 int command_open_url(const struct command *command, char *url)

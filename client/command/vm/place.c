@@ -8,6 +8,9 @@
 #include <strings.h>
 
 #include "client/cli/machine_list.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/placing.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"

@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"

@@ -4,6 +4,9 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/cli/vm_word.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"

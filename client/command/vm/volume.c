@@ -3,7 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/vm/commands.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"

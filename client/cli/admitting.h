@@ -1,0 +1,15 @@
+/*
+ * admitting - calls that only a node with a signing key can answer.
+ */
+#ifndef FLY_CLIENT_CLI_ADMITTING_H
+#define FLY_CLIENT_CLI_ADMITTING_H
+
+#include "client/cli/command.h"
+
+/* Calls once at each node that may know, the edge first and then those that admit: a second try
+ * could make a second token that nobody ever sees. Finish reply and failure. */
+enum fly_status command_call_admitting(struct command *command, const struct rpc_method *method,
+                                       const ProtobufCMessage *request, struct rpc_reply *reply,
+                                       struct failure *failure);
+
+#endif

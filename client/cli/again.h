@@ -1,0 +1,13 @@
+/*
+ * again - runs flyrpc as a child process.
+ */
+#ifndef FLY_CLIENT_CLI_AGAIN_H
+#define FLY_CLIENT_CLI_AGAIN_H
+
+#include "client/cli/command.h"
+
+/* Runs this very program once more, with the same edge and token. Its output goes to `output`, and
+ * then it has no input; -1: both are ours. -1: it cannot be run. */
+pid_t command_again(const struct command *command, const char *const *argv, int output);
+
+#endif

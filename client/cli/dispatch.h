@@ -1,0 +1,22 @@
+/*
+ * dispatch - tables of subcommands.
+ */
+#ifndef FLY_CLIENT_CLI_DISPATCH_H
+#define FLY_CLIENT_CLI_DISPATCH_H
+
+#include <stddef.h>
+
+/* One subcommand: argv[0] is its name. Returns the exit code. */
+typedef int command_main(int argc, char **argv);
+
+/* A table of subcommands: finds argv[1] and runs it; --help lists them, `help NAME` is NAME's. */
+struct command_entry {
+    const char *name;
+    command_main *run;   /* NULL: a heading */
+    const char *help;    /* NULL: another name of one that is listed */
+    const char *example; /* what follows its name; NULL: nothing */
+};
+int command_dispatch(const char *name, const char *doc, const struct command_entry *entries,
+                     size_t count, int argc, char **argv);
+
+#endif

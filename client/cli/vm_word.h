@@ -1,0 +1,28 @@
+/*
+ * vm_word - commands whose argument names a VM or an app.
+ */
+#ifndef FLY_CLIENT_CLI_VM_WORD_H
+#define FLY_CLIENT_CLI_VM_WORD_H
+
+#include "client/cli/command.h"
+
+/* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
+ * it. Ends the process when it means none, or several. */
+const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
+
+/* A whole subcommand about the VM that is its word. */
+struct command_about {
+    const char *name;
+    const char *doc;
+    Fly__V1__VmWant want; /* NONE: only asks how it is */
+    /* Shows the VM, and says the exit code; NULL: command_show_vm. */
+    int (*show)(const struct command *command, const Fly__V1__Vm *vm);
+    /* For the copies of an app, of which `command` has the ids; NULL: it takes one VM. */
+    int (*copies)(struct command *command);
+};
+int command_about_vm(int argc, char **argv, const struct command_about *about);
+
+/* Shows the failure of a call about a VM. `doubtful`: as of command_call. */
+int command_fail_vm(struct command *command, struct failure *failure, bool doubtful);
+
+#endif
