@@ -8,6 +8,7 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
+#include "proto/model/software.h"
 
 enum {
     KEY_REGION = 1,
@@ -219,7 +220,7 @@ static unsigned needed_minor(const struct launch_input *input)
     const Fly__V1__Workload *w = &program->workload;
     bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
 
-    return failover_seconds(input->labels) != 0 ? FAILOVER_SOFTWARE >> 8
+    return failover_seconds(input->labels) != 0 ? SOFTWARE_FAILOVER >> 8
            : w->release != NULL                 ? 8
            : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
                    strcmp(w->health, "any") == 0

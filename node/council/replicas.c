@@ -10,8 +10,9 @@
 #include "node/council/seating_parts.h"
 #include "node/links/answer.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
-enum { NAMES_SIZE = 200, SOFTWARE_SEATS = 9 << 8 };
+enum { NAMES_SIZE = 200 };
 
 struct replicas_message {
     Fly__V1__ReplicasReply pb;

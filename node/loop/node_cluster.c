@@ -15,14 +15,13 @@
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum {
     LOOK_MS = 500,
     DUPLICATE_CHANGES_MAX = 64,
     FEED_WAITING_MAX = 32 << 20,
-    FEED_TELL_MS = 60000,     /* what the feed refused is told once in so long */
-    SOFTWARE_MEMORY = 6 << 8, /* nodes from 0.6.0 on read COMMAND_MEMORY */
-    SOFTWARE_SERIES = 10 << 8,
+    FEED_TELL_MS = 60000, /* what the feed refused is told once in so long */
 };
 
 /* A message of the feed on its way to the loop. */

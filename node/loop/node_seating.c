@@ -2,8 +2,7 @@
 #include <stdlib.h>
 
 #include "node/loop/node_parts.h"
-
-enum { SOFTWARE_SEATING = 9 << 8 }; /* nodes from 0.9.0 on know of their own etcd */
+#include "proto/model/software.h"
 
 static bool leads_root(void *user)
 {
@@ -30,7 +29,7 @@ static bool all_know(void *user)
 {
     const struct node *n = user;
 
-    return front_older_than(n->front, SOFTWARE_SEATING) == NULL;
+    return front_older_than(n->front, SOFTWARE_SEATS) == NULL;
 }
 
 static void on_ring(void *user)

@@ -7,9 +7,10 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
-enum { SOFTWARE_SETTINGS = 11 << 8, ARENA_SIZE = 1024 };
+enum { ARENA_SIZE = 1024 };
 
 /* A node that was away for longer brings back a quota that was removed. */
 #define REMOVED_MS (INT64_C(31) * 24 * 3600 * 1000)

@@ -17,9 +17,9 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 
-enum { PART_SIZE = 10 };            /* a point, 8 digits and the NUL */
-enum { SOFTWARE_INVITES = 9 << 8 }; /* owners from 0.9.0 on say whether a key was settled before */
+enum { PART_SIZE = 10 }; /* a point, 8 digits and the NUL */
 
 #define CLAIM_SUBJECT "flylight-invites"
 #define CLAIM_TOKEN_MS 60000

@@ -13,8 +13,9 @@
 #include "node/front/auth/front_tokens_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
-enum { PUSH_AGAIN_MS = 100, CALL_MS = 2000, SOFTWARE_NOTES = 8 << 8 };
+enum { PUSH_AGAIN_MS = 100, CALL_MS = 2000 };
 
 /* --- what is new here --- */
 

@@ -292,10 +292,6 @@ bool front_slice_runs(const struct front *f, uint32_t slice);
 void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r);
 /* It said good-bye, or what it owned was declared lost. */
 bool front_host_is_gone(const struct front *f, const struct gossip_member *m);
-/* The first version whose owners end an allocation by themselves, and look at a packing. */
-enum { SOFTWARE_TTL = 6 << 8, SOFTWARE_PACKING = SOFTWARE_TTL };
-/* Those that read several launches and labels in a log. */
-enum { SOFTWARE_TOGETHER = 7 << 8, SOFTWARE_LABELS = SOFTWARE_TOGETHER };
 /* A node that is older, and that may come back; NULL: there is none. */
 const struct gossip_member *front_older_than(const struct front *f, uint32_t software);
 /* Whether all nodes are of this version; else refused here. */

@@ -15,6 +15,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 _Static_assert((int)LAUNCH_TRIES_MAX + 8 <= (int)TICKET_STEPS_MAX, "a launch's tickets are steps");

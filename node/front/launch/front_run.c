@@ -11,19 +11,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
+#include "proto/model/software.h"
 #include "proto/model/workload.h"
-
-/* The first versions that know of programs, of folders for them, of their variables, disks and
- * architecture, of their images, volumes and links, and of releases. */
-enum {
-    SOFTWARE_RUNS = 2 << 8,
-    SOFTWARE_FOLDERS = 3 << 8,
-    SOFTWARE_ENV = 4 << 8,
-    SOFTWARE_DISKS = SOFTWARE_ENV,
-    SOFTWARE_ARCH = SOFTWARE_ENV,
-    SOFTWARE_IMAGES = 5 << 8,
-    SOFTWARE_RELEASES = 8 << 8,
-};
 
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
                     struct front_needs *needs)
@@ -38,7 +27,14 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         bool env = workload->env_commitment.len > 0 || workload->n_env > 0; /* of an old edge */
         bool more = workload->image != NULL || workload->n_volumes > 0 || workload->n_links > 0 ||
                     workload->open;
-        needs->software = workload->release != NULL          ? SOFTWARE_RELEASES
+        bool modes = false;
+        for (size_t i = 0; i < workload->n_volumes; i++) {
+            modes = modes || workload->volumes[i]->read_only || workload->volumes[i]->shared;
+        }
+        bool stops = workload->stop_timeout_ms != 0 || workload->stop_signal != 0;
+        needs->software = stops                              ? SOFTWARE_GRACEFUL_STOP
+                          : modes                            ? SOFTWARE_VOLUME_MODES
+                          : workload->release != NULL        ? SOFTWARE_RELEASES
                           : more                             ? SOFTWARE_IMAGES
                           : env || workload->disk_bytes != 0 ? SOFTWARE_DISKS
                           : workload->folder.len > 0         ? SOFTWARE_FOLDERS
@@ -143,7 +139,7 @@ static bool failover_agrees(const struct front *f, struct rpc_call *call,
                            (struct fly_bytes){.size = 0});
         return false;
     }
-    return front_hosts_agree(f, call, FAILOVER_SOFTWARE);
+    return front_hosts_agree(f, call, SOFTWARE_FAILOVER);
 }
 
 bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,

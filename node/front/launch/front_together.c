@@ -11,6 +11,7 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 struct together_run {
     struct together t;

@@ -15,8 +15,9 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
-enum { NODE_MS = 1500, ALL_MAX = 1024, SILENT_MAX = 64, SOFTWARE_TRACE = 9 << 8 };
+enum { NODE_MS = 1500, ALL_MAX = 1024, SILENT_MAX = 64 };
 
 struct found_step {
     Fly__V1__TraceStep pb;

@@ -7,6 +7,7 @@
 #include "fly/v1/work.rpc.h"
 #include "node/front/queue/front_work_parts.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 enum {
     ANSWER_MS = 5000, /* beyond its wait, for another node */

@@ -12,8 +12,9 @@
 #include "node/front/queue/front_work_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/software.h"
 
-enum { LEASE_MS = 60000, CRONS_MAX = 256, SOFTWARE_CRON = 11 << 8, WORDS_SIZE = 256 };
+enum { LEASE_MS = 60000, CRONS_MAX = 256, WORDS_SIZE = 256 };
 
 struct cron_job {
     struct fly_list link;

@@ -21,8 +21,7 @@ enum {
     WORK_LIST_DEFAULT = 100,
     WORK_WAIT_MAX_MS = 60000,
     WORK_LOOKS = 256,
-    SOFTWARE_WORK = 9 << 8, /* the first version that reads queues in a log */
-    WORK_UNUSED_S = 3600,   /* how old a file is that may go: its job may be on its way */
+    WORK_UNUSED_S = 3600, /* how old a file is that may go: its job may be on its way */
 };
 
 /* A call that waits for the log, for a job, or for another node. */

@@ -3,6 +3,7 @@
  * from the names alone, so that all nodes find the same.
  */
 #include "node/front/queue/front_work_parts.h"
+#include "proto/model/software.h"
 
 uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES_MAX])
 {

@@ -1,0 +1,38 @@
+/*
+ * software - version gates: the first version that understands each feature.
+ *
+ * A version is major << 16 | minor << 8 | patch, as nodes announce it by gossip. A node writes a
+ * new format only when every member reads it.
+ */
+#ifndef FLY_PROTO_MODEL_SOFTWARE_H
+#define FLY_PROTO_MODEL_SOFTWARE_H
+
+enum {
+    SOFTWARE_RUNS = 2 << 8,              /* programs in VMs */
+    SOFTWARE_FOLDERS = 3 << 8,           /* uploaded directories */
+    SOFTWARE_ENV = 4 << 8,               /* environment variables */
+    SOFTWARE_DISKS = 4 << 8,             /* disk sizes */
+    SOFTWARE_ARCH = 4 << 8,              /* placement by architecture */
+    SOFTWARE_IMAGES = 5 << 8,            /* images, volumes and links */
+    SOFTWARE_TTL = 6 << 8,               /* allocations that expire */
+    SOFTWARE_PACKING = 6 << 8,           /* spread and binpack placement */
+    SOFTWARE_MEMORY = 6 << 8,            /* COMMAND_MEMORY in the log */
+    SOFTWARE_TOGETHER = 7 << 8,          /* several launches in one log entry */
+    SOFTWARE_LABELS = 7 << 8,            /* labels in the log */
+    SOFTWARE_RELEASES = 8 << 8,          /* releases of apps */
+    SOFTWARE_NOTES = 8 << 8,             /* the replicated token registry */
+    SOFTWARE_INVITES = 9 << 8,           /* owners report whether a key was already settled */
+    SOFTWARE_SEATS = 9 << 8,             /* the etcd that nodes run themselves */
+    SOFTWARE_TRACE = 9 << 8,             /* traces */
+    SOFTWARE_WORK = 9 << 8,              /* queues in the log */
+    SOFTWARE_SERIES = 10 << 8,           /* series of commands in the log */
+    SOFTWARE_SETTINGS = 11 << 8,         /* cluster settings */
+    SOFTWARE_CRON = 11 << 8,             /* cron schedules */
+    SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
+    SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
+    SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
+    SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */
+    SOFTWARE_FORWARDED_TOKENS = 13 << 8, /* edges forward calls that need the issuer key */
+};
+
+#endif
