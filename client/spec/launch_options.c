@@ -66,6 +66,12 @@ const struct argp_option launch_options[] = {
      1},
     {"restart", PROGRAM_RESTART, "WHEN", 0,
      "Start the program again when it has ended: on-failure (without it), always or no", 1},
+    {"stop-timeout", PROGRAM_STOP_TIMEOUT, "TIME", 0,
+     "How long requests may take to finish, and then the program to exit, before it is killed "
+     "(default 10s)",
+     1},
+    {"stop-signal", PROGRAM_STOP_SIGNAL, "SIGNAL", 0,
+     "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)", 1},
     {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after so long, such as 10m or 2h", 1},
     {"disk", PROGRAM_DISK, "SIZE", 0,
      "Disk of the program, at /data: 2 is 2 GB; also 500MB. 1 GB without it", 1},
@@ -220,8 +226,9 @@ static unsigned needed_minor(const struct launch_input *input)
     const Fly__V1__Workload *w = &program->workload;
     bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
 
-    return failover_seconds(input->labels) != 0 ? SOFTWARE_FAILOVER >> 8
-           : w->release != NULL                 ? 8
+    return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
+           : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8
+           : w->release != NULL                           ? 8
            : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
                    strcmp(w->health, "any") == 0
                ? 7

@@ -35,6 +35,8 @@ enum {
     PROGRAM_LINK,
     PROGRAM_VOLUME,
     PROGRAM_OPEN,
+    PROGRAM_STOP_TIMEOUT,
+    PROGRAM_STOP_SIGNAL,
 };
 
 struct program {

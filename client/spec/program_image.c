@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/spec/program.h"
+#include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 
 /* protobuf-c's structs know no const; packing only reads. */
@@ -81,17 +82,13 @@ static void take_stop_signal(struct program *program, const struct command *comm
 {
     static char variable[32];
     const char *wish = program->image.stop_signal;
-    long number = wish[0] != '\0' ? strtol(wish, NULL, 10) : SIGTERM;
+    uint32_t number = SIGTERM;
+    const bool known = wish[0] == '\0' || vm_stop_parse_signal(wish, &number);
     struct fly_error error = {0};
 
-    for (int i = 1; i <= SIGSYS; i++) {
-        number = strcmp(wish + (strncmp(wish, "SIG", 3) == 0 ? 3 : 0), sigabbrev_np(i)) == 0
-                     ? i
-                     : number;
-    }
-    (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%ld", number);
-    if (number != SIGTERM &&
-        (number <= 0 || !variables_take_image(&program->variables, variable, &error))) {
+    (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%u", number);
+    if (!known ||
+        (number != SIGTERM && !variables_take_image(&program->variables, variable, &error))) {
         command_say(command, "the image wants %.32s as its sign to stop, and gets SIGTERM", wish);
     }
 }

@@ -80,12 +80,24 @@ static bool is_over(enum vm_state state)
     return state == VM_STOPPED || state == VM_FAILED;
 }
 
+/* Its keeper is to end: the VM was destroyed, or restarts under the keeper of this version. */
+static bool is_retiring(const struct slot *slot)
+{
+    const struct agent_folder *folder = &slot->folder;
+
+    return folder->held && (!slot->logged || (folder->outdated && slot->vm.want == VM_WANT_RUN &&
+                                              folder->turn < slot->vm.turn));
+}
+
 /* --- what is told --- */
 
 /* When something else may be done with a VM than was wanted until now. */
 static int64_t turn_ms(const struct slot *slot, int64_t now_ms)
 {
-    return now_ms + (slot->folder.held && slot->folder.seen.port != 0 ? AGENT_DRAIN_MS : 0);
+    const struct agent_folder *folder = &slot->folder;
+    const bool serves = folder->held && folder->seen.port != 0 && !is_over(folder->state);
+
+    return now_ms + (serves ? AGENT_DRAIN_MS : 0);
 }
 
 bool agent_core_want(struct agent_core *c, const struct agent_vm *vm, int64_t now_ms)
@@ -185,7 +197,10 @@ bool agent_core_found(struct agent_core *c, uint64_t id, const struct agent_fold
     const struct agent_folder before = slot->folder;
     slot->folder = *folder;
     slot->unclean = !folder->held && folder->state != 0 && !is_over(folder->state);
-    if (folder->held != before.held || folder->turn != before.turn || !folder->there) {
+    const bool stopped =
+        folder->state != before.state && (before.state == VM_STOPPING || is_over(folder->state));
+    if ((stopped && is_retiring(slot)) || folder->held != before.held ||
+        folder->turn != before.turn || !folder->there) {
         slot->act_ms = now_ms;
     }
     if (folder->state != before.state || !vm_seen_equal(&folder->seen, &before.seen)) {
@@ -238,8 +253,13 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, int
     bool current = folder->turn == vm->turn;
 
     *out = (struct agent_step){.vm.id = slot->id};
+    if (is_retiring(slot)) {
+        out->action = is_over(folder->state) ? AGENT_END : AGENT_STOP;
+        out->vm.turn = folder->turn;
+        return folder->state != VM_STOPPING && (slot->logged || c->settled || slot->gone);
+    }
     if (!slot->logged) {
-        out->action = folder->held ? AGENT_END : AGENT_REMOVE;
+        out->action = AGENT_REMOVE;
         return c->settled || slot->gone;
     }
     out->vm = *vm;
@@ -269,6 +289,11 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     out->seen = folder->seen;
     memcpy(out->text, folder->text, sizeof out->text);
     if (folder->turn == vm->turn && (folder->held || is_over(folder->state))) {
+        if (folder->state == VM_STOPPING && vm->state == VM_STARTED) {
+            /* The host is shutting down. Edges stop routing to a VM that is not healthy. */
+            out->state = VM_STARTED;
+            out->seen.healthy = false;
+        }
         return true;
     }
     if (folder->held || is_over(vm->state)) {

@@ -10,9 +10,10 @@
  *   the log wants           the folder                         step
  *   run                     no keeper, no end in this turn     START
  *   run, stop               a keeper, of another turn          RESTART, STOP
+ *   run                     an outdated one, of another turn   STOP, END, then START
  *   run, with a later lease a keeper                           LEASE
  *   no run                  no keeper, no end                  CLEAN
- *   nothing: no such VM     a keeper                           END, then REMOVE
+ *   nothing: no such VM     a keeper                           STOP, END, then REMOVE
  *   any                     another state than the log has     REPORT
  *   any                     it ended or is old, and so goes    DESTROY
  *
@@ -64,6 +65,7 @@ struct agent_vm {
 struct agent_folder {
     bool there;
     bool held;           /* its keeper lives */
+    bool outdated;       /* that keeper is from an older version */
     bool remove;         /* the VM is to go when it has ended for good … */
     uint32_t ttl_s;      /* … or is so old; 0: never */
     bool once;           /* never start it a second time */
@@ -79,7 +81,7 @@ enum agent_action {
     AGENT_STOP,  /* tell its keeper, with the turn */
     AGENT_RESTART,
     AGENT_CLEAN,   /* what a killed keeper left, and its state */
-    AGENT_END,     /* kill what runs, and its keeper */
+    AGENT_END,     /* the keeper, once its program has stopped */
     AGENT_REMOVE,  /* the folder */
     AGENT_REPORT,  /* `state` and `seen`, with vm's turn and seq, to the log */
     AGENT_DESTROY, /* the VM, by the log */

@@ -35,6 +35,9 @@ static json_t *encode_env(const struct agent_config *config, const char *id, con
     if (w->port != 0) {
         (void)json_object_set_new(env, "PORT", json_sprintf("%u", w->port));
     }
+    if (w->stop_signal != 0) { /* for flyinit */
+        (void)json_object_set_new(env, "FLY_STOP_SIGNAL", json_sprintf("%u", w->stop_signal));
+    }
     for (size_t i = 0; i < w->n_env; i++) {
         (void)json_object_set_new(env, w->env[i]->name, json_string(w->env[i]->value));
     }
@@ -123,6 +126,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     }
     if (vm->lease_ms != 0) {
         (void)json_object_set_new(all, "lease_ms", json_integer(vm->lease_ms));
+    }
+    if (w->stop_timeout_ms != 0) {
+        (void)json_object_set_new(all, "stop_timeout_ms", json_integer(w->stop_timeout_ms));
     }
     if (w->open) {
         (void)json_object_set_new(all, "open", json_true());
@@ -228,6 +234,7 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
     if (ok) {
         out->turn = (uint32_t)turn;
         out->state = state_parse(state);
+        out->outdated = json_integer_value(json_object_get(all, "keeper")) < STATE_KEEPER_REVISION;
         out->past = strcmp(boot, boot_id) != 0;
         out->seen = (struct vm_seen){.restarts = (uint32_t)restarts +
                                                  (out->turn == file->turn ? file->restarts : 0),

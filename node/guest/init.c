@@ -81,9 +81,49 @@ static pid_t start(char **argv, const struct user *user, const sigset_t *before)
     return pid;
 }
 
+struct stop {
+    int signal; /* chosen by the user or the image; 0: none */
+    bool asked;
+    bool group_told;
+};
+
+static int chosen_stop_signal(void)
+{
+    const char *text = getenv("FLY_STOP_SIGNAL");
+
+    text = text != NULL ? text : getenv("FLYLIGHT_STOP_SIGNAL");
+    const long number = text != NULL ? strtol(text, NULL, 10) : 0;
+    return number > 0 && number < NSIG ? (int)number : 0;
+}
+
+static bool is_shell(pid_t program)
+{
+    char text[256];
+
+    (void)snprintf(text, sizeof text, "/proc/%d/cmdline", program);
+    const int fd = open(text, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t size = read(fd, text, sizeof text - 1);
+    (void)close(fd);
+    text[size > 0 ? size : 0] = '\0';
+    const char *name = strrchr(text, '/') != NULL ? strrchr(text, '/') + 1 : text;
+    return strcmp(name, "sh") == 0 || strcmp(name, "bash") == 0 || strcmp(name, "dash") == 0 ||
+           strcmp(name, "ash") == 0;
+}
+
+/* A program with a chosen stop signal tells its children itself. A shell does not. */
+static void ask_to_stop(pid_t program, struct stop *stop)
+{
+    stop->asked = true;
+    stop->group_told = stop->signal == 0 || is_shell(program);
+    (void)kill(stop->group_told ? -program : program, stop->signal != 0 ? stop->signal : SIGTERM);
+}
+
 /* Ends with the program. If it was asked to, then with the last of its group: a shell ends at once,
  * and what it started may still have to store something. */
-static void reap(pid_t program, bool asked)
+static void reap(pid_t program, struct stop *stop)
 {
     static int ended = -1; /* its status */
     int status = 0;
@@ -92,7 +132,11 @@ static void reap(pid_t program, bool asked)
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
         ended = pid == program ? status : ended;
     }
-    if (ended != -1 && !(asked && kill(-program, 0) == 0)) {
+    if (ended != -1 && stop->asked && !stop->group_told) {
+        stop->group_told = true;
+        (void)kill(-program, stop->signal);
+    }
+    if (ended != -1 && !(stop->asked && kill(-program, 0) == 0)) {
         told_say(ended);
         told_end(ended);
     }
@@ -103,7 +147,6 @@ int main(int argc, char **argv)
     sigset_t all;
     sigset_t before;
     int signal = 0;
-    bool asked = false;
     struct user found;
     const struct user *user = NULL;
 
@@ -130,20 +173,18 @@ int main(int argc, char **argv)
     (void)sigprocmask(SIG_BLOCK, &all, &before); /* what comes from now on is heard below */
     wait_until_let_go();
     end_with_keeper();
-    const char *wish = getenv("FLYLIGHT_STOP_SIGNAL");
-    const long stop = wish != NULL ? strtol(wish, NULL, 10) : 0;
+    struct stop stop = {.signal = chosen_stop_signal()};
     pid_t program = start(argv + 1, user, &before);
     for (;;) {
         if (sigwait(&all, &signal) != 0) {
             continue;
         }
         if (signal == SIGCHLD) {
-            reap(program, asked);
+            reap(program, &stop);
+        } else if (signal == SIGTERM) {
+            ask_to_stop(program, &stop);
         } else {
-            asked = asked || signal == SIGTERM;
-            /* a program with a signal of its own tells its children itself */
-            const bool own = signal == SIGTERM && stop > 0 && stop < NSIG;
-            (void)kill(own ? program : -program, own ? (int)stop : signal);
+            (void)kill(-program, signal);
         }
     }
 }

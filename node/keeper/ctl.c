@@ -135,7 +135,9 @@ static void want(struct ctl_client *client, const json_t *request, enum ctl_want
         ctl_refuse(client, "grace_ms and turn must be numbers, and not negative");
         return;
     }
-    int64_t grace_ms = kill_it ? 0 : grace != NULL ? json_integer_value(grace) : CTL_GRACE_MS;
+    int64_t grace_ms = kill_it         ? 0
+                       : grace != NULL ? json_integer_value(grace)
+                                       : ctl->vm->stop_timeout_ms;
     int64_t number = turn != NULL ? json_integer_value(turn) : -1;
     ctl_answer(client, "{\"ok\":true}", -1);
     ctl->want(ctl, what, grace_ms, number);

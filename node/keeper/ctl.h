@@ -3,7 +3,7 @@
  * Shell.
  *
  *   {"do":"watch"}                                   the state, and again at each change
- *   {"do":"stop","grace_ms":10000}                   asks it to end, then kills
+ *   {"do":"stop","grace_ms":10000}                   drains, sends the stop signal, then kills
  *   {"do":"kill"}  {"do":"start"}  {"do":"restart","grace_ms":10000}
  *   {"do":"end"}                                     kills it and ends the keeper
  *   {"do":"lease","until_ms":86400000}               renews its lease, if it has one (lease.h)
@@ -43,7 +43,7 @@
 #include "node/keeper/net/inside.h"
 #include "node/keeper/oci/stats.h"
 
-enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 100, CTL_FDS = 3, CTL_GRACE_MS = 10000 };
+enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 100, CTL_FDS = 3 };
 
 enum ctl_want { CTL_STOP, CTL_START, CTL_RESTART, CTL_END };
 

@@ -101,8 +101,22 @@ static void end(struct keeper *k, int number)
 static void on_tick(struct loop_timer *timer)
 {
     struct keeper *k = FLY_CONTAINER(timer, struct keeper, tick);
+    const enum life_step step = life_tick(&k->life, fly_clock_boot_ms());
 
-    obey(k, life_tick(&k->life, fly_clock_boot_ms()));
+    if (step == LIFE_TERM) {
+        output_say(&k->output,
+                   "connections are still open after the stop timeout: sending the stop signal");
+    } else if (step == LIFE_KILL) {
+        output_say(&k->output, "the program did not exit within its stop timeout: sending SIGKILL");
+    }
+    obey(k, step);
+}
+
+static void on_drained(struct drain *drain)
+{
+    struct keeper *k = FLY_CONTAINER(drain, struct keeper, drain);
+
+    obey(k, life_drained(&k->life, fly_clock_boot_ms()));
 }
 
 static void obey(struct keeper *k, enum life_step step)
@@ -113,6 +127,9 @@ static void obey(struct keeper *k, enum life_step step)
     }
     if (k->life.state == LIFE_STOPPING || !k->life.alive) {
         health_stop(&k->health);
+    }
+    if (!k->life.draining) {
+        drain_cancel(&k->drain);
     }
     if (!k->life.alive) {
         relay_close(&k->relay);
@@ -127,6 +144,9 @@ static void obey(struct keeper *k, enum life_step step)
         return;
     case LIFE_RUN:
         begin(k);
+        return;
+    case LIFE_DRAIN:
+        drain_start(&k->drain, k->ending && k->vm.host_port != 0);
         return;
     case LIFE_TERM:
         end(k, SIGTERM);
@@ -337,7 +357,7 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     if (info.ssi_signo == SIGCHLD) {
         children_reap(&k->children);
     } else {
-        on_want(&k->ctl, CTL_END, CTL_GRACE_MS, -1);
+        on_want(&k->ctl, CTL_END, k->vm.stop_timeout_ms, -1);
     }
 }
 
@@ -406,6 +426,7 @@ static bool open_parts(struct keeper *k)
     output_init(&k->output);
     k->relay = (struct relay){.loop = &k->loop, .dial = dial_in};
     relay_init(&k->relay, files);
+    k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};
     k->links = (struct links){.vm = vm, .inside = &k->run.inside, .output = &k->output};
     links_init(&k->links, &k->loop, files);
     k->lease = (struct lease){.loop = &k->loop, .over = on_lease_over};

@@ -23,6 +23,7 @@
 #include "node/keeper/base/state.h"
 #include "node/keeper/base/vm.h"
 #include "node/keeper/ctl.h"
+#include "node/keeper/drain.h"
 #include "node/keeper/fs/disk.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
@@ -48,6 +49,7 @@ struct keeper {
     struct run run;
     struct life life;
     struct relay relay;
+    struct drain drain;
     struct links links;
     struct health health;
     struct ctl ctl;

@@ -44,7 +44,8 @@ bool workload_is_demo(const Fly__V1__Workload *w)
 {
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
-           w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0;
+           w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
+           w->stop_timeout_ms == 0 && w->stop_signal == 0;
 }
 
 static bool health_ok(const char *health)
@@ -132,6 +133,14 @@ static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "health '%.64s' needs a port: say where the program listens",
                              w->health);
+    }
+    if (w->stop_timeout_ms > WORKLOAD_STOP_TIMEOUT_MAX_MS) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the stop timeout is limited to 24 hours");
+    }
+    if (w->stop_signal > WORKLOAD_SIGNAL_MAX) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the stop signal must be 1 to %d",
+                             WORKLOAD_SIGNAL_MAX);
     }
     if (w->ttl_s > WORKLOAD_TTL_MAX_S) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -73,7 +73,8 @@ int command_stop(int argc, char **argv)
         &(struct command_about){
             .name = "flyrpc stop",
             .doc = "Stops the program in a VM; cores and memory stay the VM's.\v"
-                   "It gets SIGTERM, and 10 seconds later SIGKILL. 75: the answer was lost, run it "
+                   "Requests in flight finish first. The program then gets its stop signal, and "
+                   "SIGKILL after its stop timeout (default 10s). 75: the answer was lost, run it "
                    "again.",
             .want = FLY__V1__VM_WANT__VM_WANT_STOP,
         });

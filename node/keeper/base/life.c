@@ -29,6 +29,7 @@ static enum life_step run(struct life *l)
 /* Without processes, for good; whoever asked for new ones meanwhile gets them. */
 static enum life_step rest(struct life *l, enum life_state state)
 {
+    l->draining = false;
     if (l->again) {
         return life_start(l);
     }
@@ -114,6 +115,16 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
     return rest(l, good ? LIFE_STOPPED : LIFE_FAILED);
 }
 
+enum life_step life_drained(struct life *l, int64_t now_ms)
+{
+    if (!l->draining) {
+        return LIFE_WAIT;
+    }
+    l->draining = false;
+    l->due_ms = now_ms + l->grace_ms;
+    return LIFE_TERM;
+}
+
 enum life_step life_tick(struct life *l, int64_t now_ms)
 {
     if (l->due_ms < 0 || now_ms < l->due_ms) {
@@ -121,7 +132,7 @@ enum life_step life_tick(struct life *l, int64_t now_ms)
     }
     l->due_ms = -1;
     if (l->state == LIFE_STOPPING) {
-        return LIFE_KILL;
+        return l->draining ? life_drained(l, now_ms) : LIFE_KILL;
     }
     l->restarts++;
     return run(l);
@@ -133,10 +144,15 @@ enum life_step life_stop(struct life *l, int64_t grace_ms, int64_t now_ms)
     if (!l->alive) {
         return rest(l, LIFE_STOPPED);
     }
+    if (l->state == LIFE_STOPPING && grace_ms > 0) {
+        return LIFE_WAIT; /* many programs take a second signal as an order to exit at once */
+    }
+    l->draining = l->state == LIFE_STARTED && grace_ms > 0;
+    l->grace_ms = grace_ms;
     l->state = LIFE_STOPPING;
     l->healthy = false;
     l->due_ms = grace_ms > 0 ? now_ms + grace_ms : -1;
-    return grace_ms > 0 ? LIFE_TERM : LIFE_KILL;
+    return l->draining ? LIFE_DRAIN : grace_ms > 0 ? LIFE_TERM : LIFE_KILL;
 }
 
 enum life_step life_start(struct life *l)

@@ -26,9 +26,10 @@ enum {
 enum life_policy { LIFE_NEVER, LIFE_ON_FAILURE, LIFE_ALWAYS };
 enum life_state { LIFE_CREATING, LIFE_STARTED, LIFE_STOPPING, LIFE_STOPPED, LIFE_FAILED };
 enum life_step {
-    LIFE_WAIT, /* nothing to do */
-    LIFE_RUN,  /* make its processes; then life_running or life_refused */
-    LIFE_TERM, /* ask them to end; then life_ended */
+    LIFE_WAIT,  /* nothing to do */
+    LIFE_RUN,   /* make its processes; then life_running or life_refused */
+    LIFE_DRAIN, /* let requests finish; then life_drained */
+    LIFE_TERM,  /* ask them to end; then life_ended */
     LIFE_KILL,
 };
 
@@ -50,6 +51,8 @@ struct life {
 
     bool alive;       /* processes are there, or being made */
     bool again;       /* when they have ended, new ones are wanted */
+    bool draining;    /* stopping, and the stop signal was not sent yet */
+    int64_t grace_ms; /* of that stop */
     int64_t since_ms; /* when they began */
     int64_t pause_ms; /* before the next restart */
     int64_t wait_ms;  /* of the pause that it is in; 0: in none */
@@ -65,9 +68,12 @@ void life_health(struct life *l, bool well, const char *words);
 enum life_step life_refused(struct life *l, const char *words);
 /* `words` (borrowed, or NULL): a better reason than the number. */
 enum life_step life_ended(struct life *l, struct life_end end, const char *words, int64_t now_ms);
+/* No request is in flight any more. */
+enum life_step life_drained(struct life *l, int64_t now_ms);
 enum life_step life_tick(struct life *l, int64_t now_ms);
 
-/* What people want. A grace of 0 kills at once. */
+/* What people want. A grace of 0 kills at once. Any other grace limits the drain, and then the wait
+ * after the stop signal. A repeated stop sends no second signal. */
 enum life_step life_stop(struct life *l, int64_t grace_ms, int64_t now_ms);
 enum life_step life_start(struct life *l);
 enum life_step life_restart(struct life *l, int64_t grace_ms, int64_t now_ms);

@@ -42,6 +42,7 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
                             "restarts", (json_int_t)life->restarts, "reason", reason_text,
                             "since_ms", (json_int_t)state->since_ms, "boot_id", state->boot_id);
     FLY_CHECK(all != NULL);
+    (void)json_object_set_new(all, "keeper", json_integer(STATE_KEEPER_REVISION));
     if (life->end.known) {
         (void)json_object_set_new(
             all, life->end.signal != 0 ? "signal" : "exit_code",

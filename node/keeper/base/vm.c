@@ -189,6 +189,8 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     vm->turn = (uint32_t)n.turn;
     vm->ids = (uint32_t)n.ids;
     vm->lease_ms = json_integer_value(json_object_get(vm->json, "lease_ms"));
+    const json_int_t timeout_ms = json_integer_value(json_object_get(vm->json, "stop_timeout_ms"));
+    vm->stop_timeout_ms = within(timeout_ms, 1, UINT32_MAX) ? timeout_ms : VM_STOP_TIMEOUT_MS;
     vm->out = out != 0;
     vm->open = open != 0;
     return FLY_OK;

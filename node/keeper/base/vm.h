@@ -12,8 +12,8 @@
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
- * the host's /usr), volumes, links, open, lease_ms. Members that are not known here are left to
- * newer keepers.
+ * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms. Members that are not known
+ * here are left to newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
 #define FLY_KEEPER_VM_H
@@ -26,9 +26,10 @@
 #include "proto/base/status.h"
 
 enum {
-    VM_IDS = 65536,      /* users and groups of each VM, from `ids` up */
-    VM_CORES_MAX = 1024, /* DESIGN 11 */
-    VM_PROCESSES = 4096, /* if nothing is said */
+    VM_IDS = 65536,             /* users and groups of each VM, from `ids` up */
+    VM_CORES_MAX = 1024,        /* DESIGN 11 */
+    VM_PROCESSES = 4096,        /* if nothing is said */
+    VM_STOP_TIMEOUT_MS = 10000, /* the default */
     VM_LINKS_MAX = 16,
     VM_FILE_SIZE = 1 << 20, /* of vm.json */
 };
@@ -59,6 +60,7 @@ struct vm {
     const json_t *links;     /* {"name", "port"}; or NULL */
     bool open;               /* VMs of other users may have links to it */
     int64_t lease_ms;        /* lease.h; 0: it needs none */
+    int64_t stop_timeout_ms; /* limits the drain, and then the wait after the stop signal */
     uint32_t turn;
     uint32_t ids;
     const char *runtime;

@@ -199,6 +199,7 @@ static void start(struct world *w, struct machine_vm *m, const struct agent_step
     m->runs++;
     m->folder = (struct agent_folder){.there = true,
                                       .held = true,
+                                      .outdated = chance(w, 200),
                                       .once = m->once,
                                       .remove = m->remove,
                                       .turn = step->vm.turn,
@@ -261,8 +262,9 @@ static void obey(struct world *w, const struct agent_step *step)
         tell_folder(w, m);
         break;
     case AGENT_END:
-        assert_false(m->logged);
-        m->folder.held = false;
+        assert_true(!m->logged || m->folder.outdated);
+        assert_true(is_over(m->folder.state)); /* no program is killed without a stop */
+        lose_keeper(m);
         tell_folder(w, m);
         break;
     case AGENT_REMOVE:

@@ -33,7 +33,7 @@ static void test_settled(void **state)
     assert_int_equal(step.vm.id, 8);
     agent_core_settle(core);
     assert_true(agent_core_next(core, 0, &step, &due_ms));
-    assert_int_equal(step.action, AGENT_END);
+    assert_int_equal(step.action, AGENT_STOP);
     assert_int_equal(step.vm.id, 7);
     assert_false(agent_core_next(core, 1, &step, &due_ms));
     assert_int_equal(due_ms, AGENT_PATIENCE_MS);
@@ -110,9 +110,37 @@ static void test_drains(void **state)
         agent_core_gone(core, 7, 5000);
         assert_true(port == 0 || !agent_core_next(core, 5000, &step, &due_ms));
         assert_true(agent_core_next(core, 5000 + wait_ms, &step, &due_ms));
-        assert_int_equal(step.action, AGENT_END);
+        assert_int_equal(step.action, AGENT_STOP);
         free(core);
     }
+}
+
+static void expect_step(struct agent_core *core, const struct agent_folder *folder, int64_t now_ms,
+                        enum agent_action action)
+{
+    struct agent_step step;
+    int64_t due_ms = 0;
+
+    assert_true(agent_core_found(core, 7, folder, now_ms));
+    assert_true(agent_core_next(core, now_ms + AGENT_PAUSE_MIN_MS, &step, &due_ms));
+    assert_int_equal(step.action, action);
+}
+
+static void test_restart_replaces_an_outdated_keeper(void **state)
+{
+    const struct agent_vm vm = {.id = 7, .want = VM_WANT_RUN, .turn = 2, .state = VM_CREATING};
+    struct agent_folder folder = {
+        .there = true, .held = true, .outdated = true, .turn = 1, .state = VM_STARTED};
+    struct agent_core *core = make();
+
+    (void)state;
+    assert_true(agent_core_want(core, &vm, 0));
+    expect_step(core, &folder, 0, AGENT_STOP);
+    folder.state = VM_STOPPED;
+    expect_step(core, &folder, 2000, AGENT_END);
+    folder.held = false;
+    expect_step(core, &folder, 4000, AGENT_START);
+    free(core);
 }
 
 static void test_old(void **state)
@@ -211,9 +239,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_settled),  cmocka_unit_test(test_reports),
-        cmocka_unit_test(test_restarts), cmocka_unit_test(test_old),
-        cmocka_unit_test(test_keeps_on), cmocka_unit_test(test_gives_up),
-        cmocka_unit_test(test_full),     cmocka_unit_test(test_drains),
+        cmocka_unit_test(test_restarts), cmocka_unit_test(test_restart_replaces_an_outdated_keeper),
+        cmocka_unit_test(test_old),      cmocka_unit_test(test_keeps_on),
+        cmocka_unit_test(test_gives_up), cmocka_unit_test(test_full),
+        cmocka_unit_test(test_drains),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "node/keeper/base/life.h"
+#include "node/keeper/requests.h"
 
 static struct life begun(enum life_policy restart, bool asked)
 {
@@ -79,7 +80,9 @@ static void test_stop(void **state)
 
     (void)state;
     (void)life_running(&l, 0);
-    assert_int_equal(life_stop(&l, 300, 1000), LIFE_TERM);
+    assert_int_equal(life_stop(&l, 300, 900), LIFE_DRAIN);
+    assert_int_equal(life_drained(&l, 1000), LIFE_TERM);
+    assert_int_equal(life_stop(&l, 300, 1100), LIFE_WAIT); /* no second signal, and no more time */
     assert_int_equal(l.state, LIFE_STOPPING);
     assert_int_equal(life_tick(&l, 1299), LIFE_WAIT);
     assert_int_equal(life_tick(&l, 1300), LIFE_KILL);
@@ -106,6 +109,54 @@ static void test_stop(void **state)
     assert_int_equal(l.due_ms, -1);
 }
 
+static void test_drain_is_limited(void **state)
+{
+    struct life l = begun(LIFE_ALWAYS, false);
+
+    (void)state;
+    (void)life_running(&l, 0);
+    assert_int_equal(life_stop(&l, 300, 1000), LIFE_DRAIN);
+    assert_int_equal(life_tick(&l, 1299), LIFE_WAIT);
+    assert_int_equal(life_tick(&l, 1300), LIFE_TERM);
+    assert_int_equal(life_drained(&l, 1400), LIFE_WAIT);
+    assert_int_equal(life_tick(&l, 1599), LIFE_WAIT);
+    assert_int_equal(life_tick(&l, 1600), LIFE_KILL);
+
+    /* an expired lease does not wait for the drain */
+    l = begun(LIFE_ALWAYS, false);
+    (void)life_running(&l, 0);
+    assert_int_equal(life_stop(&l, 300, 1000), LIFE_DRAIN);
+    assert_int_equal(life_stop(&l, 0, 1001), LIFE_KILL);
+    assert_int_equal(life_drained(&l, 1002), LIFE_WAIT);
+}
+
+static void test_requests_in_flight(void **state)
+{
+    static const struct {
+        const char *what;
+        struct connection_activity activity;
+        bool in_flight;
+    } rows[] = {
+        {"never used", {-1, -1, false}, false},
+        {"only greeted", {-1, 10, false}, false},
+        {"first request", {9000, -1, false}, true},
+        {"slow query of a pool", {3000, 9000, false}, true},
+        {"slow upload", {10, 9000, false}, true},
+        {"download", {9000, 10, false}, true},
+        {"download to a slow client", {9000, 5000, true}, true},
+        {"idle in a pool", {9000, 8990, false}, false},
+        {"busy pool, waiting", {5, 10, false}, false},
+        {"busy pool, answered", {10, 5, false}, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (request_in_flight(&rows[i].activity, 2000) != rows[i].in_flight) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 static void test_start_and_restart(void **state)
 {
     struct life l = begun(LIFE_NEVER, false);
@@ -113,7 +164,7 @@ static void test_start_and_restart(void **state)
     (void)state;
     (void)life_running(&l, 0);
     assert_int_equal(life_start(&l), LIFE_WAIT); /* it runs */
-    assert_int_equal(life_restart(&l, 300, 10), LIFE_TERM);
+    assert_int_equal(life_restart(&l, 300, 10), LIFE_DRAIN);
     assert_int_equal(life_ended(&l, with_code(0), NULL, 20), LIFE_RUN);
     assert_int_equal(l.state, LIFE_CREATING);
     (void)life_running(&l, 30);
@@ -169,9 +220,14 @@ static void test_health(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ends),    cmocka_unit_test(test_pauses),
-        cmocka_unit_test(test_stop),    cmocka_unit_test(test_start_and_restart),
-        cmocka_unit_test(test_refused), cmocka_unit_test(test_health),
+        cmocka_unit_test(test_ends),
+        cmocka_unit_test(test_pauses),
+        cmocka_unit_test(test_stop),
+        cmocka_unit_test(test_drain_is_limited),
+        cmocka_unit_test(test_requests_in_flight),
+        cmocka_unit_test(test_start_and_restart),
+        cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_health),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

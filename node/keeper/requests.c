@@ -1,0 +1,120 @@
+#include "node/keeper/requests.h"
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proto/base/check.h"
+
+/* TCP states as bits. netinet/tcp.h has their numbers, but conflicts with linux/tcp.h. */
+enum { ESTABLISHED = 1 << 1, CLOSE_WAIT = 1 << 8, LISTENING = 1 << 10 };
+enum { BUFFER_SIZE = 32768, PORT_COUNT = 65536 };
+
+struct survey {
+    int fd;
+    int64_t draining_ms;
+    uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
+    bool in_flight;
+};
+
+bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
+{
+    if (c->received_ms < 0) {
+        return false;
+    }
+    if (c->sent_ms < 0) {
+        return true; /* its first request has no response yet */
+    }
+    if (c->received_ms < c->sent_ms) { /* waiting, unless this is already a later request */
+        return c->sent_ms >= draining_ms;
+    }
+    return c->received_ms >= draining_ms && (c->unsent || c->sent_ms < REQUEST_QUIET_MS);
+}
+
+static void inspect(struct survey *survey, const uint8_t *data, size_t size)
+{
+    struct inet_diag_msg socket;
+    struct tcp_info info = {0};
+    struct rtattr part;
+
+    memcpy(&socket, data, sizeof socket);
+    const uint16_t port = socket.id.idiag_sport;
+    if (1 << socket.idiag_state == LISTENING) {
+        survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
+        return;
+    }
+    if ((survey->listens[port / 8] & 1U << port % 8) == 0) {
+        return; /* an outgoing connection */
+    }
+    for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
+        memcpy(&part, data + at, sizeof part);
+        if (part.rta_len < sizeof part || at + part.rta_len > size) {
+            break;
+        }
+        const size_t length = part.rta_len - sizeof part;
+        if (part.rta_type == INET_DIAG_INFO) {
+            memcpy(&info, data + at + sizeof part, length < sizeof info ? length : sizeof info);
+        }
+    }
+    const struct connection_activity activity = {
+        .received_ms = info.tcpi_data_segs_in > 0 ? (int64_t)info.tcpi_last_data_recv : -1,
+        .sent_ms = info.tcpi_data_segs_out > 0 ? (int64_t)info.tcpi_last_data_sent : -1,
+        .unsent = info.tcpi_notsent_bytes > 0};
+    survey->in_flight = survey->in_flight || request_in_flight(&activity, survey->draining_ms);
+}
+
+/* The kernel produces each part of the list during recv(), so this never waits. */
+static void list_sockets(struct survey *survey, uint8_t family, uint32_t states)
+{
+    const struct {
+        struct nlmsghdr head;
+        struct inet_diag_req_v2 body;
+    } request = {{.nlmsg_len = sizeof request,
+                  .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+                  .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+                 {.sdiag_family = family,
+                  .sdiag_protocol = IPPROTO_TCP,
+                  .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+                  .idiag_states = states}};
+    uint8_t buffer[BUFFER_SIZE];
+    struct nlmsghdr head;
+    ssize_t size = send(survey->fd, &request, sizeof request, 0);
+
+    while (size > 0 && (size = recv(survey->fd, buffer, sizeof buffer, MSG_DONTWAIT)) > 0) {
+        for (size_t at = 0; at + sizeof head <= (size_t)size; at += NLMSG_ALIGN(head.nlmsg_len)) {
+            memcpy(&head, buffer + at, sizeof head);
+            if (head.nlmsg_type != SOCK_DIAG_BY_FAMILY || at + head.nlmsg_len > (size_t)size ||
+                head.nlmsg_len < sizeof head + sizeof(struct inet_diag_msg)) {
+                return; /* the end of the list, or an error */
+            }
+            inspect(survey, buffer + at + sizeof head, head.nlmsg_len - sizeof head);
+        }
+    }
+}
+
+bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
+{
+    struct survey survey = {.draining_ms = draining_ms};
+
+    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+        return false;
+    }
+    survey.fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
+    if (survey.fd < 0) {
+        return false;
+    }
+    list_sockets(&survey, AF_INET, LISTENING);
+    list_sockets(&survey, AF_INET6, LISTENING);
+    list_sockets(&survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
+    list_sockets(&survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+    (void)close(survey.fd);
+    return survey.in_flight;
+}
