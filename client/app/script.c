@@ -2,14 +2,10 @@
 #include <string.h>
 
 #include "client/app/app.h"
+#include "proto/base/start_script.h"
 
-/* A copy of the folder on the VM's own disk, in which the program may write. It is there after a
- * restart, and made anew by the next VM if a volume stands at /data. */
-static const char once[] = "d=/data/flylight; if [ \"$(cat $d/vm 2>/dev/null)\" != \"$FLY_VM\" ]; "
-                           "then rm -rf $d && mkdir $d "
-                           "$d/bin && cp -R /app $d/app && chmod -R u+w $d/app && cd $d/app%s && "
-                           "echo \"$FLY_VM\" >$d/vm || "
-                           "exit 1; fi; cd $d/app; ";
+/* Follows the copy and the install steps, so that a restart of the same VM skips them. */
+static const char copied[] = " && echo \"$FLY_VM\" >$d/vm || exit 1; fi; cd $d/app; ";
 
 /* What programs find elsewhere: Debian has no `python`. What stands behind the script runs in place
  * of the program. */
@@ -45,12 +41,12 @@ void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT
     if (installs) {
         app_script_install(app, true, steps);
     }
-    const int size = snprintf(out, APP_SCRIPT_SIZE, once, steps);
+    const int size = snprintf(out, APP_SCRIPT_SIZE, "%s%s%s", start_script_copy, steps, copied);
     (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s", around,
                    one ? "exec env " : "", app->start);
 }
 
 void app_script_beside(char out[static APP_SCRIPT_SIZE])
 {
-    (void)snprintf(out, APP_SCRIPT_SIZE, "d=/data/flylight; cd $d/app || exit; %s", around);
+    (void)snprintf(out, APP_SCRIPT_SIZE, START_SCRIPT_PREFIX "cd $d/app || exit; %s", around);
 }

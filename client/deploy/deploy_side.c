@@ -13,14 +13,24 @@
 #include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_copies.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
+#include "proto/model/app_volumes.h"
 
 enum { LIFE_S = 86400 }; /* of what nobody could end */
+
+/* Ends at once on the stop signal, even if the image names one that `sleep` ignores. */
+#define IDLE "trap 'kill -KILL 0' TERM $FLYLIGHT_STOP_SIGNAL; while :; do sleep 1000 & wait; done"
 
 /* The VM itself only waits: `exec` brings the program, its terminal and its exit code. */
 static int launch(struct command *command, const struct launch_input *like,
                   struct launching_result *result)
 {
-    static char *words[] = {"sh", "-c", "while :; do sleep 1000; done", NULL};
+    /* with the prefix, the host lays out the volumes as it does for the app */
+    char *words[] = {
+        "sh", "-c",
+        app_volumes_has_script(&like->program.workload) ? START_SCRIPT_PREFIX IDLE : IDLE, NULL};
+    Fly__V1__Volume shared[WORKLOAD_VOLUMES_MAX];
+    Fly__V1__Volume *volumes[WORKLOAD_VOLUMES_MAX];
     struct launch_input input = *like;
     Fly__V1__Workload *workload = &input.program.workload;
 
@@ -31,7 +41,15 @@ static int launch(struct command *command, const struct launch_input *like,
     workload->restart = FLY__V1__RESTART__RESTART_NO;
     workload->ttl_s = LIFE_S;
     workload->release = NULL;
-    workload->n_volumes = 0; /* the app has them */
+    workload->stop_signal = 0;
+    workload->stop_timeout_ms = 0;
+    FLY_CHECK(workload->n_volumes <= WORKLOAD_VOLUMES_MAX);
+    for (size_t i = 0; i < workload->n_volumes; i++) {
+        shared[i] = *workload->volumes[i];
+        shared[i].shared = true;
+        volumes[i] = &shared[i];
+    }
+    workload->volumes = volumes;
     input.count = 1;
     input.labels[0] = '\0';
     input.name = "";
@@ -128,12 +146,14 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
     char ignored[FLY_NAME_SIZE];
     int pipes[2];
     int unpacked = 0;
+    struct launch_input input = *like;
 
+    input.program.workload.n_volumes = 0;
     FLY_CHECK(pipe2(pipes, O_CLOEXEC) == 0);
     const pid_t child = unpack(folder, pipes[0]);
     (void)close(pipes[0]);
     int code =
-        deploy_side(command, like, words, pipes[1], ended, machine != NULL ? machine : ignored);
+        deploy_side(command, &input, words, pipes[1], ended, machine != NULL ? machine : ignored);
     (void)close(pipes[1]);
     while (child > 0 && waitpid(child, &unpacked, 0) < 0 && errno == EINTR) {
     }
@@ -151,7 +171,7 @@ int deploy_side_app(struct command *command, const struct launch_input *like, ch
     char *words[DEPLOY_SIDE_WORDS_MAX + 1] = {NULL};
     size_t at = 0;
 
-    if (w->image == NULL && w->n_command == 3) { /* as app_script made it */
+    if (app_volumes_has_script(w)) {
         memcpy(words, w->command, 3 * sizeof words[0]);
         words[3] = w->command[0];
         at = 4;

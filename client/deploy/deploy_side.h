@@ -1,6 +1,6 @@
 /*
  * deploy_side - one more program beside those of an app: in a VM of its own, with the app's files,
- * image and variables, which goes afterwards.
+ * image, volumes and variables, which goes afterwards.
  */
 #ifndef FLY_CLIENT_DEPLOY_SIDE_H
 #define FLY_CLIENT_DEPLOY_SIDE_H
@@ -14,7 +14,7 @@ enum { DEPLOY_SIDE_WORDS_MAX = 300 };
  * which. Else a failure was shown. */
 int deploy_side(struct command *command, const struct launch_input *like, char *const *words,
                 int output, int *ended, char machine[static FLY_NAME_SIZE]);
-/* The same, and unpacks into `folder` the tar archive that the program writes. */
+/* The same without volumes, and unpacks into `folder` the tar archive that the program writes. */
 int deploy_side_unpack(struct command *command, const struct launch_input *like, char *const *words,
                        const char *folder, int *ended, char *machine);
 /* The same of an app that was deployed: the program finds its files, packages and variables as the

@@ -33,7 +33,8 @@ int command_run(int argc, char **argv)
         .name = "flyrpc run",
         .args_doc = "APP -- PROGRAM [ARGUMENT...]",
         .doc = "Runs a program once in a fresh copy of an app, such as a migration or a console.\v"
-               "Input, output, terminal and exit code are the program's. The copy goes afterwards; "
+               "Input, output, terminal and exit code are the program's. The copy shares the app's "
+               "volumes and goes afterwards; "
                "'flyrpc exec' runs one in a copy that serves. The token needs the scope exec.",
         .words_min = 1,
         .words_max = 1,

@@ -75,10 +75,9 @@ const struct argp_option launch_options[] = {
     {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after so long, such as 10m or 2h", 1},
     {"disk", PROGRAM_DISK, "SIZE", 0,
      "Disk of the program, at /data: 2 is 2 GB; also 500MB. 1 GB without it", 1},
-    {"volume", PROGRAM_VOLUME, "NAME:/PATH[:SIZE]", 0,
+    {"volume", PROGRAM_VOLUME, "NAME:/PATH[:SIZE][:ro]", 0,
      "Give it a disk that outlives the VM: the next one that names it finds it there. SIZE is for "
-     "a "
-     "new one, 1 GB without it. Again for more",
+     "a new one, 1 GB without it; ro mounts it read-only, rw is the default. Again for more",
      1},
     {"link", PROGRAM_LINK, "NAME:PORT", 0,
      "Let the program reach this port of another VM of yours by its name, such as db:5432, "
@@ -226,6 +225,11 @@ static unsigned needed_minor(const struct launch_input *input)
     const Fly__V1__Workload *w = &program->workload;
     bool several = strchr(input->region, ',') != NULL || region_is_any(input->region);
 
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (w->volumes[i]->read_only || w->volumes[i]->shared) {
+            return SOFTWARE_VOLUME_MODES >> 8;
+        }
+    }
     return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
            : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8
            : w->release != NULL                           ? 8

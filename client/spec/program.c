@@ -9,6 +9,7 @@
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/app_volumes.h"
 #include "proto/model/env.h"
 #include "proto/model/workload.h"
 
@@ -191,7 +192,7 @@ struct fly_bytes program_bytes(struct program *program)
                       size, sizeof packed);
     }
     struct fly_bytes bytes = {packed, fly__v1__workload__pack(workload, packed)};
-    if (check(bytes, &error) != FLY_OK) {
+    if (check(bytes, &error) != FLY_OK || app_volumes_check(workload, &error) != FLY_OK) {
         command_usage("%s", error.text);
     }
     return bytes;

@@ -19,8 +19,8 @@ struct vm_volumes {
     size_t count;
 };
 
-/* "data:/var/lib/db", perhaps with ":2GB" behind it. Calls command_usage if it is none, or one too
- * many. */
+/* "data:/var/lib/db", perhaps with ":2GB" and ":ro" or ":rw" in either order. Calls command_usage
+ * if it is none, or one too many. */
 void vm_volumes_take(struct vm_volumes *volumes, const char *value);
 /* The options, on stderr, for a launch that is to be run again. */
 void vm_volumes_put_options(const struct vm_volumes *volumes);

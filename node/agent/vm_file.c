@@ -80,10 +80,12 @@ static json_t *encode_volumes(const char *dir, const Fly__V1__Workload *w)
     json_t *volumes = json_array();
 
     for (size_t i = 0; i < w->n_volumes; i++) {
-        (void)json_array_append_new(volumes, json_pack("{s:o, s:s}", "source",
-                                                       json_sprintf("%s/volumes/%s/%s/disk", dir,
-                                                                    w->owner, w->volumes[i]->name),
-                                                       "path", w->volumes[i]->path));
+        (void)json_array_append_new(
+            volumes,
+            json_pack("{s:o, s:s, s:b, s:b}", "source",
+                      json_sprintf("%s/volumes/%s/%s/disk", dir, w->owner, w->volumes[i]->name),
+                      "path", w->volumes[i]->path, "read_only", w->volumes[i]->read_only, "shared",
+                      w->volumes[i]->shared));
     }
     return volumes;
 }

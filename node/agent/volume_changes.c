@@ -214,24 +214,6 @@ static struct local *find_local(const struct agent *a, uint64_t vm)
     return NULL;
 }
 
-/* Where its VM has it mounted (node/keeper/fs/root.h), seen from here; "": it has not. */
-static void find_mount(const struct agent *a, const struct volume *v, char out[static PATH_SIZE])
-{
-    char path[VMID_TEXT_SIZE + 8];
-    char pid[16];
-    struct fly_error error;
-    ssize_t size = -1;
-
-    out[0] = '\0';
-    (void)snprintf(path, sizeof path, "%s/lock", v->holder.id);
-    if (find_local(a, v->holder.vm) != NULL &&
-        folder_read(&a->vms, path, pid, sizeof pid, &size, &error) == FLY_OK && size > 0) {
-        pid[size] = '\0';
-        (void)snprintf(out, PATH_SIZE, "/proc/%lu/root%s/vms/%s/bundle/mounts/volume-%u",
-                       strtoul(pid, NULL, 10), a->dir, v->holder.id, v->holder.place);
-    }
-}
-
 static uint32_t last_of(const struct volume *v)
 {
     return v->pb.n_snapshots > 0 ? v->snapshots[v->pb.n_snapshots - 1].number : 0;
@@ -320,9 +302,8 @@ static void begin(struct agent *a, struct volume *v, Fly__V1__VolumeChange chang
     char folder[PATH_SIZE];
     char words[PATH_SIZE + 8];
     char text[16] = "";
-    char mount[PATH_SIZE] = "";
-    const char *const argv[] = {
-        "sh", "-c", volumes_script(), "volume", verbs[change], folder, text, mount, NULL};
+    const char *const argv[] = {"sh", "-c", volumes_script(), "volume", verbs[change], folder,
+                                text, NULL};
     struct change *c = calloc(1, sizeof *c);
 
     FLY_CHECK(c != NULL);
@@ -334,9 +315,6 @@ static void begin(struct agent *a, struct volume *v, Fly__V1__VolumeChange chang
     (void)snprintf(words, sizeof words, "%s/words", folder);
     if (number != 0) {
         (void)snprintf(text, sizeof text, "%u", number);
-    }
-    if (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT) {
-        find_mount(a, v, mount);
     }
     if (!child_run(&c->child, argv, words)) {
         (void)refuse(v, "its host cannot do it now: %s", strerror(errno));

@@ -5,13 +5,15 @@
  *
  *   OWNER/NAME/disk         the volume, with all of its blocks set aside
  *   OWNER/NAME/vm           the VM that has it, or had it last: "ID SIZE PLACE NAME"
+ *   OWNER/NAME/for-ID       the same line from a one-off VM, until `disk` has been created for it
+ *   OWNER/NAME/disk.users   the locks of the keepers that mount it (node/keeper/fs/volume.h)
  *   OWNER/NAME/snapshot-N   a copy, of which only what is in it takes room
  *   OWNER/NAME/new          the next `disk` or snapshot, which is not whole yet
- *   OWNER/NAME/frozen       the mount whose writers wait for a copy
+ *   OWNER/NAME/frozen       exists while writers wait for a copy
  *   OWNER/NAME/lock         held by who changes it
  *   OWNER/NAME/words        what the last change said; empty: all went well
  *
- * The lock on `disk` is that of its loop device: it ends with the last process of its VM.
+ * The lock on `disk` is that of its loop device: it ends with the last process of its VMs.
  * volumes.sh does what takes long.
  */
 #include <dirent.h>
@@ -90,7 +92,7 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
                              "its volumes or its app are another user's");
     }
     for (size_t i = 0; i < w->n_volumes; i++) {
-        if (volumes_holder(a, subject, w->volumes[i]->name, &holder)) {
+        if (!w->volumes[i]->shared && volumes_holder(a, subject, w->volumes[i]->name, &holder)) {
             return fly_error_set(error, FLY_ALREADY_EXISTS, "%s", holder.name);
         }
         fresh += is_there(a, subject, w->volumes[i]->name) ? 0 : workload_volume(w->volumes[i]);
@@ -122,8 +124,12 @@ static enum fly_status take(struct agent *a, const struct agent_vm *vm, const ch
     struct volume_holder holder;
     char id[VMID_TEXT_SIZE];
     char text[HOLDER_SIZE];
+    char request[VMID_TEXT_SIZE + 4];
 
-    if (volumes_holder(a, owner, volume->name, &holder) && holder.vm != vm->id) {
+    if (volume->shared && is_there(a, owner, volume->name)) {
+        return FLY_OK;
+    }
+    if (!volume->shared && volumes_holder(a, owner, volume->name, &holder) && holder.vm != vm->id) {
         return fly_error_set(error, FLY_ALREADY_EXISTS, "VM %s has its volume '%s'", holder.name,
                              volume->name);
     }
@@ -138,7 +144,8 @@ static enum fly_status take(struct agent *a, const struct agent_vm *vm, const ch
         vmid_format(vm->id, id);
         int size = snprintf(text, sizeof text, "%s %llu %zu %s\n", id,
                             (unsigned long long)workload_volume(volume), place, vm->name);
-        status = folder_write(&own, "vm", text, (size_t)size, error);
+        (void)snprintf(request, sizeof request, "for-%s", id);
+        status = folder_write(&own, volume->shared ? request : "vm", text, (size_t)size, error);
     }
     folder_close(&own);
     folder_close(&user);

@@ -35,25 +35,37 @@ keep() {
 
 # alone PATIENCE - no VM has it mounted, nor will while this shell lives
 alone() {
-    exec 8<disk && flock -w "$1" 8 || fail "its VM is still ending, or just begins: try again"
+    exec 8<disk && flock -w "$1" 8 ||
+        fail "it is in use by a one-off command, or by a VM that is still stopping: try again later"
 }
+
+# freeze -f|-u - freezes or thaws the file system, whichever VMs have it mounted. It uses a mount of
+# its own, because those VMs may end at any time. A loop device keeps its image while it is open.
+freeze() (
+    device=$(losetup -nO NAME -j disk) && [ -n "$device" ] && exec 7<"$device" &&
+        [ "$(losetup -nO NAME -j disk)" = "$device" ] && mkdir -p mount || exit 1
+    # shellcheck disable=SC2016
+    unshare -m sh -c 'mount -n -t ext4 -o nosuid,nodev,noinit_itable,errors=remount-ro "$0" mount &&
+        fsfreeze "$1" mount' "$device" "$1"
+)
 
 thaw() {
     [ -e frozen ] || return 0
-    fsfreeze -u "$(cat frozen)" 2>/dev/null
+    freeze -u 2>/dev/null
     rm -f frozen
 }
 
 what=$1
 shift
 case $what in
-ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes are there and free
+ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes exist; the keeper waits until they are free
     vm=$1 all=$2
     shift 2
-    for holder in "$all"/*/*/vm; do
-        read -r id size _ <"$holder" && [ "$id" = "$vm" ] || continue
-        (
-            enter "${holder%/vm}"
+    for holder in "$all"/*/*/vm "$all"/*/*/"for-$vm"; do
+        [ -e "$holder" ] && read -r id size _ <"$holder" && [ "$id" = "$vm" ] || continue
+        rm -f "${holder%/*}/for-$vm"
+        [ -e "${holder%/*}/disk" ] || (
+            enter "${holder%/*}"
             if [ ! -e disk ]; then
                 set_aside "$size"
                 mke2fs -qF -t ext4 -m0 -O ^resize_inode \
@@ -61,20 +73,18 @@ ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes are there and free
                     fail "mke2fs cannot make its file system: apt install e2fsprogs"
                 keep disk
             fi
-            alone 20
         ) || exit 1
     done
     exec "$@"
     ;;
-snapshot) # FOLDER NUMBER [MOUNT] - whoever writes to the mount waits meanwhile
+snapshot) # FOLDER NUMBER - whoever writes to the volume waits meanwhile
     enter "$1"
     trap thaw EXIT
     trap 'exit 1' HUP INT TERM
-    if [ -n "$3" ]; then
-        printf %s "$3" >frozen
-        fsfreeze -f "$3" || fail "its VM begins or ends just now: try again"
-    else
-        alone 5
+    exec 8<disk
+    if ! flock -n 8; then
+        : >frozen
+        freeze -f 2>/dev/null || flock -w 5 8 || freeze -f || fail "its file system cannot be frozen"
     fi
     cp --reflink=auto --sparse=always disk new || fail "the host's disk has no room for a copy"
     thaw

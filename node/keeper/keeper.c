@@ -11,7 +11,6 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "node/keeper/fs/root.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
@@ -175,9 +174,15 @@ static void on_disk(struct disk *disk, const char *words)
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
     struct fly_error error;
 
-    enum fly_status status = root_open(&k->vm, &error);
-    if (status == FLY_ABORTED && disk_open_again(disk)) {
+    enum fly_status status = root_open(&k->root, &k->vm, &error);
+    if (status == FLY_ABORTED) {
+        life_health(&k->life, false, error.text);
+        publish(k);
+        disk_open_again(disk);
         return;
+    }
+    if (disk->tries > 0) { /* the wait is over */
+        life_health(&k->life, false, "");
     }
     if (words != NULL) {
         output_say(&k->output, words);
@@ -475,6 +480,7 @@ void keeper_run(struct keeper *k)
 {
     run_clean(&k->run);
     loop_run(&k->loop);
+    root_close(&k->root);
     (void)unlink("ctl");
     cgroup_leave(&k->cgroup);
 }

@@ -25,6 +25,7 @@
 #include "node/keeper/ctl.h"
 #include "node/keeper/drain.h"
 #include "node/keeper/fs/disk.h"
+#include "node/keeper/fs/root.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
 #include "node/keeper/net/health.h"
@@ -46,6 +47,7 @@ struct keeper {
     struct ring ring;
     struct output output;
     struct disk disk;
+    struct root root;
     struct run run;
     struct life life;
     struct relay relay;

@@ -10,6 +10,7 @@
 #include "node/volumes/place.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/app_volumes.h"
 #include "proto/model/failover.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
@@ -22,7 +23,8 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
     const Fly__V1__Workload *workload = NULL;
     struct fly_error error;
 
-    if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK) {
+    if (workload_check(packed, &arena, &workload, digest, &error) == FLY_OK &&
+        app_volumes_check(workload, &error) == FLY_OK) {
         needs->scopes = TOKEN_SCOPE_RUN | (workload_is_demo(workload) ? TOKEN_SCOPE_LAUNCH : 0);
         bool env = workload->env_commitment.len > 0 || workload->n_env > 0; /* of an old edge */
         bool more = workload->image != NULL || workload->n_volumes > 0 || workload->n_links > 0 ||

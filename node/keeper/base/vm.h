@@ -7,7 +7,7 @@
  *    "folder":"/srv/app","disk_bytes":1000000000,"turn":1,"ids":1879048192,"runtime":"crun",
  *    "out":true,"env_file":"/run/flylight/krvnwd50h8q9-1f",
  *    "image":{"layers":["/srv/images/layers/…"],"user":"1000:1000","folder":"/srv"},
- *    "volumes":[{"source":"/srv/volumes/…","path":"/var/lib/db"}],
+ *    "volumes":[{"source":"/srv/volumes/…","path":"/var/lib/db","read_only":false,"shared":false}],
  *    "links":[{"name":"db","port":5432}],"open":true,"lease_ms":86400000}
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,

@@ -19,7 +19,7 @@
 
 #include "proto/base/check.h"
 
-enum { AGAIN_MS = 20, TRIES_MAX = 3000, PATH_SIZE = 32, FULL_BYTES = 1 << 20 };
+enum { AGAIN_MS = 20, BACKOFF_MAX = 12, TRIES_MAX = 3000, PATH_SIZE = 32, FULL_BYTES = 1 << 20 };
 
 enum answer { NOT_YET, THERE, NEVER };
 
@@ -165,6 +165,12 @@ static bool is_current(int file)
     return fstat(file, &info) == 0 && info.st_nlink > 0;
 }
 
+bool disk_mount_device(const char *device, const char *target)
+{
+    return mount(device, target, "ext4", MS_NOSUID | MS_NODEV, "noinit_itable,errors=remount-ro") ==
+           0;
+}
+
 bool disk_mount(const char *name, const char *target)
 {
     char path[PATH_SIZE];
@@ -173,8 +179,7 @@ bool disk_mount(const char *name, const char *target)
     int device = file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0 && is_current(file)
                      ? attach(file, path)
                      : -1;
-    bool ok = device >= 0 && mount(path, target, "ext4", MS_NOSUID | MS_NODEV,
-                                   "noinit_itable,errors=remount-ro") == 0;
+    bool ok = device >= 0 && disk_mount_device(path, target);
     int error = errno;
 
     if (device >= 0) {
@@ -287,13 +292,12 @@ void disk_open(struct disk *disk)
     advance(disk);
 }
 
-bool disk_open_again(struct disk *disk)
+void disk_open_again(struct disk *disk)
 {
-    disk->awaited = disk->tries++ < TRIES_MAX;
-    if (disk->awaited) {
-        loop_set(disk->loop, &disk->again, AGAIN_MS);
-    }
-    return disk->awaited;
+    disk->awaited = true;
+    disk->tries++;
+    loop_set(disk->loop, &disk->again,
+             (int64_t)AGAIN_MS * (disk->tries < BACKOFF_MAX ? disk->tries : BACKOFF_MAX));
 }
 
 bool disk_forget(struct disk *disk)

@@ -45,14 +45,16 @@ struct disk {
 void disk_init(struct disk *disk);
 /* `opened` or `refused` follows, perhaps at once. One that is open already is fine. */
 void disk_open(struct disk *disk);
-/* The same once more, a little later: a volume of the VM is still in use. False: for too long. */
-bool disk_open_again(struct disk *disk);
+/* The same once more, a little later: a volume of the VM is still in use. */
+void disk_open_again(struct disk *disk);
 /* What disk_open promised will not follow. False: nothing was due. */
 bool disk_forget(struct disk *disk);
 
 /* Mounts the ext4 file system of a file, for as long as anybody in this mount namespace uses it.
  * False: errno; EAGAIN, EBUSY: somebody still has it. */
 bool disk_mount(const char *file, const char *target);
+/* The same for a loop device that is already attached. */
+bool disk_mount_device(const char *device, const char *target);
 
 struct disk_use {
     uint64_t used_bytes;

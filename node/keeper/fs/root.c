@@ -16,11 +16,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/detour.h"
-#include "node/keeper/fs/disk.h"
 #include "node/keeper/fs/upper.h"
+#include "node/keeper/fs/volume.h"
 
 #define MOUNTS "bundle/mounts"
+#define VOLUME_DISK MOUNTS "/disk-%zu"
 
 enum {
     OPTIONS_SIZE = 4096, /* mount(2) takes no more */
@@ -54,7 +56,7 @@ static int open_ids(uint32_t ids)
 
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        while (getppid() == keeper) {
+        while (getppid() == keeper) { /* the keeper may have died before the prctl */
             (void)pause();
         }
         _exit(0);
@@ -105,37 +107,46 @@ static bool mount_mapped(const char *source, const char *target, int ids, uint64
 }
 
 /* The file system in the file *source, which is then where that is mounted. False: errno. */
-static bool mount_inner(const char **source, char path[static PATH_SIZE], size_t i)
+static bool mount_inner(struct root *root, const char **source, char path[static PATH_SIZE],
+                        bool shared)
 {
-    char made[PATH_SIZE + 16];
     struct stat info;
 
     if (stat(*source, &info) != 0 || S_ISDIR(info.st_mode)) {
         return true;
     }
-    (void)snprintf(path, PATH_SIZE, MOUNTS "/disk-%zu", i);
-    if (mkdir(path, 0755) != 0 || !disk_mount(*source, path)) {
+    if (root->lock_count == ROOT_VOLUMES_MAX) {
+        errno = EMFILE;
         return false;
     }
+    (void)snprintf(path, PATH_SIZE, VOLUME_DISK, root->lock_count);
+    const int lock = mkdir(path, 0755) == 0 ? volume_mount(*source, path, shared) : -1;
+    if (lock < 0) {
+        return false;
+    }
+    root->locks[root->lock_count++] = lock;
     *source = path;
-    (void)snprintf(made, sizeof made, "%s/lost+found", path);
-    (void)rmdir(made); /* programs want a new volume empty */
     return true;
 }
 
-static enum fly_status mount_volumes(const json_t *volumes, int ids, struct fly_error *error)
+static enum fly_status mount_volumes(struct root *root, const json_t *volumes, int ids,
+                                     struct fly_error *error)
 {
     char target[PATH_SIZE];
     char inner[PATH_SIZE];
 
     for (size_t i = 0; i < json_array_size(volumes); i++) {
-        const char *source =
-            json_string_value(json_object_get(json_array_get(volumes, i), "source"));
-        if (!mount_inner(&source, inner, i)) {
-            bool busy = errno == EAGAIN || errno == EBUSY;
+        const json_t *volume = json_array_get(volumes, i);
+        const char *source = json_string_value(json_object_get(volume, "source"));
+        if (!mount_inner(root, &source, inner, json_is_true(json_object_get(volume, "shared")))) {
+            if (errno != EAGAIN && errno != EBUSY) {
+                return fly_error_set(error, FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
+                                     strerror(errno));
+            }
             return fly_error_set(
-                error, busy ? FLY_ABORTED : FLY_UNAVAILABLE, "a volume cannot be mounted: %s",
-                busy ? "another VM still has it, or a copy is being made" : strerror(errno));
+                error, FLY_ABORTED,
+                "waiting for volume %s: its previous VM is still stopping, or it is being copied",
+                json_string_value(json_object_get(volume, "path")));
         }
         (void)snprintf(target, sizeof target, "bundle/" ROOT_VOLUME, i);
         if (!mount_mapped(source, target, ids, 0)) {
@@ -251,8 +262,9 @@ static bool is_empty(const char *path)
 }
 
 /* An empty volume gets the owner and the mode of the folder that it covers, as with Docker: a
- * program that is not root could not write to it. */
-static void adopt_volumes(int top, const json_t *volumes)
+ * program that is not root could not write to it. A one-off VM keeps an owner that the app has set.
+ */
+static void adopt_volumes(int top, const json_t *volumes, uint32_t ids)
 {
     char target[PATH_SIZE];
     struct stat st;
@@ -261,7 +273,9 @@ static void adopt_volumes(int top, const json_t *volumes)
         int covered = open_inside(
             top, json_string_value(json_object_get(json_array_get(volumes, i), "path")));
         (void)snprintf(target, sizeof target, "bundle/" ROOT_VOLUME, i);
-        if (covered >= 0 && fstat(covered, &st) == 0 && is_empty(target)) {
+        const bool owned = json_is_true(json_object_get(json_array_get(volumes, i), "shared")) &&
+                           stat(target, &st) == 0 && st.st_uid != ids;
+        if (!owned && covered >= 0 && fstat(covered, &st) == 0 && is_empty(target)) {
             (void)chown(target, st.st_uid, st.st_gid);
             (void)chmod(target, st.st_mode & 07777);
         }
@@ -291,14 +305,33 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
     if (status == FLY_OK) {
         int top = open("bundle/" ROOT_FOLDER, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
         status = put_etc(top, vm->ids, error);
-        adopt_volumes(top, vm->volumes);
+        adopt_volumes(top, vm->volumes, vm->ids);
         (void)close(top);
     }
     keep_spare(true);
     return status;
 }
 
-enum fly_status root_open(const struct vm *vm, struct fly_error *error)
+void root_close(struct root *root)
+{
+    char path[PATH_SIZE];
+
+    /* unmounting alone flushes nothing while another VM has the volume mounted */
+    for (size_t i = 0; i < root->lock_count; i++) {
+        (void)snprintf(path, sizeof path, VOLUME_DISK, i);
+        const int fd = open(path, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+        if (fd >= 0) {
+            (void)syncfs(fd);
+            (void)close(fd);
+        }
+    }
+    (void)umount2(MOUNTS, MNT_DETACH);
+    while (root->lock_count > 0) {
+        (void)close(root->locks[--root->lock_count]);
+    }
+}
+
+enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error)
 {
     bool wanted = vm->layers != NULL || json_array_size(vm->volumes) > 0;
 
@@ -311,9 +344,12 @@ enum fly_status root_open(const struct vm *vm, struct fly_error *error)
     }
     int ids = mkdir("bundle/" ROOT_FOLDER, 0755) == 0 ? open_ids(vm->ids) : -1;
     enum fly_status status =
-        ids >= 0 ? mount_volumes(vm->volumes, ids, error)
+        ids >= 0 ? mount_volumes(root, vm->volumes, ids, error)
                  : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                  "this kernel gives no user namespaces: %s", strerror(errno));
+    if (status == FLY_OK && vm->folder != NULL && json_array_size(vm->volumes) > 0) {
+        status = app_mounts_open(vm, error);
+    }
     if (status == FLY_OK && vm->layers != NULL) {
         status = open_image(vm, ids, error);
     }
@@ -321,7 +357,7 @@ enum fly_status root_open(const struct vm *vm, struct fly_error *error)
         (void)close(ids);
     }
     if (status != FLY_OK) {
-        (void)umount2(MOUNTS, MNT_DETACH);
+        root_close(root);
     }
     return status;
 }

@@ -6,7 +6,7 @@
  * a host can share them. Mounts of the VM's own map these to its ids. overlayfs joins the layers,
  * and puts what the VM writes on its disk: it stays until the VM is destroyed.
  *
- * A volume is a folder, or a file with a file system, which one VM has at a time.
+ * A volume is a folder, or a file with a file system, which volume.h mounts.
  *
  * Everything is mounted below `bundle/mounts`, where only the keeper and its VM see it: it goes
  * with the last of them. Sources: mount_setattr(2), Documentation/filesystems/overlayfs.rst.
@@ -21,9 +21,19 @@
 #define ROOT_FOLDER "mounts/root"
 #define ROOT_VOLUME "mounts/volume-%zu" /* by its place in vm.json */
 
+enum { ROOT_VOLUMES_MAX = 16 }; /* as WORKLOAD_VOLUMES_MAX */
+
+/* Zero at first. */
+struct root {
+    int locks[ROOT_VOLUMES_MAX]; /* from volume_mount */
+    size_t lock_count;
+};
+
 /* In the keeper's folder, when `data` is there (disk.h). Mounts what vm.json names, once in a
  * keeper's life; without image and volumes, nothing. On an error nothing is mounted, and its words
  * say what is missing. ABORTED: a volume is still in use. */
-enum fly_status root_open(const struct vm *vm, struct fly_error *error);
+enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error);
+/* Flushes and unmounts the volumes, and then lets the next VM have them. */
+void root_close(struct root *root);
 
 #endif

@@ -6,9 +6,11 @@
 
 #include "node/guest/env.h"
 #include "node/guest/user.h"
+#include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/root.h"
 #include "node/keeper/oci/seccomp.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
 
 enum { CPU_PERIOD_US = 100000 };
 
@@ -81,6 +83,12 @@ static json_t *arguments(const struct vm *vm, const json_t *command)
         (void)json_array_append_new(args, json_sprintf("--user=%s", vm->user));
     }
     (void)json_array_extend(args, (json_t *)command);
+    /* stored releases and old clients still bring a copy step that would erase volumes */
+    const char *rest = start_script_after_old_copy(json_string_value(json_array_get(command, 2)));
+    if (rest != NULL && vm->layers == NULL) {
+        (void)json_array_set_new(args, json_array_size(args) - json_array_size(command) + 2,
+                                 json_sprintf("%s%s", start_script_copy, rest));
+    }
     return args;
 }
 
@@ -144,25 +152,56 @@ static void add_host(json_t *mounts, const struct bundle_host *host)
     add_mount(mounts, "bind", path, "/data", "bind,rw,nosuid,nodev");
 }
 
-/* An outer folder before those in it, or it would cover them. */
+/* Inserts a bind mount at `first` or later: an outer directory before those that it would cover. */
+static void insert_bind(json_t *mounts, size_t first, const char *source, const char *target,
+                        const char *mode)
+{
+    size_t at = json_array_size(mounts);
+
+    while (at > first && json_string_length(json_object_get(json_array_get(mounts, at - 1),
+                                                            "destination")) > strlen(target)) {
+        at--;
+    }
+    (void)json_array_insert_new(mounts, at,
+                                json_pack("{s:s, s:s, s:s, s:[s, s, s, s]}", "destination", target,
+                                          "type", "bind", "source", source, "options", "bind", mode,
+                                          "nosuid", "nodev"));
+}
+
+/* A volume below /app also appears in the start script's copy of /app. */
 static void add_volumes(json_t *mounts, const struct vm *vm, const struct bundle_host *host)
 {
-    size_t first = json_array_size(mounts);
+    const size_t first = json_array_size(mounts);
     char source[PATH_MAX + 64];
-    const char *path = NULL;
+    char in_copy[PATH_MAX];
 
+    if (host->private_home) {
+        (void)snprintf(source, sizeof source, "%s/bundle/" APP_MOUNTS_HOME, host->folder);
+        insert_bind(mounts, first, source, START_SCRIPT_HOME_VIEW, "rw");
+        insert_bind(mounts, first, source, START_SCRIPT_HOME, "rw");
+    }
     for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
-        size_t at = first + i;
-        path = json_string_value(json_object_get(json_array_get(vm->volumes, i), "path"));
+        const json_t *volume = json_array_get(vm->volumes, i);
+        const char *path = json_string_value(json_object_get(volume, "path"));
+        const char *mode = json_is_true(json_object_get(volume, "read_only")) ? "ro" : "rw";
         (void)snprintf(source, sizeof source, "%s/bundle/" ROOT_VOLUME, host->folder, i);
-        while (at > first && json_string_length(json_object_get(json_array_get(mounts, at - 1),
-                                                                "destination")) > strlen(path)) {
-            at--;
+        insert_bind(mounts, first, source, path, mode);
+        if (host->private_home && start_script_path_below(path, "/app")) {
+            (void)snprintf(in_copy, sizeof in_copy, START_SCRIPT_HOME "%s", path);
+            insert_bind(mounts, first, source, in_copy, mode);
         }
-        (void)json_array_insert_new(mounts, at,
-                                    json_pack("{s:s, s:s, s:s, s:[s, s, s, s]}", "destination",
-                                              path, "type", "bind", "source", source, "options",
-                                              "bind", "rw", "nosuid", "nodev"));
+    }
+}
+
+static void add_app(json_t *mounts, const struct vm *vm, const struct bundle_host *host)
+{
+    char source[PATH_MAX + 64];
+
+    (void)snprintf(source, sizeof source, "%s/bundle/" APP_MOUNTS_SOURCE, host->folder);
+    add_mount(mounts, "bind", json_array_size(vm->volumes) > 0 ? source : vm->folder, "/app",
+              bind_read_only);
+    if (host->private_home) {
+        add_mount(mounts, "bind", source, START_SCRIPT_SOURCE_VIEW, bind_read_only);
     }
 }
 
@@ -204,7 +243,7 @@ static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
         add_host(mounts, host);
     }
     if (vm->folder != NULL) {
-        add_mount(mounts, "bind", vm->folder, "/app", bind_read_only);
+        add_app(mounts, vm, host);
     }
     add_volumes(mounts, vm, host);
     return mounts;

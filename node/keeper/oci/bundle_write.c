@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/net/link_names.h"
 #include "node/keeper/oci/bundle.h"
 #include "proto/base/bytes.h"
@@ -156,7 +157,8 @@ enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "flyinit is missing: it belongs beside flykeeper");
     }
-    if (getcwd(folder, sizeof folder) == NULL || !put_root(vm)) {
+    if (getcwd(folder, sizeof folder) == NULL || !put_root(vm) ||
+        !app_mounts_choose(vm, &host.private_home)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "cannot write the bundle: %s",
                              strerror(errno));
     }

@@ -229,7 +229,7 @@ static void test_script(void **state)
     app_init(&app);
     (void)snprintf(app.start, sizeof app.start, "A=1 node x.js");
     app_script(&app, true, script);
-    assert_non_null(strstr(script, "cd $d/app && echo \"$FLY_VM\" >$d/vm || exit 1; fi; "));
+    assert_non_null(strstr(script, "/app && echo \"$FLY_VM\" >$d/vm || exit 1; fi; "));
     assert_non_null(strstr(script, "; exec env A=1 node x.js"));
     (void)snprintf(app.start, sizeof app.start, "exec ./x");
     app_script(&app, true, script);

@@ -1,0 +1,35 @@
+/*
+ * start_script - the contract between the start script of a deployed directory and its host. Pure.
+ *
+ * The script copies the read-only /app to a writable working directory, once for each VM. If the VM
+ * has volumes, the keeper provides a second view of both directories that contains no volume, and
+ * the script deletes, copies and installs only there (docs/internals/decisions, record 0032).
+ */
+#ifndef FLY_PROTO_BASE_START_SCRIPT_H
+#define FLY_PROTO_BASE_START_SCRIPT_H
+
+#include <stdbool.h>
+
+#define START_SCRIPT_HOME "/data/flylight" /* the working directory is `app` in it */
+#define START_SCRIPT_SOURCE_VIEW "/run/flysource"
+#define START_SCRIPT_HOME_VIEW "/run/flycopy"
+/* A host recognizes a start script, the third word of the command, by this prefix. */
+#define START_SCRIPT_PREFIX "d=" START_SCRIPT_HOME "; "
+
+/* The script up to its install steps, each of which begins with " && ". */
+extern const char start_script_copy[];
+
+/* `text` may be NULL. */
+bool start_script_is(const char *text);
+/* Clients before 0.13.0 wrote a copy step that erases volumes. Returns the text after that step,
+ * to be appended to start_script_copy; NULL for any other script. */
+const char *start_script_after_old_copy(const char *text);
+
+/* Ignores a trailing slash of `path`. */
+bool start_script_path_is(const char *path, const char *directory);
+/* Whether `path` is inside `directory`, and is not the directory itself. */
+bool start_script_path_below(const char *path, const char *directory);
+/* Whether a volume at `path` would cover files that the script writes. */
+bool start_script_reserves(const char *path);
+
+#endif
