@@ -1,21 +1,23 @@
-#include "node/front/core/front.h"
+#include "node/front/front.h"
 
 #include <sodium.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "fly/v1/council.rpc.h"
-#include "fly/v1/edge.rpc.h"
-#include "fly/v1/slice.rpc.h"
 #include "node/exec/cron_runs.h"
 #include "node/exec/exec.h"
+#include "node/front/admin/admin.h"
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/front_failover.h"
+#include "node/front/auth/auth.h"
 #include "node/front/core/steps.h"
 #include "node/front/launch/front_quota.h"
+#include "node/front/launch/launch.h"
+#include "node/front/monitor/monitor.h"
 #include "node/front/queue/front_work.h"
+#include "node/front/vm/vm.h"
 #include "node/front/watch/front_watch_parts.h"
+#include "node/front/watch/watch.h"
 #include "node/history/history_store.h"
 #include "node/images/fetch.h"
 #include "proto/base/check.h"
@@ -236,211 +238,4 @@ void front_abandon(struct front *f, struct owner_now now)
     front_destroy_abandon(f, now);
     front_tokens_abandon(f, now);
     front_cordons_abandon(f);
-}
-
-/* --- dispatch --- */
-
-void front_cancel(struct front *f, struct rpc_call *call)
-{
-    if (!rpc_call_finished(call) && rpc_call_method(call) == &rpc_edge_logs) {
-        front_logs_cancel(f, call);
-    } else if (!rpc_call_finished(call)) {
-        front_watch_cancel(f, call);
-    }
-}
-
-void front_writable(struct front *f, struct rpc_call *call)
-{
-    if (!rpc_call_finished(call) && rpc_call_method(call) == &rpc_edge_logs) {
-        front_logs_writable(f, call);
-    } else if (!rpc_call_finished(call)) {
-        front_watch_writable(call);
-    }
-}
-
-/* True: turned away, since this person calls too often. Parts of an upload are one change. */
-static bool too_often(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct peer *peer = rpc_call_peer(call);
-    const struct rpc_method *method = rpc_call_method(call);
-    const bool reads = (method->flags & RPC_READ_ONLY) != 0;
-    const uint32_t per_s = reads ? f->config.reads_per_s : f->config.changes_per_s;
-
-    if (per_s == 0 || peer == NULL || peer->kind != PEER_USER || method == &rpc_edge_upload ||
-        rates_take(reads ? &f->reads : &f->changes, peer_tenant(peer), per_s, 2 * per_s,
-                   now.boot_ms)) {
-        return false;
-    }
-    front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_RATE, true,
-                    "try again in a moment", "%s may %s %u times a second at this edge",
-                    peer->user.subject, reads ? "ask" : "change something", per_s);
-    return true;
-}
-
-bool front_admits(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    struct gate_refusal why;
-
-    if (peer_may(&f->gate, rpc_call_peer(call), rpc_call_method(call), front_wall_ms(f, now),
-                 &why) != FLY_OK) {
-        front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
-                        why.error.text);
-        return false;
-    }
-    if (front_user(call)->subject[0] != '\0' && front_tokens_doubtful(f, call, now.boot_ms)) {
-        return false;
-    }
-    if (too_often(f, call, now)) {
-        return false;
-    }
-    if (f->stopping && rpc_call_method(call) != &rpc_council_carry) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
-                        "the node is stopping");
-        return false;
-    }
-    if (rpc_call_deadline_ms(call) != 0 && rpc_call_deadline_ms(call) <= now.boot_ms) {
-        front_turn_away(call, FLY_DEADLINE_EXCEEDED, FLY__V1__REASON__REASON_NONE, true, NULL,
-                        "the deadline passed while the call waited: it was not executed");
-        return false;
-    }
-    return true;
-}
-
-static void on_exec(void *user, struct rpc_call *call, struct rpc_reply *first)
-{
-    if (rpc_call_method(call) == &rpc_edge_exec) {
-        front_look_up_exec(user, call, first, host_now());
-    } else {
-        front_slice_exec(user, call, first, host_now());
-    }
-}
-
-/* Edge's methods need the role: a node that is only a peer is no front door. */
-static bool edge_call(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-
-    if ((f->config.roles & NODE_ROLE_EDGE) == 0) {
-        return false;
-    }
-    if (method == &rpc_edge_launch) {
-        front_launch(f, call, now);
-    } else if (method == &rpc_edge_run) {
-        front_run(f, call, now);
-    } else if (method == &rpc_edge_launch_many) {
-        front_launch_many(f, call, now);
-    } else if (method == &rpc_edge_upload) {
-        front_upload(f, call);
-    } else if (method == &rpc_edge_images || method == &rpc_edge_prune_images) {
-        front_images(f, call);
-    } else if (method == &rpc_edge_volumes || method == &rpc_edge_change_volume) {
-        if (method == &rpc_edge_volumes || front_may_be_in(call, front_user(call), "")) {
-            front_volumes(f, call);
-        }
-    } else if (method == &rpc_edge_releases || method == &rpc_edge_drop_releases) {
-        front_releases(f, call, now);
-    } else if (method == &rpc_edge_keep_release) {
-        front_keep_release(f, call, now);
-    } else if (method == &rpc_edge_want || method == &rpc_edge_logs || method == &rpc_edge_stats ||
-               method == &rpc_edge_delete_log) {
-        front_look_up(f, call, now);
-    } else if (method == &rpc_edge_exec) {
-        execs_wait(f->config.execs, call, front_user(call)->expires_ms, on_exec, f);
-    } else if (method == &rpc_edge_cancel) {
-        front_cancel_key(f, call, now);
-    } else if (method == &rpc_edge_destroy) {
-        front_destroy_vm(f, call, now);
-    } else if (method == &rpc_edge_regions) {
-        front_regions(f, call);
-    } else if (method == &rpc_edge_list) {
-        front_list(f, call, now);
-    } else if (method == &rpc_edge_machines) {
-        front_list_machines(f, call);
-    } else if (method == &rpc_edge_status) {
-        front_status(f, call, now);
-    } else if (method == &rpc_edge_watch) {
-        front_watch(f, call, now);
-    } else if (method == &rpc_edge_quotas) {
-        front_quotas(f, call);
-    } else if (method == &rpc_edge_set) {
-        front_set(f, call, now);
-    } else if (method == &rpc_edge_history) {
-        front_history(f, call);
-    } else {
-        return false;
-    }
-    return true;
-}
-
-static bool slice_call(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-
-    if (method == &rpc_slice_call) {
-        front_slice_call(f, call, now);
-    } else if (method == &rpc_slice_run) {
-        front_slice_run(f, call, now);
-    } else if (method == &rpc_slice_logs) {
-        front_slice_logs(f, call, now);
-    } else if (method == &rpc_slice_upload) {
-        front_slice_upload(f, call, now);
-    } else if (method == &rpc_slice_layer) {
-        front_layer(f, call);
-    } else if (method == &rpc_slice_images) {
-        front_slice_images(f, call, now);
-    } else if (method == &rpc_slice_volumes) {
-        front_slice_volumes(f, call, now);
-    } else if (method == &rpc_slice_releases) {
-        front_slice_releases(f, call, now);
-    } else if (method == &rpc_slice_stats || method == &rpc_slice_delete_log) {
-        front_slice_keeper(f, call, now);
-    } else if (method == &rpc_slice_exec) {
-        execs_wait(f->config.execs, call, front_user(call)->expires_ms, on_exec, f);
-    } else if (method == &rpc_slice_present) {
-        front_present(f, call, now);
-    } else if (method == &rpc_slice_replay) {
-        front_replay(f, call);
-    } else if (method == &rpc_slice_machines) {
-        front_machines(f, call);
-    } else if (method == &rpc_slice_host) {
-        front_slice_host(f, call);
-    } else if (method == &rpc_slice_past) {
-        front_slice_past(f, call);
-    } else if (method == &rpc_slice_uses) {
-        front_slice_uses(f, call);
-    } else if (method == &rpc_slice_list) {
-        front_slice_list(f, call);
-    } else {
-        return false;
-    }
-    return true;
-}
-
-/* True: turned away, this node has just started. */
-static bool too_early(const struct front *f, struct rpc_call *call)
-{
-    static const char edge[] = "fly.v1.Edge/";
-
-    if (f->open || strncmp(rpc_call_method(call)->name, edge, sizeof edge - 1) != 0) {
-        return false;
-    }
-    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again in a moment, or at another edge",
-                    "this node has just started and does not know the cluster yet");
-    return true;
-}
-
-void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    if (front_sign_in(f, call, now) || front_tokens_call(f, call, now) || too_early(f, call)) {
-        return;
-    }
-    if (edge_call(f, call, now) || front_cordon_call(f, call, now) ||
-        front_move_call(f, call, now) || front_trace_call(f, call, now) ||
-        slice_call(f, call, now) || front_work_call(f->work, call, now)) {
-        return;
-    }
-    rpc_call_turn_away(call, FLY_UNIMPLEMENTED,
-                       "this node does not serve the method: it lacks the role",
-                       (struct fly_bytes){.size = 0});
 }

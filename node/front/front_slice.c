@@ -9,6 +9,8 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/front.h"
+#include "node/front/launch/launch.h"
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
@@ -23,24 +25,24 @@ enum {
 
 /* --- Present --- */
 
-void front_present(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_present(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__PresentRequest *q = (const Fly__V1__PresentRequest *)rpc_call_request(call);
+    const Fly__V1__PresentRequest *q = in->message;
     struct gate_refusal why = {.reason = GATE_NONE};
     struct gate_peer user;
     uint8_t hash[TOKEN_HASH_SIZE];
     Fly__V1__PresentReply reply = FLY__V1__PRESENT_REPLY__INIT;
 
-    if (gate_admit(&f->gate, front_wall_ms(f, now), q->token, strlen(q->token), &user, &why) !=
+    if (gate_admit(&f->gate, front_wall_ms(f, in->now), q->token, strlen(q->token), &user, &why) !=
         FLY_OK) {
-        front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason,
+        front_turn_away(in->call, why.error.status, (Fly__V1__Reason)why.reason,
                         why.reason == GATE_RATE, NULL, "%s", why.error.text);
         return;
     }
     peer_token_hash(q->token, hash);
-    peer_present(rpc_call_peer(call), hash, &user);
+    peer_present(rpc_call_peer(in->call), hash, &user);
     reply.hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
 }
 
 /* --- Call --- */
@@ -72,16 +74,6 @@ static uint32_t scope_of(const struct owner_call *c, uint32_t run, bool undoes)
     }
 }
 
-/* Whether the user may touch what runs in this VM; else refused here. */
-static bool vm_agrees(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
-                      uint64_t vm)
-{
-    const struct slice_state *s = owner_state(owner);
-    uint32_t slot = slice_vm_find(s, vm);
-
-    return slot == SLICE_NONE || front_may_run(call, user, slice_record_at(s, slot)->subject);
-}
-
 /* A DESTROY that knows the VM's key ends the launch of this key. */
 static bool undoes_launch(const struct slice_state *s, const struct owner_call *c)
 {
@@ -103,7 +95,7 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         return true;
     }
     const struct gate_peer *user = front_presented(f, call, scope, hash, now);
-    if (user == NULL || (c->kind == OWNER_WANT && !vm_agrees(call, owner, user, c->vm))) {
+    if (user == NULL || (c->kind == OWNER_WANT && !front_owns_vm(call, owner, user, c->vm))) {
         return false;
     }
     if ((c->kind == OWNER_OPEN || c->kind == OWNER_HOLD) &&
@@ -177,77 +169,25 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     router_call_here(f->config.router, q->slice, &c, now);
 }
 
-void front_slice_call(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_slice_call(struct front *f, const struct front_request *in)
 {
-    serve(f, call, (const Fly__V1__SliceCallRequest *)rpc_call_request(call), NULL, now);
+    serve(f, in->call, (const Fly__V1__SliceCallRequest *)rpc_call_request(in->call), NULL,
+          in->now);
 }
 
-void front_slice_run(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_slice_run(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceRunRequest *q = (const Fly__V1__SliceRunRequest *)rpc_call_request(call);
+    const Fly__V1__SliceRunRequest *q = in->message;
     bool opens = q->call != NULL && (q->call->kind == OWNER_OPEN || q->call->kind == OWNER_HOLD);
 
     if (q->env.len > ENV_SEALED_MAX) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "variables may have 64 KiB",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "variables may have 64 KiB",
                            (struct fly_bytes){.size = 0});
     } else if (!opens) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "only OPEN and HOLD bring a workload",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "only OPEN and HOLD bring a workload",
                            (struct fly_bytes){.size = 0});
     } else {
-        serve(f, call, q->call, q, now);
-    }
-}
-
-void front_slice_logs(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const Fly__V1__SliceLogsRequest *q = (const Fly__V1__SliceLogsRequest *)rpc_call_request(call);
-    const struct gate_peer *user =
-        front_user_here(f, call, q->slice, TOKEN_SCOPE_RUN, q->token_hash, now);
-
-    if (user != NULL && vm_agrees(call, host_owner(f->host), user, q->vm)) {
-        front_logs_serve(f, call);
-    }
-}
-
-void front_slice_upload(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const Fly__V1__SliceUploadRequest *q =
-        (const Fly__V1__SliceUploadRequest *)rpc_call_request(call);
-
-    if (q->upload == NULL || f->config.upload == NULL) {
-        rpc_call_turn_away(call, FLY_FAILED_PRECONDITION, "this node runs no programs",
-                           (struct fly_bytes){.size = 0});
-    } else if (front_leader(f, call, q->upload->slice) != NULL) {
-        const struct gate_peer *user =
-            front_presented(f, call, TOKEN_SCOPE_RUN, q->token_hash, now);
-        if (user != NULL) {
-            front_upload_take(f, call, user->subject, q->upload);
-        }
-    }
-}
-
-void front_slice_keeper(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const Fly__V1__SliceStatsRequest *q =
-        (const Fly__V1__SliceStatsRequest *)rpc_call_request(call);
-    const uint32_t scope =
-        rpc_call_method(call) == &rpc_slice_delete_log ? TOKEN_SCOPE_RUN : TOKEN_SCOPE_READ;
-    const struct gate_peer *user = front_user_here(f, call, q->slice, scope, q->token_hash, now);
-
-    if (user != NULL && vm_agrees(call, host_owner(f->host), user, q->vm)) {
-        front_keeper_here(f, call, q->vm);
-    }
-}
-
-void front_slice_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
-                      struct owner_now now)
-{
-    const Fly__V1__SliceExecRequest *q = (const Fly__V1__SliceExecRequest *)first->message;
-    const struct gate_peer *user =
-        front_user_here(f, call, q->slice, TOKEN_SCOPE_EXEC, q->token_hash, now);
-
-    if (user != NULL && vm_agrees(call, host_owner(f->host), user, q->vm)) {
-        front_exec_here(f, call, user->expires_ms, q->vm, first);
+        serve(f, in->call, q->call, q, in->now);
     }
 }
 
@@ -296,10 +236,10 @@ void front_served_abandon(struct front *f)
 
 /* --- reads: the stream's repair, machines, VMs --- */
 
-void front_replay(struct front *f, struct rpc_call *call)
+static void front_replay(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__ReplayRequest *q = (const Fly__V1__ReplayRequest *)rpc_call_request(call);
-    struct owner *owner = front_leader(f, call, q->slice);
+    const Fly__V1__ReplayRequest *q = in->message;
+    struct owner *owner = front_leader(f, in->call, q->slice);
     Fly__V1__ReplayReply reply = FLY__V1__REPLAY_REPLY__INIT;
     uint32_t limit = REPLAY_DEFAULT;
     uint64_t first = 0;
@@ -338,7 +278,7 @@ void front_replay(struct front *f, struct rpc_call *call)
         memcpy(at - head_size, head, head_size);
         reply.events = (ProtobufCBinaryData){.len = head_size + size, .data = at - head_size};
     }
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     free(out);
 }
 
@@ -369,7 +309,7 @@ static void tell_known(struct front *f, struct rpc_call *call)
     free(known);
 }
 
-void front_slice_host(struct front *f, struct rpc_call *call)
+static void front_slice_host(struct front *f, const struct front_request *in)
 {
     Fly__V1__HostReply reply = FLY__V1__HOST_REPLY__INIT;
     struct host_facts facts;
@@ -381,18 +321,18 @@ void front_slice_host(struct front *f, struct rpc_call *call)
         reply.machine = facts.machine;
         reply.host = &message.pb;
     }
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
 }
 
-void front_machines(struct front *f, struct rpc_call *call)
+static void front_machines(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__MachinesRequest *q = (const Fly__V1__MachinesRequest *)rpc_call_request(call);
+    const Fly__V1__MachinesRequest *q = in->message;
 
     if (q->slice == 0) {
-        tell_known(f, call);
+        tell_known(f, in->call);
         return;
     }
-    struct owner *owner = front_leader(f, call, q->slice);
+    struct owner *owner = front_leader(f, in->call, q->slice);
     Fly__V1__MachinesReply reply = FLY__V1__MACHINES_REPLY__INIT;
 
     if (owner == NULL) {
@@ -424,17 +364,31 @@ void front_machines(struct front *f, struct rpc_call *call)
     reply.founded_ms = slice_totals(s)->founded_ms;
     reply.machines = pointers;
     reply.next = slot < slice_machine_slots(s) ? slot : 0;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     free(pointers);
     free(machines);
 }
 
-void front_slice_list(struct front *f, struct rpc_call *call)
+static void front_slice_list(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceListRequest *q = (const Fly__V1__SliceListRequest *)rpc_call_request(call);
-    struct owner *owner = front_leader(f, call, q->slice);
+    const Fly__V1__SliceListRequest *q = in->message;
+    struct owner *owner = front_leader(f, in->call, q->slice);
 
     if (owner != NULL) { /* else the call is over, and its request with it */
-        front_tell_vms(call, owner, q);
+        front_tell_vms(in->call, owner, q);
     }
 }
+
+const struct front_method slice_methods[] = {
+    {&rpc_slice_present, .roles = NODE_ROLE_EDGE, .handle = front_present},
+    {&rpc_slice_call, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER, .handle = front_slice_call},
+    {&rpc_slice_run, .roles = NODE_ROLE_EDGE, .handle = front_slice_run},
+    {&rpc_slice_replay, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
+     .handle = front_replay},
+    {&rpc_slice_machines, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
+     .handle = front_machines},
+    {&rpc_slice_host, .roles = NODE_ROLE_EDGE | NODE_ROLE_DASH, .handle = front_slice_host},
+    {&rpc_slice_list, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
+     .handle = front_slice_list},
+    {.method = NULL},
+};

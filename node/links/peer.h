@@ -1,9 +1,9 @@
 /*
- * peer - who is at the other end of a connection, and what that may call (DESIGN 9).
+ * peer - who is at the other end of a connection (DESIGN 9).
  *
  * Three kinds: nobody, a user (by a token), a node (by a credential and a proof of its key). Every
  * method belongs to users with a scope or to nodes with one of some roles; neither stands in for
- * the other. The table is the only place that says so, and a method that is not in it is refused.
+ * the other. The method tables say which (node/front/core/method.h).
  */
 #ifndef FLY_NODE_PEER_H
 #define FLY_NODE_PEER_H
@@ -13,7 +13,6 @@
 
 #include "node/edge/gate.h"
 #include "proto/auth/credential.h"
-#include "proto/rpc/method.h"
 
 enum { PEER_PRESENTED_MAX = 256 };
 
@@ -50,15 +49,5 @@ const struct gate_peer *peer_presented(struct peer *p, const uint8_t hash[static
 /* A number for whom it speaks for, never 0: what connections of one share (rpc_hello_set_tenant).
  */
 uint64_t peer_tenant(const struct peer *p);
-
-/* The same as below for the methods of services that the RPC layer answers (proto/rpc/builtin.h):
- * anybody, or everybody who is somebody. Any thread. */
-enum fly_status peer_may_builtin(const struct peer *peer, const struct rpc_method *method,
-                                 int64_t wall_ms, struct gate_refusal *refusal);
-/* Whether `peer` (NULL: nobody) may call the method now. UNAUTHENTICATED or PERMISSION_DENIED say
- * why in `refusal`; its reason is of fly.v1.Reason. */
-enum fly_status peer_may(struct gate *gate, const struct peer *peer,
-                         const struct rpc_method *method, int64_t wall_ms,
-                         struct gate_refusal *refusal);
 
 #endif

@@ -8,7 +8,9 @@
 
 #include "fly/v1/admin.pb-c.h"
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/join.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
 #include "node/links/answer.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
@@ -393,26 +395,52 @@ static void admission(struct node *n, struct rpc_call *call)
     }
 }
 
-bool node_admin(struct node *n, struct rpc_call *call, struct owner_now now)
+static void serve_members(struct front *f, const struct front_request *in)
 {
-    const struct rpc_method *method = rpc_call_method(call);
-
-    if (method == &rpc_admin_members) {
-        members(n, call, now);
-    } else if (method == &rpc_admin_slices) {
-        slices(n, call, now);
-    } else if (method == &rpc_admin_forget_member) {
-        forget_member(n, call);
-    } else if (method == &rpc_slice_seen) {
-        node_serve_seen(n, call);
-    } else if (method == &rpc_slice_forget) {
-        node_forget_word(n, call);
-    } else if (method == &rpc_admin_forget_slice) {
-        node_forget_admin(n, call);
-    } else if (admitting_serves(method)) {
-        admission(n, call);
-    } else {
-        return false;
-    }
-    return true;
+    members(f->config.agent_user, in->call, in->now);
 }
+
+static void serve_slices(struct front *f, const struct front_request *in)
+{
+    slices(f->config.agent_user, in->call, in->now);
+}
+
+static void serve_forget_member(struct front *f, const struct front_request *in)
+{
+    forget_member(f->config.agent_user, in->call);
+}
+
+static void serve_seen(struct front *f, const struct front_request *in)
+{
+    node_serve_seen(f->config.agent_user, in->call);
+}
+
+static void serve_forget(struct front *f, const struct front_request *in)
+{
+    node_forget_word(f->config.agent_user, in->call);
+}
+
+static void serve_forget_slice(struct front *f, const struct front_request *in)
+{
+    node_forget_admin(f->config.agent_user, in->call);
+}
+
+static void serve_admission(struct front *f, const struct front_request *in)
+{
+    admission(f->config.agent_user, in->call);
+}
+
+const struct front_method cluster_methods[] = {
+    {&rpc_admin_members, .scope = TOKEN_SCOPE_READ, .handle = serve_members},
+    {&rpc_admin_slices, .scope = TOKEN_SCOPE_READ, .handle = serve_slices},
+    {&rpc_admin_forget_member, .scope = TOKEN_SCOPE_ADMIN, .handle = serve_forget_member},
+    {&rpc_admin_forget_slice, .scope = TOKEN_SCOPE_ADMIN, .handle = serve_forget_slice},
+    {&rpc_slice_seen, .roles = NODE_ROLE_PEER, .handle = serve_seen},
+    {&rpc_slice_forget, .roles = NODE_ROLE_ALL, .handle = serve_forget},
+    {&rpc_join_begin, .open = true, .handle = serve_admission},
+    {&rpc_join_admit, .open = true, .handle = serve_admission},
+    {&rpc_admin_create_join_token, .scope = TOKEN_SCOPE_ADMIN, .handle = serve_admission},
+    {&rpc_admin_list_join_tokens, .scope = TOKEN_SCOPE_ADMIN, .handle = serve_admission},
+    {&rpc_admin_revoke_join_token, .scope = TOKEN_SCOPE_ADMIN, .handle = serve_admission},
+    {.method = NULL},
+};

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/front/storage/storage.h"
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"

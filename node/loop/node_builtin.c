@@ -6,9 +6,13 @@
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
+#include "fly/v1/metrics.rpc.h"
+#include "fly/v1/reflection.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/work.rpc.h"
+#include "node/front/core/method.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 
@@ -93,3 +97,13 @@ void node_builtin_shutdown(struct node *n)
         rpc_health_board_shutdown(n->builtin.board);
     }
 }
+
+const struct front_method builtin_methods[] = {
+    {&rpc_health_check, .open = true},
+    {&rpc_health_watch, .open = true},
+    {&rpc_health_echo, .known = true},
+    {&rpc_reflection_list, .known = true},
+    {&rpc_reflection_describe, .known = true},
+    {&rpc_metrics_read, .known = true},
+    {.method = NULL},
+};

@@ -10,6 +10,8 @@
 #include <sodium.h>
 
 #include "gossip/packet.h"
+#include "node/front/admin/admin.h"
+#include "node/front/core/front_parts.h"
 #include "node/links/answer.h"
 #include "node/links/hearsay.h"
 #include "node/loop/node_parts.h"

@@ -6,6 +6,7 @@
 
 #include "dash/dash.h"
 #include "node/folder/sessions.h"
+#include "node/front/admin/admin.h"
 #include "node/loop/node_parts.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"

@@ -1,5 +1,5 @@
 /* node_mail - what other threads post to the loop, given to the part that it is for. */
-#include "fly/v1/slice.rpc.h"
+#include "node/front/auth/auth.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 
@@ -10,12 +10,7 @@ static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now
     if (rpc_call_cancelled(call)) {
         rpc_call_turn_away(call, FLY_CANCELLED, "given up before it was begun",
                            (struct fly_bytes){.size = 0});
-    } else if (!front_admits(n->front, call, now)) {
-        return;
-    } else if (rpc_call_method(call) == &rpc_slice_dial) {
-        tunnels_serve(n->tunnels, call);
-    } else if (!seating_call(n->seating, &n->directory, n->identity.record.root_tag, call) &&
-               !node_admin(n, call, now)) {
+    } else {
         front_call(n->front, call, now);
     }
 }

@@ -11,6 +11,7 @@
 
 #include "dash/dash.h"
 #include "node/inventory/bring.h"
+#include "node/loop/methods.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -278,6 +279,7 @@ void node_make_front(struct node *n, front_lead *lead)
 
     node_gate_config(n, &config.gate);
     n->router = config.router;
+    config.find_method = node_find_method;
     config.hosts = n->hosts;
     n->fetch = config.fetch = n->agent.logs != NULL ? fetch_create(&fetch) : NULL;
     config.ingress = n->ingress;

@@ -21,7 +21,7 @@
 #include "node/exec/exec.h"
 #include "node/folder/identity.h"
 #include "node/folder/peers_file.h"
-#include "node/front/core/front.h"
+#include "node/front/front.h"
 #include "node/host/accept_loss.h"
 #include "node/host/descriptor_shares.h"
 #include "node/host/facts.h"
@@ -358,8 +358,7 @@ void node_launch_fini(struct node *n);
  * sent. `serves` is what health says. */
 void notify_node(const struct node *n, bool serves);
 
-/* node_admin.c. False: not one of its methods. */
-bool node_admin(struct node *n, struct rpc_call *call, struct owner_now now);
+/* node_admin.c */
 /* This node has no admission key; names one that has. */
 void node_refuse_admission(struct node *n, struct rpc_call *call);
 

@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/front/monitor/monitor.h"
 #include "node/links/answer.h"
 #include "node/links/peer.h"
+#include "node/loop/methods.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -90,14 +92,14 @@ static void url_of(const struct node *n, char out[static CONFIG_TEXT_SIZE])
                    address);
 }
 
-/* Who may call what the RPC layer answers; the loop asks for the rest (front_admits). */
+/* Who may call what the RPC layer answers; the loop asks for the rest (front_call). */
 static enum fly_status on_allow(void *user, const struct rpc_call *call, struct fly_error *error)
 {
     struct node *n = user;
     struct gate_refusal why;
     enum fly_status status =
-        peer_may_builtin(rpc_call_peer(call), rpc_call_method(call),
-                         fly_clock_boot_ms() + atomic_load(&n->clock_ms), &why);
+        method_permits_builtin(rpc_call_peer(call), node_find_method(rpc_call_method(call)),
+                               fly_clock_boot_ms() + atomic_load(&n->clock_ms), &why);
 
     *error = why.error;
     return status;

@@ -1,6 +1,7 @@
 /* node_seating - what the nodes' own etcd (node/council) needs to know of this node. */
 #include <stdlib.h>
 
+#include "node/front/core/front_parts.h"
 #include "node/loop/node_parts.h"
 #include "proto/model/software.h"
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "node/front/monitor/monitor.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

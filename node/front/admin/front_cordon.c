@@ -11,6 +11,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/folder/late_file.h"
+#include "node/front/admin/admin.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -271,10 +273,12 @@ void front_cordons_abandon(struct front *f)
     }
 }
 
-void front_cordon_answer(struct front *f, struct rpc_call *call, const struct owner_answer *answer)
+static void front_cordon_answer(struct front *f, struct rpc_call *call,
+                                const struct owner_answer *answer, struct owner_now now)
 {
     struct front_cordons *c = f->cordons;
 
+    (void)now;
     FLY_CHECK(call == c->call);
     if (answer->code == OWNER_DONE_OK) {
         fly_log_info(c->cordon ? "machines.cordoned" : "machines.uncordoned",
@@ -314,68 +318,52 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
     return false;
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
-{
-    struct front *f = user;
-    struct rpc_call *call = front_slot_give(&f->served, context);
-
-    if (call != NULL && reply->status == FLY_OK) {
-        rpc_call_reply(call, reply->message);
-    } else if (call != NULL) {
-        rpc_call_fail(call, reply->status, reply->text, reply->detail);
-    }
-    rpc_reply_fini(reply);
-}
-
 static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, const char *machine,
                      bool cordon)
 {
-    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
     Fly__V1__SliceCordonRequest q = FLY__V1__SLICE_CORDON_REQUEST__INIT;
-    uint8_t hash[TOKEN_HASH_SIZE];
+    const struct remote_call remote = {.to = directory_host(f->config.directory, slice),
+                                       .method = &rpc_slice_cordon,
+                                       .request = &q.base,
+                                       .timeout_ms = AWAY_MS};
 
-    const struct gossip_member *owner = front_owner_away(f, call, slice, hash);
-    uint64_t ticket = owner != NULL ? front_slot_take(&f->served, call) : 0;
     q.slice = slice;
     q.machine = (char *)(uintptr_t)machine;
     q.cordon = cordon;
-    q.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
-    if (ticket == 0 ||
-        links_call(f->config.links, &owner->credential.id, &rpc_slice_cordon, &q.base, &options,
-                   host_now().boot_ms, on_reply, f, ticket) != FLY_OK) {
-        if (ticket != 0) {
-            (void)front_slot_give(&f->served, ticket);
-        }
+    if (!front_forward(f, call, remote, front_relay)) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again; while it is down it takes no new VMs anyway",
                         "the node of these machines cannot be reached: nothing was done");
     }
 }
 
-bool front_cordon_call(struct front *f, struct rpc_call *call, struct owner_now now)
+static void cordon_here(struct front *f, const struct front_request *in)
 {
-    const struct rpc_method *method = rpc_call_method(call);
+    const Fly__V1__SliceCordonRequest *q = in->message;
 
-    if (method == &rpc_slice_cordon) {
-        const Fly__V1__SliceCordonRequest *q =
-            (const Fly__V1__SliceCordonRequest *)rpc_call_request(call);
-        if (front_user_here(f, call, q->slice, TOKEN_SCOPE_ADMIN, q->token_hash, now) != NULL) {
-            begin(f, call, q->machine, q->cordon, now);
-        }
-    } else if (method == &rpc_edge_cordon && (f->config.roles & NODE_ROLE_EDGE) != 0) {
-        const Fly__V1__CordonRequest *q = (const Fly__V1__CordonRequest *)rpc_call_request(call);
-        const char *machine = NULL;
-        uint32_t slice = 0;
-        if (!look_up(f, call, q->name, &slice, &machine)) {
-            return true;
-        }
-        if (slice == f->config.tag) {
-            begin(f, call, machine, q->cordon, now);
-        } else {
-            ask_away(f, call, slice, machine, q->cordon);
-        }
-    } else {
-        return false;
-    }
-    return true;
+    begin(f, in->call, q->machine, q->cordon, in->now);
 }
+
+static void cordon_anywhere(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__CordonRequest *q = in->message;
+    const char *machine = NULL;
+    uint32_t slice = 0;
+
+    if (!look_up(f, in->call, q->name, &slice, &machine)) {
+        return;
+    }
+    if (slice == f->config.tag) {
+        begin(f, in->call, machine, q->cordon, in->now);
+    } else {
+        ask_away(f, in->call, slice, machine, q->cordon);
+    }
+}
+
+const struct front_method cordon_methods[] = {
+    {&rpc_edge_cordon, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
+     .answer = front_cordon_answer, .handle = cordon_anywhere},
+    {&rpc_slice_cordon, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_SLICE,
+     .user_scope = TOKEN_SCOPE_ADMIN, .answer = front_cordon_answer, .handle = cordon_here},
+    {.method = NULL},
+};

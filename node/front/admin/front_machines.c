@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -247,20 +248,19 @@ static uint32_t limit_of(uint32_t limit)
     return limit == 0 ? MACHINES_DEFAULT : limit < MACHINES_MAX ? limit : MACHINES_MAX;
 }
 
-void front_list_machines(struct front *f, struct rpc_call *call)
+static void front_list_machines(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__ListMachinesRequest *q =
-        (const Fly__V1__ListMachinesRequest *)rpc_call_request(call);
+    const Fly__V1__ListMachinesRequest *q = in->message;
     const struct catalog_region *region = NULL;
     struct place from = {.slice = 0};
     char next[EVENT_NAME_SIZE + 64] = "";
 
-    if (q->region[0] != '\0' && (region = front_region(f, call, q->region)) == NULL) {
+    if (q->region[0] != '\0' && (region = front_region(f, in->call, q->region)) == NULL) {
         return;
     }
     if (q->after[0] != '\0' && !place_parse(q->after, &from)) {
-        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                     "'%.64s' is not what a page's `next` said", q->after);
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     NULL, "'%.64s' is not what a page's `next` said", q->after);
         return;
     }
     struct page page = {.catalog = f->config.catalog,
@@ -274,7 +274,13 @@ void front_list_machines(struct front *f, struct rpc_call *call)
     if (read_page(f, &page, &from)) {
         place_format(&from, next, sizeof next);
     }
-    send_page(f, call, &page, next);
+    send_page(f, in->call, &page, next);
     free(page.slices);
     free(page.machines);
 }
+
+const struct front_method machine_methods[] = {
+    {&rpc_edge_machines, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE,
+     .handle = front_list_machines},
+    {.method = NULL},
+};

@@ -6,6 +6,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 
 enum { AWAY_MS = 3000 };
@@ -64,47 +65,17 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
 }
 
 static void ask(struct front *f, struct rpc_call *call, const struct gossip_member *m,
-                uint32_t slice, bool here, links_done *answered)
+                uint32_t slice, bool here, forward_done *answered)
 {
-    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
     Fly__V1__SliceLeadRequest q = FLY__V1__SLICE_LEAD_REQUEST__INIT;
-    uint8_t hash[TOKEN_HASH_SIZE];
-    const uint64_t ticket = front_owner_away(f, call, m->credential.slice_tag, hash) != NULL
-                                ? front_slot_take(&f->served, call)
-                                : 0;
+    const struct remote_call remote = {
+        .to = m, .method = &rpc_slice_lead, .request = &q.base, .timeout_ms = AWAY_MS};
 
     q.slice = slice;
     q.here = here;
-    q.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
-    if (ticket == 0 || links_call(f->config.links, &m->credential.id, &rpc_slice_lead, &q.base,
-                                  &options, host_now().boot_ms, answered, f, ticket) != FLY_OK) {
-        if (ticket != 0) {
-            (void)front_slot_give(&f->served, ticket);
-        }
+    if (!front_forward(f, call, remote, answered)) {
         refuse(call, FLY_UNAVAILABLE, "try again",
                here ? "that node cannot be reached" : "the slice's own node cannot be reached");
-    }
-}
-
-/* The call that waited for this answer, if it was a yes; NULL: it is over. */
-static struct rpc_call *agreed(struct front *f, uint64_t ticket, struct rpc_reply *reply)
-{
-    struct rpc_call *call = front_slot_give(&f->served, ticket);
-
-    if (call != NULL && reply->status != FLY_OK) {
-        rpc_call_fail(call, reply->status, reply->text, reply->detail);
-        call = NULL;
-    }
-    rpc_reply_fini(reply);
-    return call;
-}
-
-static void on_wanted(void *user, uint64_t ticket, struct rpc_reply *reply)
-{
-    struct rpc_call *call = agreed(user, ticket, reply);
-
-    if (call != NULL) {
-        done(call);
     }
 }
 
@@ -114,50 +85,47 @@ static void ask_leader(struct front *f, struct rpc_call *call)
     const struct gossip_member *to = look_up(f, call, &slice);
 
     if (to != NULL && !to->self) {
-        ask(f, call, to, slice, true, on_wanted);
+        ask(f, call, to, slice, true, front_relay);
     } else if (to != NULL && note(f, call, slice, true)) {
         done(call);
     }
 }
 
-static void on_yielded(void *user, uint64_t ticket, struct rpc_reply *reply)
+static void on_yielded(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
 {
-    struct rpc_call *call = agreed(user, ticket, reply);
-
-    if (call != NULL) {
-        ask_leader(user, call);
+    if (reply->status == FLY_OK) {
+        ask_leader(f, call);
+    } else {
+        front_relay(f, call, reply);
     }
 }
 
-static void move(struct front *f, struct rpc_call *call)
+static void move(struct front *f, const struct front_request *in)
 {
     uint32_t slice = 0;
-    const struct gossip_member *to = look_up(f, call, &slice);
+    const struct gossip_member *to = look_up(f, in->call, &slice);
     const struct gossip_member *host = directory_host(f->config.directory, slice);
     const bool yields = host != NULL && host != to && host->state == GOSSIP_ALIVE;
 
     if (to != NULL && yields && !host->self) {
-        ask(f, call, host, slice, false, on_yielded);
-    } else if (to != NULL && (!yields || note(f, call, slice, false))) {
-        ask_leader(f, call);
+        ask(f, in->call, host, slice, false, on_yielded);
+    } else if (to != NULL && (!yields || note(f, in->call, slice, false))) {
+        ask_leader(f, in->call);
     }
 }
 
-bool front_move_call(struct front *f, struct rpc_call *call, struct owner_now now)
+static void lead(struct front *f, const struct front_request *in)
 {
-    const struct rpc_method *method = rpc_call_method(call);
+    const Fly__V1__SliceLeadRequest *q = in->message;
 
-    if (method == &rpc_slice_lead) {
-        const Fly__V1__SliceLeadRequest *q =
-            (const Fly__V1__SliceLeadRequest *)rpc_call_request(call);
-        if (front_presented(f, call, TOKEN_SCOPE_ADMIN, q->token_hash, now) != NULL &&
-            note(f, call, q->slice, q->here)) {
-            done(call);
-        }
-    } else if (method == &rpc_edge_move_slice && (f->config.roles & NODE_ROLE_EDGE) != 0) {
-        move(f, call);
-    } else {
-        return false;
+    if (front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now) != NULL &&
+        note(f, in->call, q->slice, q->here)) {
+        done(in->call);
     }
-    return true;
 }
+
+const struct front_method move_methods[] = {
+    {&rpc_edge_move_slice, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .handle = move},
+    {&rpc_slice_lead, .roles = NODE_ROLE_EDGE, .handle = lead},
+    {.method = NULL},
+};

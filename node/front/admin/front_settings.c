@@ -3,7 +3,10 @@
 #include <math.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/config/config.h"
+#include "node/front/admin/admin.h"
+#include "node/front/auth/auth.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
@@ -157,17 +160,17 @@ static const char *note_region(const Fly__V1__Region *r, struct token_note *note
     return wrong;
 }
 
-void front_set(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_set(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SetRequest *q = (const Fly__V1__SetRequest *)rpc_call_request(call);
-    const struct gate_peer by = *front_user(call);
-    struct token_note note = {.set_ms = front_wall_ms(f, now)};
+    const Fly__V1__SetRequest *q = in->message;
+    const struct gate_peer by = *in->user;
+    struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
     const char *wrong = (q->quota == NULL) == (q->region == NULL) ? "set a quota, or a region"
                         : q->quota != NULL                        ? note_quota(q->quota, &note)
                                                                   : note_region(q->region, &note);
 
     if (wrong != NULL) {
-        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "%s", wrong);
         return;
     }
@@ -176,9 +179,15 @@ void front_set(struct front *f, struct rpc_call *call, struct owner_now now)
     if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */
         note.set_ms = before->set_ms + 1;
     }
-    if (front_hosts_agree(f, call, SOFTWARE_SETTINGS) && front_tokens_note(f, call, &note, now)) {
+    if (front_hosts_agree(f, in->call, SOFTWARE_SETTINGS) &&
+        front_tokens_note(f, in->call, &note, in->now)) {
         fly_log_info(note.kind == TOKEN_NOTE_QUOTA ? "quota.set" : "region.set",
                      F_STR("of", note.value), F_STR("by", by.subject));
         front_settings_turn(f);
     }
 }
+
+const struct front_method setting_methods[] = {
+    {&rpc_edge_set, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .handle = front_set},
+    {.method = NULL},
+};

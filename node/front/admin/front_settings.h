@@ -7,8 +7,6 @@
 
 #include "node/front/core/front_parts.h"
 
-/* Edge.Set */
-void front_set(struct front *f, struct rpc_call *call, struct owner_now now);
 /* Regions that were set come into the catalog. */
 void front_settings_turn(struct front *f);
 /* A subject's limits, 0 for any. False: it has none. */

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/admin/front_settings.h"
+#include "node/front/core/forward.h"
 #include "proto/base/check.h"
 
 enum { SUBJECTS_MAX = TOKEN_BOOK_SETTINGS_MAX };
@@ -19,10 +21,10 @@ static Fly__V1__Use message_of(struct slice_use use)
     return m;
 }
 
-void front_slice_uses(struct front *f, struct rpc_call *call)
+static void front_slice_uses(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__UsesRequest *q = (const Fly__V1__UsesRequest *)rpc_call_request(call);
-    struct owner *owner = front_leader(f, call, q->slice);
+    const Fly__V1__UsesRequest *q = in->message;
+    struct owner *owner = front_leader(f, in->call, q->slice);
     Fly__V1__UsesReply reply = FLY__V1__USES_REPLY__INIT;
     Fly__V1__Use uses[SUBJECTS_MAX];
     Fly__V1__Use *pointers[SUBJECTS_MAX];
@@ -35,7 +37,7 @@ void front_slice_uses(struct front *f, struct rpc_call *call)
         pointers[reply.n_uses++] = &uses[i];
     }
     reply.uses = pointers;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
 }
 
 /* --- of all slices --- */
@@ -47,16 +49,16 @@ static void add(struct slice_use *sum, struct slice_use more)
     sum->memory_bytes += more.memory_bytes;
 }
 
-static void release(struct uses *u)
+static void on_all_replies(struct fanout *fan)
 {
-    if (--u->left == 0) {
-        u->done(u);
-    }
+    struct uses *u = FLY_CONTAINER(fan, struct uses, fan);
+
+    u->done(u);
 }
 
-static void on_told(void *user, uint64_t slice, struct rpc_reply *reply)
+static void on_told(struct fanout *fan, uint64_t slice, const struct rpc_reply *reply)
 {
-    struct uses *u = user;
+    struct uses *u = FLY_CONTAINER(fan, struct uses, fan);
     const Fly__V1__UsesReply *told = (const Fly__V1__UsesReply *)reply->message;
     const bool whole = reply->status == FLY_OK && told->n_uses == u->count;
 
@@ -67,23 +69,20 @@ static void on_told(void *user, uint64_t slice, struct rpc_reply *reply)
     if (!whole) {
         u->silent[u->silent_count++] = (uint32_t)slice;
     }
-    rpc_reply_fini(reply);
-    release(u);
 }
 
 static bool ask_away(struct uses *u, uint32_t slice)
 {
     const struct front_config *config = &u->front->config;
     const struct gossip_member *owner = directory_owner(config->directory, slice);
-    const struct rpc_call_options options = {.timeout_ms = ROUTER_CALL_MS};
     Fly__V1__UsesRequest q = FLY__V1__USES_REQUEST__INIT;
 
     q.slice = slice;
     q.subjects = u->subjects;
     q.n_subjects = u->count;
-    return config->links != NULL && owner != NULL && !owner->self &&
-           links_call(config->links, &owner->credential.id, &rpc_slice_uses, &q.base, &options,
-                      host_now().boot_ms, on_told, u, slice) == FLY_OK;
+    const struct remote_call remote = {
+        .to = owner, .method = &rpc_slice_uses, .request = &q.base, .timeout_ms = ROUTER_CALL_MS};
+    return fanout_send(&u->fan, &remote, slice);
 }
 
 void front_uses_count(struct uses *u)
@@ -92,7 +91,7 @@ void front_uses_count(struct uses *u)
 
     memset(u->used, 0, u->count * sizeof *u->used);
     u->silent_count = 0;
-    u->left = 1;
+    u->fan = fanout_begin(u->front, on_told, on_all_replies);
     for (uint32_t i = 0; i < streams_count(config->streams) && u->count > 0; i++) {
         const struct stream *st = streams_at(config->streams, i);
         struct owner *owner = router_owner(config->router, st->tag);
@@ -103,13 +102,11 @@ void front_uses_count(struct uses *u)
             for (size_t k = 0; k < u->count; k++) {
                 add(&u->used[k], slice_use_of(owner_state(owner), u->subjects[k]));
             }
-        } else if (ask_away(u, st->tag)) {
-            u->left++;
-        } else {
+        } else if (!ask_away(u, st->tag)) {
             u->silent[u->silent_count++] = st->tag;
         }
     }
-    release(u);
+    fanout_release(&u->fan);
 }
 
 /* --- Quotas --- */
@@ -156,16 +153,16 @@ static void on_listed(struct uses *u)
     free(l);
 }
 
-void front_quotas(struct front *f, struct rpc_call *call)
+static void front_quotas(struct front *f, const struct front_request *in)
 {
     const struct token_book *book = f->config.gate.book;
-    const struct gate_peer *user = front_user(call);
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const struct gate_peer *user = in->user;
+    const uint64_t ticket = front_slot_take(&f->served, in->call);
     struct slice_use max;
     size_t count = 0;
 
     if (ticket == 0) {
-        front_refuse_overloaded(call, "calls");
+        front_refuse_overloaded(in->call, "calls");
         return;
     }
     struct listing *l = calloc(1, sizeof *l);
@@ -184,3 +181,9 @@ void front_quotas(struct front *f, struct rpc_call *call)
         .front = f, .done = on_listed, .subjects = l->subjects, .used = l->used, .count = count};
     front_uses_count(&l->uses);
 }
+
+const struct front_method quota_methods[] = {
+    {&rpc_edge_quotas, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_quotas},
+    {&rpc_slice_uses, .roles = NODE_ROLE_EDGE, .handle = front_slice_uses},
+    {.method = NULL},
+};

@@ -4,6 +4,7 @@
 #ifndef FLY_NODE_FRONT_USES_H
 #define FLY_NODE_FRONT_USES_H
 
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 
 struct uses {
@@ -14,14 +15,10 @@ struct uses {
     size_t count;
     uint32_t silent[STREAMS_MAX]; /* slices that are not counted */
     uint32_t silent_count;
-    uint32_t left;
+    struct fanout fan;
 };
 
 /* The first five members are set. */
 void front_uses_count(struct uses *u);
-/* Slice.Uses */
-void front_slice_uses(struct front *f, struct rpc_call *call);
-/* Edge.Quotas */
-void front_quotas(struct front *f, struct rpc_call *call);
 
 #endif

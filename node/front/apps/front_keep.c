@@ -4,7 +4,9 @@
  */
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/launch.h"
 #include "node/slice/base/limits.h"
 
 /* The next one after home, and so the same one when this is asked again. False: there is none. */
@@ -31,27 +33,33 @@ static bool choose(const struct front *f, struct launch_spec *spec)
     return chosen.candidate_count > 0;
 }
 
-void front_keep_release(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_keep_release(struct front *f, const struct front_request *in)
 {
     struct launch_spec spec = {.cancel = false};
     struct front_needs needs;
 
-    if (!front_run_read(f, call, &spec, &needs, now)) {
+    if (!front_run_read(f, in->call, &spec, &needs, in->now)) {
         return;
     }
     if (needs.workload->release == NULL) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "this is no release of an app",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "this is no release of an app",
                            (struct fly_bytes){.size = 0});
         return;
     }
     front_hosts_choose(f, &spec, needs.program);
     if (!choose(f, &spec)) {
-        rpc_call_turn_away(call, FLY_NOT_FOUND, "there is no other host in its regions",
+        rpc_call_turn_away(in->call, FLY_NOT_FOUND, "there is no other host in its regions",
                            (struct fly_bytes){.size = 0});
         return;
     }
     spec.image = needs.image;
     spec.cores = PLACEMENT_NO_VM;
     spec.memory_bytes = SLICE_VM_MEMORY_MIN;
-    front_launch_begin(f, call, &spec, now);
+    front_launch_begin(f, in->call, &spec, in->now);
 }
+
+const struct front_method release_copy_methods[] = {
+    {&rpc_edge_keep_release, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
+     .handle = front_keep_release},
+    {.method = NULL},
+};

@@ -6,14 +6,12 @@
 
 enum { QUESTION_MAX = 512 };
 
-static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
-                                            const void *what)
+static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
     static Fly__V1__SliceReleasesRequest q;
 
     q = *(const Fly__V1__SliceReleasesRequest *)what;
     q.slice = slice;
-    q.token_hash = token_hash;
     return &q.base;
 }
 
@@ -78,29 +76,37 @@ static uint32_t scope_of(const Fly__V1__SliceReleasesRequest *q)
                                                    : TOKEN_SCOPE_READ;
 }
 
-void front_releases(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_releases(struct front *f, const struct front_request *in)
 {
-    const ProtobufCMessage *request = rpc_call_request(call);
-    const struct gate_peer *user = front_user(call);
-    const bool drops = rpc_call_method(call) == &rpc_edge_drop_releases;
+    const ProtobufCMessage *request = rpc_call_request(in->call);
+    const struct gate_peer *user = in->user;
+    const bool drops = rpc_call_method(in->call) == &rpc_edge_drop_releases;
     struct question question = {.about = {.size = 0}};
 
-    if (make(&question, call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
+    if (make(&question, in->call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
              drops ? (const Fly__V1__DropReleasesRequest *)request : NULL) &&
-        front_scope(f, call, user, scope_of(&question.q), now)) {
-        (void)front_round(f, call, &kind, &question.q, &question.about, front_round_answer, NULL);
+        front_scope(f, in->call, user, scope_of(&question.q), in->now)) {
+        (void)front_round(f, in->call, &kind, &question.q, &question.about, front_round_answer,
+                          NULL);
     }
 }
 
-void front_slice_releases(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_slice_releases(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceReleasesRequest *q =
-        (const Fly__V1__SliceReleasesRequest *)rpc_call_request(call);
+    const Fly__V1__SliceReleasesRequest *q = in->message;
     const struct gate_peer *user =
-        front_user_here(f, call, q->slice, scope_of(q), q->token_hash, now);
+        front_user_here(f, in->call, q->slice, scope_of(q), q->token_hash, in->now);
     struct question question = {.about = {.size = 0}};
 
-    if (user != NULL && make(&question, call, user, q->ask, q->drop)) {
-        front_round_here(f, call, &kind, &question.about);
+    if (user != NULL && make(&question, in->call, user, q->ask, q->drop)) {
+        front_round_here(f, in->call, &kind, &question.about);
     }
 }
+
+const struct front_method release_methods[] = {
+    {&rpc_edge_releases, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_releases},
+    {&rpc_edge_drop_releases, .scope = TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE,
+     .handle = front_releases},
+    {&rpc_slice_releases, .roles = NODE_ROLE_EDGE, .handle = front_slice_releases},
+    {.method = NULL},
+};

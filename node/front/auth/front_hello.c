@@ -9,6 +9,7 @@
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/folder/renewal.h"
+#include "node/front/auth/auth.h"
 #include "node/front/core/front_parts.h"
 #include "proto/auth/hello.h"
 #include "proto/base/arena.h"

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "fly/v1/edge.rpc.h"
+#include "node/front/auth/auth.h"
 #include "node/front/core/front_parts.h"
 #include "proto/auth/invite.h"
 #include "proto/base/check.h"
@@ -62,12 +63,12 @@ static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reaso
 
 /* --- Authority --- */
 
-static void authority(const struct front *f, struct rpc_call *call)
+static void authority(struct front *f, const struct front_request *in)
 {
     Fly__V1__AuthorityReply reply = FLY__V1__AUTHORITY_REPLY__INIT;
 
     reply.certificate = (char *)f->config.identity->tls.ca;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
 }
 
 /* --- Invite --- */
@@ -125,14 +126,15 @@ static bool read_invite_request(const struct front *f, struct rpc_call *call, in
     return true;
 }
 
-static void make_invite(struct front *f, struct rpc_call *call, struct owner_now now)
+static void make_invite(struct front *f, const struct front_request *in)
 {
     Fly__V1__InviteReply reply = FLY__V1__INVITE_REPLY__INIT;
     struct invite invite = {.scopes = 0};
     char word[INVITE_TEXT_MAX];
     char id[INVITE_ID_TEXT_SIZE];
 
-    if (!issues(f, call) || !read_invite_request(f, call, front_wall_ms(f, now), &invite)) {
+    if (!issues(f, in->call) ||
+        !read_invite_request(f, in->call, front_wall_ms(f, in->now), &invite)) {
         return;
     }
     memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
@@ -141,11 +143,11 @@ static void make_invite(struct front *f, struct rpc_call *call, struct owner_now
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
     fly_log_info("node.invited", F_STR("subject", invite.subject), F_STR("id", id),
-                 F_STR("by", front_user(call)->subject));
+                 F_STR("by", in->user->subject));
     reply.invite = word;
     reply.id = id;
     reply.expires_at_ms = (int64_t)invite.expires_s * 1000;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     sodium_memzero(word, sizeof word);
 }
 
@@ -211,9 +213,9 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
     return false;
 }
 
-static void login(struct front *f, struct rpc_call *call, struct owner_now now)
+static void login(struct front *f, const struct front_request *in)
 {
-    const int64_t wall_ms = front_wall_ms(f, now);
+    const int64_t wall_ms = front_wall_ms(f, in->now);
     const struct token_claims own =
         claims_for(CLAIM_SUBJECT, TOKEN_SCOPE_LAUNCH, wall_ms, CLAIM_TOKEN_MS);
     struct owner_call claim = {.kind = OWNER_CANCEL, .subject = CLAIM_SUBJECT};
@@ -221,18 +223,19 @@ static void login(struct front *f, struct rpc_call *call, struct owner_now now)
     char token[TOKEN_TEXT_MAX + 1];
     struct fly_error error;
 
-    if (!issues(f, call) || !read_login(f, call, wall_ms, &invite) ||
-        !front_hosts_agree(f, call, SOFTWARE_INVITES)) {
+    if (!issues(f, in->call) || !read_login(f, in->call, wall_ms, &invite) ||
+        !front_hosts_agree(f, in->call, SOFTWARE_INVITES)) {
         return;
     }
     /* another node asks for a token even here */
     FLY_CHECK(token_claims_sign(&own, &f->issuer, f->config.identity->record.id, token, &error) ==
               FLY_OK);
     invite_key(&invite, &claim.key);
-    claim.ticket = front_slot_take(&f->directs, call);
+    claim.ticket = front_slot_take(&f->directs, in->call);
     if (claim.ticket == 0) {
-        front_refuse_overloaded(call, "calls");
-    } else if (!router_call(f->config.router, f->config.root_tag, &claim, token, call, now)) {
+        front_refuse_overloaded(in->call, "calls");
+    } else if (!router_call(f->config.router, f->config.root_tag, &claim, token, in->call,
+                            in->now)) {
         refuse(front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
                FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                "the owner of the cluster's first slice cannot be reached: the invite was not used",
@@ -241,8 +244,8 @@ static void login(struct front *f, struct rpc_call *call, struct owner_now now)
     sodium_memzero(token, sizeof token);
 }
 
-void front_login_answer(struct front *f, struct rpc_call *call, const struct owner_answer *a,
-                        struct owner_now now)
+static void front_login_answer(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                               struct owner_now now)
 {
     const int64_t wall_ms = front_wall_ms(f, now);
     struct invite invite;
@@ -274,24 +277,24 @@ void front_login_answer(struct front *f, struct rpc_call *call, const struct own
 
 /* --- Renew --- */
 
-static void renew(struct front *f, struct rpc_call *call, struct owner_now now)
+static void renew(struct front *f, const struct front_request *in)
 {
-    const char *text = front_token(call);
-    const int64_t wall_ms = front_wall_ms(f, now);
+    const char *text = front_token(in->call);
+    const int64_t wall_ms = front_wall_ms(f, in->now);
     struct token_claims claims;
 
-    if (!issues(f, call)) {
+    if (!issues(f, in->call)) {
         return;
     }
     /* it was verified when it was shown */
     if (text == NULL || !token_claims_peek(text, &claims) || claims.renew_s == 0) {
-        refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
+        refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "this token is not one that can be renewed", NULL);
         return;
     }
     claims.issued_ms = claims.not_before_ms = wall_ms;
     claims.expires_ms = wall_ms + claims.renew_s * INT64_C(1000);
-    reply_token(f, call, &claims);
+    reply_token(f, in->call, &claims);
 }
 
 /* --- CreateToken --- */
@@ -315,56 +318,46 @@ static bool make_part(struct rpc_call *call, const struct gate_peer *own,
     return true;
 }
 
-static void create_token(struct front *f, struct rpc_call *call, struct owner_now now)
+static void create_token(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__CreateTokenRequest *q =
-        (const Fly__V1__CreateTokenRequest *)rpc_call_request(call);
+    const Fly__V1__CreateTokenRequest *q = in->message;
     const int64_t life_ms = q->life_s != 0 ? q->life_s * INT64_C(1000) : TOKEN_LIFE_MS;
-    const struct gate_peer *own = front_user(call);
+    const struct gate_peer *own = in->user;
     uint32_t scopes = 0;
 
-    if (!issues(f, call)) {
+    if (!issues(f, in->call)) {
         return;
     }
     if (!fly_name_ok(q->subject) || !token_scopes_parse(q->scope, ' ', &scopes) ||
         life_ms > INVITE_SESSION_MAX_MS) {
-        refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
+        refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                "a token needs a subject of a-z, 0-9 and -, scopes that exist, and 365 days at most",
                NULL);
     } else if ((scopes & ~own->scopes) != 0) {
-        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+        refuse(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                "nobody can give scopes that his own token lacks", NULL);
     } else if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(own->subject, q->subject) != 0) {
-        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+        refuse(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                "a token for somebody else needs the scope admin", NULL);
     } else {
-        struct token_claims claims = claims_for(q->subject, scopes, front_wall_ms(f, now), life_ms);
-        if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && !make_part(call, own, &claims)) {
+        struct token_claims claims =
+            claims_for(q->subject, scopes, front_wall_ms(f, in->now), life_ms);
+        if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && !make_part(in->call, own, &claims)) {
             return;
         }
-        reply_token(f, call, &claims);
+        reply_token(f, in->call, &claims);
     }
 }
 
-bool front_sign_in(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-
-    if ((f->config.roles & NODE_ROLE_EDGE) == 0) {
-        return false;
-    }
-    if (method == &rpc_edge_authority) {
-        authority(f, call);
-    } else if (method == &rpc_edge_invite) {
-        make_invite(f, call, now);
-    } else if (method == &rpc_edge_login) {
-        login(f, call, now);
-    } else if (method == &rpc_edge_renew) {
-        renew(f, call, now);
-    } else if (method == &rpc_edge_create_token) {
-        create_token(f, call, now);
-    } else {
-        return false;
-    }
-    return true;
-}
+const struct front_method sign_in_methods[] = {
+    {&rpc_edge_authority, .open = true, .route = ROUTE_EDGE, .early = true, .handle = authority},
+    {&rpc_edge_invite, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
+     .handle = make_invite},
+    {&rpc_edge_login, .open = true, .route = ROUTE_EDGE, .early = true,
+     .answer = front_login_answer, .handle = login},
+    {&rpc_edge_renew, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_EDGE, .early = true,
+     .handle = renew},
+    {&rpc_edge_create_token, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_EDGE, .early = true,
+     .handle = create_token},
+    {.method = NULL},
+};

@@ -9,6 +9,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/auth/auth.h"
 #include "node/front/auth/front_tokens_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -188,11 +189,11 @@ bool front_tokens_note(struct front *f, struct rpc_call *call, const struct toke
 
 /* --- Tokens and RevokeToken --- */
 
-static void list(const struct front *f, struct rpc_call *call, struct owner_now now)
+static void list(struct front *f, const struct front_request *in)
 {
     Fly__V1__TokensReply reply = FLY__V1__TOKENS_REPLY__INIT;
     struct note_message *messages = NULL;
-    int64_t ms = token_unheard_ms(f, now.boot_ms);
+    int64_t ms = token_unheard_ms(f, in->now.boot_ms);
 
     reply.tokens = token_notes_all(f->tokens->book, &messages);
     for (size_t i = 0; i < token_book_count(f->tokens->book); i++) {
@@ -200,44 +201,35 @@ static void list(const struct front *f, struct rpc_call *call, struct owner_now 
         reply.n_tokens += reply.tokens[i]->set_at_ms == 0;
     }
     reply.unheard_ms = ms >= TOKEN_UNHEARD_MS ? (uint64_t)ms : 0;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     free(reply.tokens);
     free(messages);
 }
 
-static void void_tokens(struct front *f, struct rpc_call *call, struct owner_now now)
+static void void_tokens(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__RevokeTokenRequest *q =
-        (const Fly__V1__RevokeTokenRequest *)rpc_call_request(call);
-    const int64_t wall_ms = front_wall_ms(f, now);
-    const struct gate_peer by = *front_user(call);
+    const Fly__V1__RevokeTokenRequest *q = in->message;
+    const int64_t wall_ms = front_wall_ms(f, in->now);
+    const struct gate_peer by = *in->user;
     struct token_note note = {.kind = (enum token_note_kind)q->kind,
                               .expires_ms = wall_ms + GATE_LIFETIME_MAX_MS,
                               .revoked_ms = wall_ms};
 
     if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
-        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "that is no id, subject or key of tokens");
         return;
     }
-    if (front_tokens_note(f, call, &note, now)) {
+    if (front_tokens_note(f, in->call, &note, in->now)) {
         fly_log_info("token.revoked", F_STR("what", note.value), F_STR("by", by.subject));
     }
 }
 
-bool front_tokens_call(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-    const bool edge = (f->config.roles & NODE_ROLE_EDGE) != 0;
-
-    if (method == &rpc_slice_token_notes) {
-        token_notes_take(f, call);
-    } else if (edge && method == &rpc_edge_tokens) {
-        list(f, call, now);
-    } else if (edge && method == &rpc_edge_revoke_token) {
-        void_tokens(f, call, now);
-    } else {
-        return false;
-    }
-    return true;
-}
+const struct front_method token_methods[] = {
+    {&rpc_edge_tokens, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
+     .handle = list},
+    {&rpc_edge_revoke_token, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
+     .handle = void_tokens},
+    {&rpc_slice_token_notes, .roles = NODE_ROLE_ALL, .handle = token_notes_take},
+    {.method = NULL},
+};

@@ -73,7 +73,7 @@ void token_notes_turn(struct front *f, int64_t now_ms);
 /* Somebody has come while this node was alone: then the turn does not wait for its time. */
 bool token_notes_company(const struct front *f);
 /* Another node's TokenNotes. */
-void token_notes_take(struct front *f, struct rpc_call *call);
+front_handler token_notes_take;
 /* There is another node that could tell what was revoked. */
 bool token_notes_others(const struct front *f);
 /* Since when no other node was heard; 0: there is none. */

@@ -11,6 +11,7 @@
 
 #include "fly/v1/slice.rpc.h"
 #include "node/front/auth/front_tokens_parts.h"
+#include "node/front/core/forward.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/model/software.h"
@@ -108,11 +109,10 @@ static void on_pushed(void *user, uint64_t context, struct rpc_reply *reply)
 }
 
 /* The pushes that a member lacks, in their order. */
-static void push_to(struct front *f, const struct node_id *id, int64_t now_ms)
+static void push_to(struct front *f, const struct gossip_member *to, int64_t now_ms)
 {
-    const struct rpc_call_options options = {.timeout_ms = CALL_MS};
     struct front_tokens *t = f->tokens;
-    struct token_member *m = member_of(t, id);
+    struct token_member *m = member_of(t, &to->credential.id);
     struct note_message messages[TOKEN_PUSH_NOTES_MAX];
     Fly__V1__TokenNote *pointers[TOKEN_PUSH_NOTES_MAX];
     Fly__V1__TokenNotesRequest request = FLY__V1__TOKEN_NOTES_REQUEST__INIT;
@@ -134,8 +134,11 @@ static void push_to(struct front *f, const struct node_id *id, int64_t now_ms)
     request.digest = token_book_digest(t->book);
     request.notes = pointers;
     uint64_t context = (uint64_t)(m - t->members) << 48 | from;
-    m->asking = links_call(f->config.links, id, &rpc_slice_token_notes, &request.base, &options,
-                           now_ms, on_pushed, f, context) == FLY_OK;
+    const struct remote_call remote = {.to = to,
+                                       .method = &rpc_slice_token_notes,
+                                       .request = &request.base,
+                                       .timeout_ms = CALL_MS};
+    m->asking = front_send(f, &remote, on_pushed, f, context);
     if (!m->asking) {
         m->again_ms = now_ms + LINK_PAUSE_MS;
         due_at(t, m->again_ms);
@@ -191,14 +194,15 @@ static const struct gossip_member *next_member(const struct front *f)
 
 static void ask_next(struct front *f, int64_t now_ms)
 {
-    const struct rpc_call_options options = {.timeout_ms = CALL_MS};
     const struct gossip_member *next = next_member(f);
     Fly__V1__TokenNotesRequest request = FLY__V1__TOKEN_NOTES_REQUEST__INIT;
 
     request.digest = token_book_digest(f->tokens->book);
-    bool left =
-        next != NULL && links_call(f->config.links, &next->credential.id, &rpc_slice_token_notes,
-                                   &request.base, &options, now_ms, on_asked, f, 0) == FLY_OK;
+    const struct remote_call remote = {.to = next,
+                                       .method = &rpc_slice_token_notes,
+                                       .request = &request.base,
+                                       .timeout_ms = CALL_MS};
+    bool left = front_send(f, &remote, on_asked, f, 0);
     f->tokens->ask_ms = now_ms + (left || next == NULL ? TOKEN_ASK_MS : PUSH_AGAIN_MS);
     f->tokens->alone = next == NULL;
 }
@@ -208,10 +212,9 @@ bool token_notes_company(const struct front *f)
     return f->tokens->alone && next_member(f) != NULL;
 }
 
-void token_notes_take(struct front *f, struct rpc_call *call)
+void token_notes_take(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__TokenNotesRequest *q =
-        (const Fly__V1__TokenNotesRequest *)rpc_call_request(call);
+    const Fly__V1__TokenNotesRequest *q = in->message;
     Fly__V1__TokenNotesReply reply = FLY__V1__TOKEN_NOTES_REPLY__INIT;
     struct note_message *messages = NULL;
     const struct token_book *book = f->tokens->book;
@@ -223,7 +226,7 @@ void token_notes_take(struct front *f, struct rpc_call *call)
         reply.notes = token_notes_all(book, &messages);
         reply.n_notes = token_book_count(book);
     }
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     free(reply.notes);
     free(messages);
 }
@@ -273,7 +276,7 @@ void token_notes_turn(struct front *f, int64_t now_ms)
 
     for (uint32_t i = 0; t->push_count > 0 && i < d->member_count; i++) {
         if (talks(&d->members[i])) {
-            push_to(f, &d->members[i].credential.id, now_ms);
+            push_to(f, &d->members[i], now_ms);
         }
     }
     if (now_ms >= t->ask_ms || token_notes_company(f)) {

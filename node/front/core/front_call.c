@@ -163,3 +163,14 @@ void front_refuse_away(struct rpc_call *call)
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL,
                     "the node that runs this VM cannot be asked now");
 }
+
+struct front_request front_request_of(struct rpc_call *call, struct owner_now now)
+{
+    return (struct front_request){
+        .call = call, .message = rpc_call_request(call), .user = front_user(call), .now = now};
+}
+
+const struct front_method *front_method_of(const struct front *f, const struct rpc_call *call)
+{
+    return f->config.find_method(rpc_call_method(call));
+}

@@ -1,5 +1,5 @@
 /*
- * front_parts - the insides of the front, for front.c and the front_*.c.
+ * front_parts - the state and helpers that all subjects of the front share.
  */
 #ifndef FLY_NODE_FRONT_PARTS_H
 #define FLY_NODE_FRONT_PARTS_H
@@ -8,6 +8,7 @@
 #include "node/edge/launch.h"
 #include "node/edge/sweep.h"
 #include "node/front/core/front.h"
+#include "node/front/core/method.h"
 #include "node/host/ticket.h"
 #include "node/images/fetch.h"
 #include "node/links/answer.h"
@@ -33,16 +34,6 @@ enum {
     WATCH_PACE_MAX_MS = 10000,
 };
 
-/* A Launch or Cancel under way. */
-struct launch_slot {
-    struct rpc_call *call;         /* NULL: free */
-    struct together_run *together; /* NULL: it is the launch of one VM */
-    struct front_quota *quota;     /* that let it through; NULL: its user has none */
-    uint32_t generation;
-    struct fly_list link; /* in front.running or front.free_launches; never used: in none */
-    struct launch launch;
-};
-
 /* A Destroy under way, or a call of another node. */
 struct direct_slot {
     struct rpc_call *call;
@@ -61,32 +52,7 @@ struct direct_table {
     uint32_t count;     /* in use */
 };
 
-struct together_run;
-struct watcher;
 struct watch_batches;
-
-enum query_kind {
-    QUERY_LIST = 1,
-    QUERY_STATUS,
-    QUERY_DESTROY,
-    QUERY_WANT,
-    QUERY_LOGS,
-    QUERY_EXEC,
-    QUERY_KEEPER
-};
-
-struct query;
-
-/* What makes several VMs of one launch, one part after the other in its slot: front_together.c. */
-struct launch_parts {
-    void (*begin)(struct front *f, struct launch_slot *slot, struct launch_spec *spec);
-    /* A part of it has ended: the next turn goes on, or the call is answered now. */
-    void (*ended)(struct front *f, struct launch_slot *slot);
-    void (*turn)(struct front *f, struct launch_slot *slot, struct owner_now now);
-    /* The node stops. */
-    void (*abandon)(struct front *f, struct launch_slot *slot);
-};
-extern const struct launch_parts front_together_parts;
 
 struct front {
     struct front_config config;
@@ -212,41 +178,6 @@ void front_vm_fill(const struct front *f, struct vm_message *m, const struct vm 
 void front_vm_fill_place(const struct front *f, struct vm_message *m, const struct vm *vm,
                          struct ingress_place *place);
 
-void front_launch(struct front *f, struct rpc_call *call, struct owner_now now);
-/* What a Run has in common with it: region, size, name and key. False: refused here. */
-bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
-                       struct launch_spec *spec);
-void front_launch_begin(struct front *f, struct rpc_call *call, struct launch_spec *spec,
-                        struct owner_now now);
-/* The slices to try for an allocation, in each of its regions. */
-void front_launch_choose(struct front *f, struct launch_spec *spec);
-/* Goes on with another part of it. */
-void front_launch_again(struct front *f, struct launch_slot *slot, struct launch_spec *spec,
-                        struct owner_now now);
-/* Why it got no VM: into `r`, but for the tags. */
-void front_launch_say(struct front *f, const struct launch *l, struct refusal *r);
-void front_launch_say_unknown(const char *why, struct refusal *r);
-/* With what its regions have instead. */
-void front_launch_refuse(struct front *f, struct launch_slot *slot, struct refusal *r);
-/* Its call was answered. */
-void front_launch_over(struct front *f, struct launch_slot *slot);
-/* The launch of a ticket; NULL: off the path, of a launch that has ended. */
-struct launch_slot *front_launch_of(struct front *f, uint64_t ticket);
-void front_cancel_key(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_launch_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
-/* Launches whose time has come. */
-void front_launch_turn(struct front *f, struct owner_now now);
-/* Ends every launch as it stands. */
-void front_launch_abandon(struct front *f, struct owner_now now);
-
-/* front_together.c: LaunchMany, several VMs with one call. */
-void front_launch_many(struct front *f, struct rpc_call *call, struct owner_now now);
-/* A VM of it was destroyed, or nobody knows. */
-void front_together_undone(struct front *f, uint64_t ticket, bool sure);
-
-void front_launch_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
-void front_launch_lost(struct front *f, uint64_t ticket, struct owner_now now);
-
 /* Slices as a reply names them. */
 struct slice_texts {
     char texts[STREAMS_MAX][SLICE_TEXT_SIZE];
@@ -258,28 +189,6 @@ typedef bool slice_is(const struct catalog *c, uint32_t slice);
 void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct slice_texts *out);
 /* The tags of those from `from` on that are not forgotten, ascending; how many. */
 uint32_t front_slices_from(const struct front *f, uint32_t from, uint32_t out[static STREAMS_MAX]);
-
-void front_regions(struct front *f, struct rpc_call *call);
-/* front_machines.c: a page of the catalog's machines. */
-void front_list_machines(struct front *f, struct rpc_call *call);
-
-/* front_query.c: lists and look-ups that may need every slice's owner. */
-void front_list(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_status(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_destroy_vm(struct front *f, struct rpc_call *call, struct owner_now now);
-/* Want, Logs and Stats, whose VM must be known first. */
-void front_look_up(struct front *f, struct rpc_call *call, struct owner_now now);
-/* The VM of an ExecRequest, which is `first`. */
-void front_look_up_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
-                        struct owner_now now);
-void front_query_abandon(struct front *f);
-
-/* front_launch_regions.c: puts in the regions of a list such as "SIN,NRT,any". Key, size and
- * workload are there. False: refused here. */
-bool front_launch_regions(struct front *f, struct rpc_call *call, const char *list,
-                          struct launch_spec *spec);
-/* front_no_room.c: why nobody took it. */
-void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r);
 
 /* front_hosts.c: nodes that run programs. Fills in the candidates, for a command that begins with
  * `program` (may be NULL). */
@@ -297,70 +206,11 @@ const struct gossip_member *front_older_than(const struct front *f, uint32_t sof
 /* Whether all nodes are of this version; else refused here. */
 bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t software);
 
-/* front_env.c. The workload of a Run without its variables. False: refused here. */
-bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload);
-/* The same for the owner of a slice, with the variables sealed if it has a host. */
-void front_env_describe(const struct front *f, const struct rpc_call *call, uint32_t slice,
-                        struct owner_call *c);
-
 /* The cluster's time, by which tokens are judged: this node's clock may be wrong, or be set. */
 static inline int64_t front_wall_ms(const struct front *f, struct owner_now now)
 {
     return now.boot_ms + f->config.directory->clock_ms;
 }
-
-/* front_run.c */
-void front_run(struct front *f, struct rpc_call *call, struct owner_now now);
-struct front_needs {
-    uint32_t scopes;   /* the user must have one of them */
-    uint32_t software; /* all nodes must be of this version, as gossip tells it */
-    /* The first word of its command, until another workload is looked at; NULL: it has none. */
-    const char *program;
-    bool image; /* it has one */
-    /* Unpacked, until another one is looked at. */
-    const Fly__V1__Workload *workload;
-};
-/* Checks a packed fly.v1.Workload, and tells what it needs. False: refused here. */
-bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
-                    struct front_needs *needs);
-
-/* All of a RunRequest. False: refused here. */
-bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *spec,
-                    struct front_needs *needs, struct owner_now now);
-
-/* front_logs.c. The VM is known, and the caller's to read. */
-void front_logs_begin(struct front *f, struct rpc_call *call, uint64_t vm);
-void front_logs_writable(struct front *f, const struct rpc_call *call);
-void front_logs_cancel(struct front *f, const struct rpc_call *call);
-void front_logs_stop(struct front *f);
-/* A page for another node, whose user may read it. */
-void front_logs_serve(struct front *f, struct rpc_call *call);
-
-/* Whether this VM of the slice here has a log, and a program that may run; else `error` says why.
- */
-bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error);
-
-/* Asks the keeper of a VM of the slice here; `done` finds the call by its ticket in `served`. Else
- * refused here. */
-void front_ask_keeper(struct front *f, struct rpc_call *call, const struct log_question *question,
-                      log_page_done *done);
-
-/* front_keeper.c: Stats and DeleteLog. The VM is known, and the caller's; or is of the slice here.
- */
-void front_keeper_begin(struct front *f, struct rpc_call *call, uint64_t vm);
-void front_keeper_here(struct front *f, struct rpc_call *call, uint64_t vm);
-
-/* front_exec.c. The VM is known, and the caller's. `first` is moved. */
-void front_exec_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct rpc_reply *first);
-/* It is of the slice here. */
-void front_exec_here(struct front *f, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
-                     struct rpc_reply *first);
-
-/* front_upload.c */
-void front_upload(struct front *f, struct rpc_call *call);
-/* For this machine, of that user. */
-void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
-                       const Fly__V1__UploadRequest *q);
 
 /* front_user.c */
 /* Whether the user has one of these scopes; else refused here. */
@@ -382,114 +232,14 @@ const struct gate_peer *front_user_here(struct front *f, struct rpc_call *call, 
                                         uint32_t scope, ProtobufCBinaryData hash,
                                         struct owner_now now);
 
-/* front_volumes.c: Volumes and ChangeVolume. */
-void front_slice_volumes(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_volumes(struct front *f, struct rpc_call *call);
+/* Whether the user may control the program in this VM of the owner's slice. False: refused here. */
+bool front_owns_vm(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
+                   uint64_t vm);
+/* front_may_be_in and front_may_run for a VM that was looked up. */
+bool front_may_use(const struct front_request *in, const struct vm *vm);
 
-/* front_keep.c: KeepRelease, as a launch that makes no VM. */
-void front_keep_release(struct front *f, struct rpc_call *call, struct owner_now now);
-
-/* front_releases.c: Releases and DropReleases. */
-void front_slice_releases(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_releases(struct front *f, struct rpc_call *call, struct owner_now now);
-
-/* front_images.c */
-void front_slice_images(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_images(struct front *f, struct rpc_call *call);
-/* A part of a layer for another host. */
-void front_layer(struct front *f, struct rpc_call *call);
-
-/* front_destroy.c. The VM is known: destroys it, or asks for something else of what runs in it. */
-void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now);
-void front_want_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now);
-/* The answer to a DESTROY that nobody at this edge asked for. */
-void front_destroy_release(struct front *f, const struct owner_answer *a, struct owner_now now);
-void front_destroy_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
-void front_destroy_not_sent(struct front *f, uint64_t ticket);
-void front_destroy_lost(struct front *f, uint64_t ticket, struct owner_now now);
-/* Ends every one that waits: its outcome is not known. */
-void front_destroy_abandon(struct front *f, struct owner_now now);
-
-/* front_sweep.c */
-void front_sweep_turn(struct front *f, struct owner_now now);
-void front_sweep_answer(struct front *f, const struct owner_answer *answer, struct owner_now now);
-void front_sweep_not_sent(struct front *f, uint64_t ticket, struct owner_now now);
-void front_sweep_lost(struct front *f, uint64_t ticket, struct owner_now now);
-
-/* front_slice.c: the Slice service, where no other file has it. */
-void front_present(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_slice_call(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_slice_run(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_slice_logs(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_slice_keeper(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_slice_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
-                      struct owner_now now);
-void front_slice_upload(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_served_answer(struct front *f, const struct owner_answer *answer);
-void front_served_abandon(struct front *f);
-void front_replay(struct front *f, struct rpc_call *call);
-void front_machines(struct front *f, struct rpc_call *call);
-void front_slice_host(struct front *f, struct rpc_call *call);
-void front_slice_list(struct front *f, struct rpc_call *call);
-
-/* front_history.c: a page of what happened. */
-void front_history(struct front *f, struct rpc_call *call);
-void front_slice_past(struct front *f, struct rpc_call *call);
-
-/* front_trace.c: Trace of either service. False: the method is another one. */
-bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now now);
-
-/* front_figures.c */
-void front_figures_turn(struct front *f, struct owner_now now);
-int64_t front_figures_deadline(const struct front *f);
-
-/* front_move.c: MoveSlice and Lead. False: the method is another one. */
-bool front_move_call(struct front *f, struct rpc_call *call, struct owner_now now);
-
-/* front_cordon.c: machines that people cordoned. */
-void front_cordons_create(struct front *f);
-void front_cordons_destroy(struct front *f);
-bool front_cordons_idle(const struct front *f);
-void front_cordons_turn(struct front *f, struct owner_now now);
-int64_t front_cordons_deadline(const struct front *f);
-void front_cordons_abandon(struct front *f);
-/* Cordon of either service. False: the method is another one. */
-bool front_cordon_call(struct front *f, struct rpc_call *call, struct owner_now now);
-/* The last of its machines is so, or is not. */
-void front_cordon_answer(struct front *f, struct rpc_call *call, const struct owner_answer *answer);
-
-/* front_tokens.c: what is known of users' tokens, here and at other nodes. */
-const struct token_book *front_tokens_create(struct front *f);
-void front_tokens_destroy(struct front *f);
-bool front_tokens_idle(const struct front *f);
-void front_tokens_turn(struct front *f, struct owner_now now);
-int64_t front_tokens_deadline(const struct front *f);
-void front_tokens_abandon(struct front *f, struct owner_now now);
-/* Notes a token that is given out. False: too many live. */
-bool front_token_made(struct front *f, const struct token_claims *claims);
-/* True: refused here, since nobody told for long what was revoked, and that is to be strict. */
-bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t now_ms);
-/* Since another node told what was revoked; 0: there is none. */
-int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
-/* Puts it into the book, and answers the call when the disk has it. False: refused here. */
-bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
-                       struct owner_now now);
-/* Tokens, RevokeToken and TokenNotes. False: the method is another one. */
-bool front_tokens_call(struct front *f, struct rpc_call *call, struct owner_now now);
-
-/* front_sign_in.c. False: the method is another one. */
-bool front_sign_in(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_issuer_load(struct front *f);
-/* Whether its invite was used before. */
-void front_login_answer(struct front *f, struct rpc_call *call, const struct owner_answer *answer,
-                        struct owner_now now);
-
-void front_watch(struct front *f, struct rpc_call *call, struct owner_now now);
-void front_watch_cancel(struct front *f, struct rpc_call *call);
-void front_watch_writable(struct rpc_call *call);
-/* Ends all watches. */
-void front_watch_stop(struct front *f, enum fly_status status, const char *text);
-/* Sends what watchers have not seen. */
-void front_watch_turn(struct front *f, struct owner_now now);
+struct front_request front_request_of(struct rpc_call *call, struct owner_now now);
+/* Never NULL for a call that was admitted. */
+const struct front_method *front_method_of(const struct front *f, const struct rpc_call *call);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/edge/nearest.h"
 #include "node/front/core/front_parts.h"
 #include "proto/base/check.h"
@@ -100,7 +101,7 @@ void front_slices_fill(const struct front *f, slice_is *is, bool wanted, struct 
     }
 }
 
-void front_regions(struct front *f, struct rpc_call *call)
+static void front_regions(struct front *f, const struct front_request *in)
 {
     const struct catalog *c = f->config.catalog;
     uint32_t count = catalog_region_count(c);
@@ -127,7 +128,12 @@ void front_regions(struct front *f, struct rpc_call *call)
     front_slices_fill(f, catalog_slice_unheard, true, &unheard);
     reply.n_unheard = unheard.count;
     reply.unheard = unheard.pointers;
-    rpc_call_reply(call, &reply.base);
+    rpc_call_reply(in->call, &reply.base);
     free(pointers);
     free(regions);
 }
+
+const struct front_method region_methods[] = {
+    {&rpc_edge_regions, .scope = TOKEN_SCOPE_REGIONS, .route = ROUTE_EDGE, .handle = front_regions},
+    {.method = NULL},
+};

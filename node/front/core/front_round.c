@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 #include "proto/base/check.h"
@@ -21,7 +22,7 @@ struct round {
     round_done *done;
     void *user;
     uint64_t ticket; /* of the user's call */
-    uint32_t left;   /* hosts that did not answer yet, and one more while they are being asked */
+    struct fanout fan;
     uint64_t total;
     uint8_t *packed; /* their answers; one behind the other they are one message */
     size_t size;
@@ -77,11 +78,9 @@ static void add(struct round *r, ProtobufCMessage *answer, const char *node)
     append(r, answer);
 }
 
-static void release(struct round *r)
+static void on_all_replies(struct fanout *fan)
 {
-    if (--r->left > 0) {
-        return;
-    }
+    struct round *r = FLY_CONTAINER(fan, struct round, fan);
     struct rpc_call *call = front_slot_give(&r->front->served, r->ticket);
     ProtobufCMessage *all = protobuf_c_message_unpack(r->kind->reply, NULL, r->size, r->packed);
     FLY_CHECK(all != NULL);
@@ -102,20 +101,18 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
     (void)ticket;
     add(r, read_told(r->front, r->kind, told, &memory), r->front->config.node_name);
     free(memory);
-    release(r);
+    fanout_release(&r->fan);
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static void on_reply(struct fanout *fan, uint64_t context, const struct rpc_reply *reply)
 {
-    struct round *r = user;
+    struct round *r = FLY_CONTAINER(fan, struct round, fan);
     const struct gossip_member *m = directory_host(r->front->config.directory, (uint32_t)context);
 
     if (reply->status != FLY_UNIMPLEMENTED) { /* nodes before 0.5.0 have no images or volumes */
         add(r, reply->status == FLY_OK ? (ProtobufCMessage *)(uintptr_t)reply->message : NULL,
             m != NULL ? m->credential.name : "a node that has left");
     }
-    rpc_reply_fini(reply);
-    release(r);
 }
 
 /* Whoever asks must still hear who was silent. */
@@ -130,17 +127,16 @@ static int64_t patience_of(const struct rpc_call *call)
 static void ask_away(struct round *r, const struct rpc_call *call, const struct gossip_member *m,
                      const void *what)
 {
-    const struct rpc_call_options options = {.timeout_ms = patience_of(call), .parent = call};
-    struct front *f = r->front;
-    uint32_t slice = m->credential.slice_tag;
-    uint8_t hash[TOKEN_HASH_SIZE];
+    const uint32_t slice = m->credential.slice_tag;
+    const struct remote_call remote = {.to = m,
+                                       .method = r->kind->method,
+                                       .request = r->kind->request(slice, what),
+                                       .parent = call,
+                                       .timeout_ms = patience_of(call),
+                                       .as_user = true};
 
-    if (m->state == GOSSIP_ALIVE && front_owner_away(f, call, slice, hash) != NULL &&
-        links_call(f->config.links, &m->credential.id, r->kind->method,
-                   r->kind->request(slice, (ProtobufCBinaryData){sizeof hash, hash}, what),
-                   &options, host_now().boot_ms, on_reply, r, slice) == FLY_OK) {
-        r->left++;
-    } else {
+    if (m->state != GOSSIP_ALIVE || directory_host(r->front->config.directory, slice) == NULL ||
+        !fanout_send(&r->fan, &remote, slice)) {
         add(r, NULL, m->credential.name);
     }
 }
@@ -157,11 +153,14 @@ static struct round *begin(struct front *f, struct rpc_call *call, const struct 
     }
     struct round *r = calloc(1, sizeof *r);
     FLY_CHECK(r != NULL);
-    *r = (struct round){
-        .front = f, .kind = kind, .done = front_round_answer, .ticket = ticket, .left = 1};
+    *r = (struct round){.front = f,
+                        .kind = kind,
+                        .done = front_round_answer,
+                        .ticket = ticket,
+                        .fan = fanout_begin(f, on_reply, on_all_replies)};
     if (f->config.fetch != NULL) {
         if (fetch_ask(f->config.fetch, kind->question, about, on_told, r, 0)) {
-            r->left++;
+            fanout_hold(&r->fan);
         } else {
             add(r, NULL, f->config.node_name);
         }
@@ -186,7 +185,7 @@ bool front_round(struct front *f, struct rpc_call *call, const struct round_kind
             ask_away(r, call, m, what);
         }
     }
-    release(r);
+    fanout_release(&r->fan);
     return true;
 }
 
@@ -196,7 +195,7 @@ void front_round_here(struct front *f, struct rpc_call *call, const struct round
     struct round *r = begin(f, call, kind, about);
 
     if (r != NULL) {
-        release(r);
+        fanout_release(&r->fan);
     }
 }
 

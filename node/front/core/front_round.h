@@ -11,8 +11,7 @@ struct round_kind {
     const struct rpc_method *method;         /* for other nodes, … */
     enum agent_question question;            /* … and for the agent here */
     /* The method's request about `what`, good until the next one. */
-    const ProtobufCMessage *(*request)(uint32_t slice, ProtobufCBinaryData token_hash,
-                                       const void *what);
+    const ProtobufCMessage *(*request)(uint32_t slice, const void *what);
     /* Puts in what the agent here does not know: the machine's name is borrowed. */
     void (*complete)(const struct front *f, char *machine, ProtobufCMessage *reply);
     /* Of a number that all answers have together; NULL: there is none. */
@@ -32,8 +31,5 @@ void front_round_here(struct front *f, struct rpc_call *call, const struct round
 /* Asks the agent here; `done` finds the call by its ticket in `served`. Else refused here. */
 void front_ask_agent(struct front *f, struct rpc_call *call, enum agent_question question,
                      const struct agent_upload *about, fetch_done *done, void *user);
-
-/* front_volumes.c. All volumes of the call's user. If it is refused here, `user` is freed. */
-void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done, void *user);
 
 #endif

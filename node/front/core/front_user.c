@@ -94,3 +94,18 @@ const struct gate_peer *front_user_here(struct front *f, struct rpc_call *call, 
     }
     return front_leader(f, call, slice) != NULL ? front_presented(f, call, scope, hash, now) : NULL;
 }
+
+bool front_owns_vm(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
+                   uint64_t vm)
+{
+    const struct slice_state *s = owner_state(owner);
+    uint32_t slot = slice_vm_find(s, vm);
+
+    return slot == SLICE_NONE || front_may_run(call, user, slice_record_at(s, slot)->subject);
+}
+
+bool front_may_use(const struct front_request *in, const struct vm *vm)
+{
+    return front_may_be_in(in->call, in->user, vm->region) &&
+           front_may_run(in->call, in->user, vm->subject);
+}

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/launch.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
 

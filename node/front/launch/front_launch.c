@@ -10,6 +10,7 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
 #include "node/front/launch/front_quota.h"
+#include "node/front/launch/launch.h"
 #include "node/host/failpoint.h"
 #include "node/slice/base/limits.h"
 #include "proto/base/check.h"
@@ -381,26 +382,26 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
     }
 }
 
-void front_launch(struct front *f, struct rpc_call *call, struct owner_now now)
+void front_launch(struct front *f, const struct front_request *in)
 {
     const Fly__V1__LaunchRequest *q =
-        count_of(call) != 0 ? ((const Fly__V1__RunRequest *)rpc_call_request(call))->launch
-                            : (const Fly__V1__LaunchRequest *)rpc_call_request(call);
+        count_of(in->call) != 0 ? ((const Fly__V1__RunRequest *)rpc_call_request(in->call))->launch
+                                : (const Fly__V1__LaunchRequest *)rpc_call_request(in->call);
     struct launch_spec spec = {.cancel = false};
 
-    if (front_launch_read(f, call, q, &spec)) {
+    if (front_launch_read(f, in->call, q, &spec)) {
         front_launch_choose(f, &spec);
-        front_launch_begin(f, call, &spec, now);
+        front_launch_begin(f, in->call, &spec, in->now);
     }
 }
 
-void front_cancel_key(struct front *f, struct rpc_call *call, struct owner_now now)
+void front_cancel_key(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__CancelRequest *q = (const Fly__V1__CancelRequest *)rpc_call_request(call);
+    const Fly__V1__CancelRequest *q = in->message;
     struct launch_spec spec = {.cancel = true, .together = TOGETHER_MAX};
 
-    if (take_key(call, q->key, &spec)) {
-        front_launch_begin(f, call, &spec, now);
+    if (take_key(in->call, q->key, &spec)) {
+        front_launch_begin(f, in->call, &spec, in->now);
     }
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/launch.h"
 #include "proto/base/bytes.h"
 
 enum { NEAR_MAX = 64, UNLIKELY_MAX = 4 };

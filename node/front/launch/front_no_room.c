@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/launch.h"
 #include "node/slice/base/limits.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"

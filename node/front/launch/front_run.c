@@ -7,6 +7,8 @@
 
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
+#include "node/front/launch/launch.h"
+#include "node/front/storage/storage.h"
 #include "node/volumes/place.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -162,34 +164,34 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
                                  : needs->software);
 }
 
-void front_run(struct front *f, struct rpc_call *call, struct owner_now now)
+void front_run(struct front *f, const struct front_request *in)
 {
     struct launch_spec spec = {.cancel = false};
     struct front_needs needs;
 
-    if (front_run_read(f, call, &spec, &needs, now)) {
-        const char *other = needs.workload->port != 0 ? ingress_other(f->config.ingress, spec.name,
-                                                                      front_user(call)->subject)
-                                                      : NULL;
+    if (front_run_read(f, in->call, &spec, &needs, in->now)) {
+        const char *other = needs.workload->port != 0
+                                ? ingress_other(f->config.ingress, spec.name, in->user->subject)
+                                : NULL;
         if (other != NULL) { /* home alone knows whether this key has a VM */
             (void)fly_copy_string(spec.name_of, sizeof spec.name_of, other);
             spec.only = LAUNCH_NOWHERE;
             spec.region_count = 1;
-            front_launch_begin(f, call, &spec, now);
+            front_launch_begin(f, in->call, &spec, in->now);
             return;
         }
         spec.image = needs.image;
         if (needs.workload->n_volumes > 0 && spec.together > 1) {
-            rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+            rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
                                "a volume is one VM's: launch those that have one apart",
                                (struct fly_bytes){.size = 0});
             return;
         }
         if (needs.workload->n_volumes > 0) {
-            front_volumes_tell(f, call, on_volumes, copy_spec(&spec));
+            front_volumes_tell(f, in->call, on_volumes, copy_spec(&spec));
             return;
         }
         front_hosts_choose(f, &spec, needs.program);
-        front_launch_begin(f, call, &spec, now);
+        front_launch_begin(f, in->call, &spec, in->now);
     }
 }

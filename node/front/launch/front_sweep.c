@@ -3,6 +3,7 @@
  * (node/edge/sweep.h) and lends it the records.
  */
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/launch.h"
 #include "proto/base/check.h"
 
 static enum sweep_found away_at(void *user, uint32_t slot, struct key_away *out)

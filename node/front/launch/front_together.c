@@ -10,6 +10,7 @@
 #include "node/edge/together.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
+#include "node/front/launch/launch.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
@@ -27,17 +28,17 @@ struct together_run {
     struct vm vms[];
 };
 
-void front_launch_many(struct front *f, struct rpc_call *call, struct owner_now now)
+void front_launch_many(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
+    const Fly__V1__RunRequest *q = in->message;
 
     if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
-        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                      "ask for --count 1 to 1000", "one launch makes 1 to %d VMs", TOGETHER_MAX);
     } else if (q->workload.len > 0) {
-        front_run(f, call, now);
-    } else if (front_scope(f, call, front_user(call), TOKEN_SCOPE_LAUNCH, now)) {
-        front_launch(f, call, now);
+        front_run(f, in);
+    } else if (front_scope(f, in->call, in->user, TOKEN_SCOPE_LAUNCH, in->now)) {
+        front_launch(f, in);
     }
 }
 

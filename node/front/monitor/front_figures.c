@@ -10,7 +10,9 @@
 
 #include "node/edge/token_book.h"
 #include "node/folder/renewal.h"
+#include "node/front/auth/auth.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/monitor/monitor.h"
 #include "node/front/monitor/status_page.h"
 #include "proto/base/check.h"
 

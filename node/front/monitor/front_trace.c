@@ -10,8 +10,10 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
+#include "node/front/monitor/monitor.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -28,7 +30,7 @@ struct found_step {
 struct gathering {
     struct front *front;
     uint64_t ticket;
-    uint32_t left; /* nodes that did not answer yet, and one more while they are being asked */
+    struct fanout fan;
     size_t count;
     struct found_step steps[ALL_MAX];
     size_t silent_count;
@@ -119,16 +121,14 @@ static int in_time(const void *a, const void *b)
     return x->pb.begun_at_us < y->pb.begun_at_us ? -1 : x->pb.begun_at_us > y->pb.begun_at_us;
 }
 
-static void release(struct gathering *g)
+static void on_all_replies(struct fanout *fan)
 {
+    struct gathering *g = FLY_CONTAINER(fan, struct gathering, fan);
     Fly__V1__TraceReply reply = FLY__V1__TRACE_REPLY__INIT;
     Fly__V1__TraceStep *steps[ALL_MAX];
     char *silent[SILENT_MAX];
     ProtobufCBinaryData traces[STEPS_TRACES_MAX];
 
-    if (--g->left > 0) {
-        return;
-    }
     struct rpc_call *call = front_slot_give(&g->front->served, g->ticket);
     qsort(g->steps, g->count, sizeof *g->steps, in_time);
     for (size_t i = 0; i < g->count; i++) {
@@ -159,9 +159,9 @@ static void add_silent(struct gathering *g, const char *node)
     }
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static void on_reply(struct fanout *fan, uint64_t context, const struct rpc_reply *reply)
 {
-    struct gathering *g = user;
+    struct gathering *g = FLY_CONTAINER(fan, struct gathering, fan);
     const struct directory *d = g->front->config.directory;
 
     if (reply->status == FLY_OK) {
@@ -178,15 +178,12 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
     } else {
         add_silent(g, context < d->member_count ? d->members[context].credential.name : "a node");
     }
-    rpc_reply_fini(reply);
-    release(g);
 }
 
 static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__TraceRequest *q,
-                       uint64_t vm, struct owner_now now)
+                       uint64_t vm)
 {
     static struct step_taken taken[STEPS_FOUND_MAX]; /* the loop's thread only */
-    const struct rpc_call_options options = {.timeout_ms = NODE_MS};
     const struct directory *d = f->config.directory;
     uint64_t ticket = front_slot_take(&f->served, call);
     struct gathering *g = ticket != 0 ? calloc(1, sizeof *g) : NULL;
@@ -198,7 +195,7 @@ static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__Tr
     FLY_CHECK(g != NULL);
     g->front = f;
     g->ticket = ticket;
-    g->left = 1;
+    g->fan = fanout_begin(f, on_reply, on_all_replies);
     g->trace_count = steps_find_vm(f->steps, vm, g->traces);
     size_t own = vm == 0 ? steps_find(f->steps, q->trace.data, taken) : 0;
     for (size_t i = 0; i < own; i++) {
@@ -210,34 +207,40 @@ static void everywhere(struct front *f, struct rpc_call *call, const Fly__V1__Tr
         if (m->self || m->state != GOSSIP_ALIVE || m->meta.software < SOFTWARE_TRACE) {
             continue;
         }
-        if (links_call(f->config.links, &m->credential.id, &rpc_slice_trace, &q->base, &options,
-                       now.boot_ms, on_reply, g, i) == FLY_OK) {
-            g->left++;
-        } else {
+        const struct remote_call remote = {
+            .to = m, .method = &rpc_slice_trace, .request = &q->base, .timeout_ms = NODE_MS};
+        if (!fanout_send(&g->fan, &remote, i)) {
             add_silent(g, m->credential.name);
         }
     }
-    release(g);
+    fanout_release(&g->fan);
 }
 
-bool front_trace_call(struct front *f, struct rpc_call *call, struct owner_now now)
+static void trace_node(struct front *f, const struct front_request *in)
 {
-    const struct rpc_method *method = rpc_call_method(call);
-    const bool edge = method == &rpc_edge_trace && (f->config.roles & NODE_ROLE_EDGE) != 0;
-
-    if (method != &rpc_slice_trace && !edge) {
-        return false;
-    }
-    const Fly__V1__TraceRequest *q = (const Fly__V1__TraceRequest *)rpc_call_request(call);
+    const Fly__V1__TraceRequest *q = in->message;
     uint64_t vm = 0;
+
     (void)vmid_parse(q->vm, &vm);
-    if (!edge) {
-        here(f, call, q->trace, vm);
-    } else if (q->trace.len != (vm == 0 ? 16 : 0)) {
-        front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+    here(f, in->call, q->trace, vm);
+}
+
+static void trace_cluster(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__TraceRequest *q = in->message;
+    uint64_t vm = 0;
+
+    (void)vmid_parse(q->vm, &vm);
+    if (q->trace.len != (vm == 0 ? 16 : 0)) {
+        front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
                         NULL, "give a trace of 16 bytes, or the id of a VM");
     } else {
-        everywhere(f, call, q, vm, now);
+        everywhere(f, in->call, q, vm);
     }
-    return true;
 }
+
+const struct front_method trace_methods[] = {
+    {&rpc_edge_trace, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = trace_cluster},
+    {&rpc_slice_trace, .roles = NODE_ROLE_EDGE, .handle = trace_node},
+    {.method = NULL},
+};

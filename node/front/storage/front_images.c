@@ -9,14 +9,12 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 
-static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
-                                            const void *what)
+static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
     static Fly__V1__SliceImagesRequest q;
 
     fly__v1__slice_images_request__init(&q);
     q.slice = slice;
-    q.token_hash = token_hash;
     q.prune = *(const bool *)what;
     return &q.base;
 }
@@ -45,21 +43,27 @@ static const struct round_kind kinds[] = {IMAGES_KIND(AGENT_IMAGES),
                                           IMAGES_KIND(AGENT_IMAGES_PRUNE)};
 static const struct agent_upload nothing;
 
-void front_images(struct front *f, struct rpc_call *call)
+static void list_images(struct front *f, const struct front_request *in)
 {
-    bool prune = rpc_call_method(call) == &rpc_edge_prune_images;
+    const bool prune = false;
 
-    (void)front_round(f, call, &kinds[prune], &prune, &nothing, front_round_answer, NULL);
+    (void)front_round(f, in->call, &kinds[prune], &prune, &nothing, front_round_answer, NULL);
 }
 
-void front_slice_images(struct front *f, struct rpc_call *call, struct owner_now now)
+static void prune_images(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceImagesRequest *q =
-        (const Fly__V1__SliceImagesRequest *)rpc_call_request(call);
+    const bool prune = true;
 
-    if (front_user_here(f, call, q->slice, q->prune ? TOKEN_SCOPE_ADMIN : TOKEN_SCOPE_READ,
-                        q->token_hash, now) != NULL) {
-        front_round_here(f, call, &kinds[q->prune != 0], &nothing);
+    (void)front_round(f, in->call, &kinds[prune], &prune, &nothing, front_round_answer, NULL);
+}
+
+static void front_slice_images(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__SliceImagesRequest *q = in->message;
+
+    if (front_user_here(f, in->call, q->slice, q->prune ? TOKEN_SCOPE_ADMIN : TOKEN_SCOPE_READ,
+                        q->token_hash, in->now) != NULL) {
+        front_round_here(f, in->call, &kinds[q->prune != 0], &nothing);
     }
 }
 
@@ -90,16 +94,25 @@ static void on_part(void *user, uint64_t ticket, const struct agent_told *told)
     }
 }
 
-void front_layer(struct front *f, struct rpc_call *call)
+static void front_layer(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__LayerRequest *q = (const Fly__V1__LayerRequest *)rpc_call_request(call);
+    const Fly__V1__LayerRequest *q = in->message;
     struct agent_upload about = {.offset = q->offset};
 
     if (q->digest.len != sizeof about.digest.bytes) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "a layer has a digest of 32 bytes",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "a layer has a digest of 32 bytes",
                            (struct fly_bytes){.size = 0});
         return;
     }
     memcpy(about.digest.bytes, q->digest.data, sizeof about.digest.bytes);
-    front_ask_agent(f, call, AGENT_LAYER_GET, &about, on_part, f);
+    front_ask_agent(f, in->call, AGENT_LAYER_GET, &about, on_part, f);
 }
+
+const struct front_method image_methods[] = {
+    {&rpc_edge_images, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = list_images},
+    {&rpc_edge_prune_images, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE,
+     .handle = prune_images},
+    {&rpc_slice_images, .roles = NODE_ROLE_EDGE, .handle = front_slice_images},
+    {&rpc_slice_layer, .roles = NODE_ROLE_PEER, .handle = front_layer},
+    {.method = NULL},
+};

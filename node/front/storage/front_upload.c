@@ -4,8 +4,11 @@
  */
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/storage/storage.h"
 #include "node/images/fetch.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
@@ -23,8 +26,8 @@ static void on_layer(void *user, uint64_t ticket, const struct agent_told *told)
     front_uploaded(user, ticket, told);
 }
 
-void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
-                       const Fly__V1__UploadRequest *q)
+static void front_upload_take(struct front *f, struct rpc_call *call, const char *subject,
+                              const Fly__V1__UploadRequest *q)
 {
     struct agent_upload part = {
         .size = q->size, .offset = q->offset, .bytes = {q->bytes.data, q->bytes.len}};
@@ -83,32 +86,53 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 /* False: its node cannot be asked now. */
 static bool ask_away(struct front *f, struct rpc_call *call, uint64_t ticket)
 {
-    Fly__V1__UploadRequest *q = (Fly__V1__UploadRequest *)(uintptr_t)rpc_call_request(call);
-    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
-    Fly__V1__SliceUploadRequest away = FLY__V1__SLICE_UPLOAD_REQUEST__INIT;
-    uint8_t hash[TOKEN_HASH_SIZE];
-    const struct gossip_member *owner = front_owner_away(f, call, q->slice, hash);
+    const Fly__V1__UploadRequest *q = (const Fly__V1__UploadRequest *)rpc_call_request(call);
+    const struct remote_call remote = {.to = directory_host(f->config.directory, q->slice),
+                                       .method = &rpc_slice_upload,
+                                       .request = &q->base,
+                                       .parent = call,
+                                       .timeout_ms = AWAY_MS,
+                                       .as_user = true};
 
-    away.upload = q;
-    away.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
-    return owner != NULL &&
-           links_call(f->config.links, &owner->credential.id, &rpc_slice_upload, &away.base,
-                      &options, host_now().boot_ms, on_reply, f, ticket) == FLY_OK;
+    return front_send(f, &remote, on_reply, f, ticket);
 }
 
-void front_upload(struct front *f, struct rpc_call *call)
+static void front_upload(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__UploadRequest *q = (const Fly__V1__UploadRequest *)rpc_call_request(call);
+    const Fly__V1__UploadRequest *q = in->message;
 
     if (q->slice == f->config.tag && f->config.upload != NULL) {
-        front_upload_take(f, call, front_user(call)->subject, q);
+        front_upload_take(f, in->call, in->user->subject, q);
         return;
     }
-    uint64_t ticket = front_slot_take(&f->served, call);
+    uint64_t ticket = front_slot_take(&f->served, in->call);
     if (ticket == 0) {
-        front_refuse_overloaded(call, "calls");
-    } else if (!ask_away(f, call, ticket)) {
+        front_refuse_overloaded(in->call, "calls");
+    } else if (!ask_away(f, in->call, ticket)) {
         refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
                "the host that is to have the folder cannot be asked: try again");
     }
 }
+
+static void front_slice_upload(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__SliceUploadRequest *q = in->message;
+
+    if (q->upload == NULL || f->config.upload == NULL) {
+        rpc_call_turn_away(in->call, FLY_FAILED_PRECONDITION, "this node runs no programs",
+                           (struct fly_bytes){.size = 0});
+    } else if (front_leader(f, in->call, q->upload->slice) != NULL) {
+        const struct gate_peer *user =
+            front_presented(f, in->call, TOKEN_SCOPE_RUN, q->token_hash, in->now);
+        if (user != NULL) {
+            front_upload_take(f, in->call, user->subject, q->upload);
+        }
+    }
+}
+
+const struct front_method upload_methods[] = {
+    {&rpc_edge_upload, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE, .unmetered = true,
+     .handle = front_upload},
+    {&rpc_slice_upload, .roles = NODE_ROLE_EDGE, .handle = front_slice_upload},
+    {.method = NULL},
+};

@@ -6,17 +6,16 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
+#include "node/front/storage/storage.h"
 
 enum { QUESTION_MAX = 512 };
 
-static const ProtobufCMessage *make_request(uint32_t slice, ProtobufCBinaryData token_hash,
-                                            const void *what)
+static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
     static Fly__V1__SliceVolumesRequest q;
 
     fly__v1__slice_volumes_request__init(&q);
     q.slice = slice;
-    q.token_hash = token_hash;
     q.change = (Fly__V1__ChangeVolumeRequest *)(uintptr_t)what;
     return &q.base;
 }
@@ -68,29 +67,33 @@ static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__Chang
     return front_round(f, call, &kind, q, &about, done, user);
 }
 
-void front_volumes(struct front *f, struct rpc_call *call)
+static void list_volumes(struct front *f, const struct front_request *in)
 {
-    const ProtobufCMessage *request = rpc_call_request(call);
     Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
 
-    if (rpc_call_method(call) == &rpc_edge_volumes) {
-        q.name = ((const Fly__V1__VolumesRequest *)request)->name;
-    } else {
-        const Fly__V1__ChangeVolumeRequest *given = (const Fly__V1__ChangeVolumeRequest *)request;
-        if (given->name[0] == '\0') {
-            refuse_question(call);
-            return;
-        }
-        q = *given;
-    }
-    q.subject = front_whose(front_user(call), q.name, q.subject);
-    (void)ask_all(f, call, &q, front_round_answer, NULL);
+    q.name = ((const Fly__V1__VolumesRequest *)in->message)->name;
+    q.subject = front_whose(in->user, q.name, q.subject);
+    (void)ask_all(f, in->call, &q, front_round_answer, NULL);
 }
 
-void front_slice_volumes(struct front *f, struct rpc_call *call, struct owner_now now)
+static void change_volume(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceVolumesRequest *asked =
-        (const Fly__V1__SliceVolumesRequest *)rpc_call_request(call);
+    Fly__V1__ChangeVolumeRequest q = *(const Fly__V1__ChangeVolumeRequest *)in->message;
+
+    if (!front_may_be_in(in->call, in->user, "")) {
+        return;
+    }
+    if (q.name[0] == '\0') {
+        refuse_question(in->call);
+        return;
+    }
+    q.subject = front_whose(in->user, q.name, q.subject);
+    (void)ask_all(f, in->call, &q, front_round_answer, NULL);
+}
+
+static void front_slice_volumes(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__SliceVolumesRequest *asked = in->message;
     Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
     uint8_t packed[QUESTION_MAX];
     struct agent_upload about;
@@ -100,16 +103,16 @@ void front_slice_volumes(struct front *f, struct rpc_call *call, struct owner_no
     const bool tells =
         asked->change != NULL && q.change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
     const struct gate_peer *user =
-        front_user_here(f, call, asked->slice, TOKEN_SCOPE_RUN | (tells ? TOKEN_SCOPE_READ : 0),
-                        asked->token_hash, now);
+        front_user_here(f, in->call, asked->slice, TOKEN_SCOPE_RUN | (tells ? TOKEN_SCOPE_READ : 0),
+                        asked->token_hash, in->now);
     if (user == NULL) {
         return;
     }
     q.subject = front_whose(user, q.name, q.subject);
     if (pack(&q, packed, &about)) {
-        front_round_here(f, call, &kind, &about);
+        front_round_here(f, in->call, &kind, &about);
     } else {
-        refuse_question(call);
+        refuse_question(in->call);
     }
 }
 
@@ -122,3 +125,11 @@ void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done
         free(user);
     }
 }
+
+const struct front_method volume_methods[] = {
+    {&rpc_edge_volumes, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = list_volumes},
+    {&rpc_edge_change_volume, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
+     .handle = change_volume},
+    {&rpc_slice_volumes, .roles = NODE_ROLE_EDGE, .handle = front_slice_volumes},
+    {.method = NULL},
+};

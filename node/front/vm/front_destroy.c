@@ -3,9 +3,9 @@
  * owner.
  */
 #include "fly/v1/edge.rpc.h"
-#include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
+#include "node/front/vm/vm.h"
 #include "proto/base/bytes.h"
 #include "proto/model/vmid.h"
 
@@ -33,19 +33,40 @@ static void begin(struct front *f, struct rpc_call *call, struct owner_call *c,
     }
 }
 
-void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now)
+static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t vm,
+                                struct owner_now now)
 {
     struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm};
 
     begin(f, call, &destroy, now);
 }
 
-void front_want_begin(struct front *f, struct rpc_call *call, uint64_t vm, struct owner_now now)
+static void destroy_found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
-    const Fly__V1__WantRequest *q = (const Fly__V1__WantRequest *)rpc_call_request(call);
-    struct owner_call want = {.kind = OWNER_WANT, .vm = vm, .want = (enum vm_want)q->want};
+    if (front_may_be_in(in->call, in->user, vm->region)) {
+        front_destroy_begin(f, in->call, vm->id, in->now);
+    }
+}
 
-    begin(f, call, &want, now);
+static void front_destroy_vm(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__DestroyRequest *q = in->message;
+    uint64_t id = 0;
+
+    if (in->user->region[0] == '\0' && vmid_parse(q->vm, &id) &&
+        streams_find(f->config.streams, vmid_tag(id)) != NULL) {
+        front_destroy_begin(f, in->call, id, in->now);
+    } else {
+        front_look_up(f, in->call, destroy_found, q->vm, NULL, in->now);
+    }
+}
+
+static void front_want_begin(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__WantRequest *q = in->message;
+    struct owner_call want = {.kind = OWNER_WANT, .vm = in->vm, .want = (enum vm_want)q->want};
+
+    begin(f, in->call, &want, in->now);
 }
 
 /* The key of a VM that lived away from its home is free there from now on (DESIGN 4.9). Nobody
@@ -72,11 +93,13 @@ static void reply_vm(const struct front *f, struct rpc_call *call, const struct 
     rpc_call_reply(call, rpc_call_method(call) == &rpc_edge_want ? &wanted.base : &destroyed.base);
 }
 
-static void answered(const struct front *f, struct rpc_call *call, const struct owner_answer *a)
+static void answered(struct front *f, struct rpc_call *call, const struct owner_answer *a,
+                     struct owner_now now)
 {
     bool destroys = rpc_call_method(call) == &rpc_edge_destroy;
     struct refusal r;
 
+    (void)now;
     if (a->code == OWNER_VM) {
         reply_vm(f, call, a);
         return;
@@ -104,13 +127,8 @@ void front_destroy_answer(struct front *f, const struct owner_answer *answer, st
     struct rpc_call *call = front_slot_give(&f->directs, answer->ticket);
 
     front_destroy_release(f, answer, now);
-    if (call != NULL && rpc_call_method(call) == &rpc_edge_login) {
-        front_login_answer(f, call, answer, now);
-    } else if (call != NULL && (rpc_call_method(call) == &rpc_edge_cordon ||
-                                rpc_call_method(call) == &rpc_slice_cordon)) {
-        front_cordon_answer(f, call, answer);
-    } else if (call != NULL) {
-        answered(f, call, answer);
+    if (call != NULL) {
+        front_method_of(f, call)->answer(f, call, answer, now);
     }
 }
 
@@ -136,3 +154,11 @@ void front_destroy_abandon(struct front *f, struct owner_now now)
         front_destroy_lost(f, front_slot_ticket(&f->directs, i), now);
     }
 }
+
+const struct front_method lifecycle_methods[] = {
+    {&rpc_edge_destroy, .scope = TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE, .answer = answered,
+     .handle = front_destroy_vm},
+    {&rpc_edge_want, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .answer = answered,
+     .handle = front_want_begin},
+    {.method = NULL},
+};

@@ -8,9 +8,8 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/vm/vm.h"
 #include "proto/base/check.h"
-
-enum { AWAY_MS = LOG_PAGE_WAIT_MS + 2000 };
 
 static uint64_t number_at(const json_t *all, const char *name)
 {
@@ -85,58 +84,28 @@ static void on_deleted(void *user, uint64_t context, const struct fly_error *err
     }
 }
 
-static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
+static void stats(struct front *f, const struct front_request *in)
 {
-    struct front *f = user;
-    struct rpc_call *call = front_slot_give(&f->served, context);
+    const struct log_question question = {.vm = in->vm, .stats = true};
 
-    if (call != NULL && reply->status == FLY_OK) {
-        rpc_call_reply(call, reply->message);
-    } else if (call != NULL && reply->status == FLY_UNIMPLEMENTED) {
-        rpc_call_fail(call, FLY_FAILED_PRECONDITION,
-                      "the node of this VM is older than this edge and cannot do it: upgrade it",
-                      (struct fly_bytes){.size = 0});
-    } else if (call != NULL) {
-        rpc_call_fail(call, reply->status, reply->text, reply->detail);
-    }
-    rpc_reply_fini(reply);
+    front_ask_keeper(f, in->call, &question, on_told);
 }
 
-static bool deletes(const struct rpc_call *call)
+static void delete_log(struct front *f, const struct front_request *in)
 {
-    return rpc_call_method(call) == &rpc_edge_delete_log ||
-           rpc_call_method(call) == &rpc_slice_delete_log;
+    const struct log_question question = {.vm = in->vm, .deletes = true};
+
+    front_ask_keeper(f, in->call, &question, on_deleted);
 }
 
-void front_keeper_here(struct front *f, struct rpc_call *call, uint64_t vm)
-{
-    const struct log_question question = {
-        .vm = vm, .stats = !deletes(call), .deletes = deletes(call)};
-
-    front_ask_keeper(f, call, &question, question.deletes ? on_deleted : on_told);
-}
-
-void front_keeper_begin(struct front *f, struct rpc_call *call, uint64_t vm)
-{
-    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = call};
-    uint8_t hash[TOKEN_HASH_SIZE];
-    Fly__V1__SliceStatsRequest q = FLY__V1__SLICE_STATS_REQUEST__INIT;
-
-    if (front_is_here(f, vm)) {
-        front_keeper_here(f, call, vm);
-        return;
-    }
-    const struct gossip_member *owner = front_owner_away(f, call, vmid_tag(vm), hash);
-    uint64_t ticket = owner != NULL ? front_slot_take(&f->served, call) : 0;
-    q.slice = vmid_tag(vm);
-    q.vm = vm;
-    q.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
-    if (ticket == 0 || links_call(f->config.links, &owner->credential.id,
-                                  deletes(call) ? &rpc_slice_delete_log : &rpc_slice_stats, &q.base,
-                                  &options, host_now().boot_ms, on_reply, f, ticket) != FLY_OK) {
-        if (ticket != 0) {
-            (void)front_slot_give(&f->served, ticket);
-        }
-        front_refuse_away(call);
-    }
-}
+const struct front_method keeper_methods[] = {
+    {&rpc_edge_stats, .scope = TOKEN_SCOPE_READ, .route = ROUTE_VM_HOST, .remote = &rpc_slice_stats,
+     .handle = stats},
+    {&rpc_slice_stats, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
+     .user_scope = TOKEN_SCOPE_READ, .handle = stats},
+    {&rpc_edge_delete_log, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM_HOST,
+     .remote = &rpc_slice_delete_log, .handle = delete_log},
+    {&rpc_slice_delete_log, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
+     .user_scope = TOKEN_SCOPE_RUN, .handle = delete_log},
+    {.method = NULL},
+};

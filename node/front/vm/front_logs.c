@@ -6,8 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/vm/vm.h"
 #include "proto/base/check.h"
 
 enum { AWAY_MS = LOG_PAGE_WAIT_MS + 2000 };
@@ -105,20 +108,20 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 /* False: its node cannot be asked now. */
 static bool ask_away(struct front *f, const struct log_reader *r)
 {
-    const struct rpc_call_options options = {.timeout_ms = AWAY_MS, .parent = r->call};
     Fly__V1__SliceLogsRequest q = FLY__V1__SLICE_LOGS_REQUEST__INIT;
-    uint8_t hash[TOKEN_HASH_SIZE];
-    const struct gossip_member *owner = front_owner_away(f, r->call, vmid_tag(r->next.vm), hash);
+    const struct remote_call remote = {
+        .to = directory_host(f->config.directory, vmid_tag(r->next.vm)),
+        .method = &rpc_slice_logs,
+        .request = &q.base,
+        .parent = r->call,
+        .timeout_ms = AWAY_MS,
+        .vm = r->next.vm,
+        .as_user = true};
 
-    q.slice = vmid_tag(r->next.vm);
-    q.vm = r->next.vm;
-    q.token_hash = (ProtobufCBinaryData){.len = sizeof hash, .data = hash};
     q.since = r->next.since;
     q.last_lines = r->next.last_lines;
     q.wait = r->next.wait;
-    return owner != NULL &&
-           links_call(f->config.links, &owner->credential.id, &rpc_slice_logs, &q.base, &options,
-                      host_now().boot_ms, on_reply, f, r->id) == FLY_OK;
+    return front_send(f, &remote, on_reply, f, r->id);
 }
 
 bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error)
@@ -153,21 +156,21 @@ static void ask(struct front *f, struct log_reader *r)
     }
 }
 
-void front_logs_begin(struct front *f, struct rpc_call *call, uint64_t vm)
+static void front_logs_begin(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__LogsRequest *q = (const Fly__V1__LogsRequest *)rpc_call_request(call);
+    const Fly__V1__LogsRequest *q = in->message;
 
     if (f->reader_count == FRONT_READERS_MAX) {
-        front_refuse_overloaded(call, "readers of logs");
+        front_refuse_overloaded(in->call, "readers of logs");
         return;
     }
     struct log_reader *r = calloc(1, sizeof *r);
     FLY_CHECK(r != NULL);
     r->id = ++f->reader_next_id;
-    r->call = call;
+    r->call = in->call;
     r->follow = q->follow;
     r->next = (struct log_question){
-        .vm = vm, .since = q->since, .last_lines = q->since == 0 ? q->last_lines : 0};
+        .vm = in->vm, .since = q->since, .last_lines = q->since == 0 ? q->last_lines : 0};
     fly_list_append(&f->readers, &r->link);
     f->reader_count++;
     ask(f, r);
@@ -184,9 +187,9 @@ static struct log_reader *reader_of(struct front *f, const struct rpc_call *call
     return NULL;
 }
 
-void front_logs_writable(struct front *f, const struct rpc_call *call)
+static void front_logs_writable(struct front *f, const struct front_request *in)
 {
-    struct log_reader *r = reader_of(f, call);
+    struct log_reader *r = reader_of(f, in->call);
 
     if (r != NULL && r->blocked) {
         r->blocked = false;
@@ -202,9 +205,9 @@ static void end(struct front *f, struct log_reader *r, enum fly_status status, c
     finish(f, r, &error);
 }
 
-void front_logs_cancel(struct front *f, const struct rpc_call *call)
+static void front_logs_cancel(struct front *f, const struct front_request *in)
 {
-    struct log_reader *r = reader_of(f, call);
+    struct log_reader *r = reader_of(f, in->call);
 
     if (r != NULL) {
         end(f, r, FLY_CANCELLED, "cancelled");
@@ -258,11 +261,19 @@ void front_ask_keeper(struct front *f, struct rpc_call *call, const struct log_q
     log_pages_ask(f->config.logs, question, done, f, ticket);
 }
 
-void front_logs_serve(struct front *f, struct rpc_call *call)
+static void front_logs_serve(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__SliceLogsRequest *q = (const Fly__V1__SliceLogsRequest *)rpc_call_request(call);
+    const Fly__V1__SliceLogsRequest *q = in->message;
     const struct log_question question = {
         .vm = q->vm, .since = q->since, .last_lines = q->last_lines, .wait = q->wait};
 
-    front_ask_keeper(f, call, &question, on_served);
+    front_ask_keeper(f, in->call, &question, on_served);
 }
+
+const struct front_method log_methods[] = {
+    {&rpc_edge_logs, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .cancel = front_logs_cancel,
+     .writable = front_logs_writable, .handle = front_logs_begin},
+    {&rpc_slice_logs, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
+     .user_scope = TOKEN_SCOPE_RUN, .handle = front_logs_serve},
+    {.method = NULL},
+};

@@ -11,7 +11,9 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/vm/vm.h"
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -27,7 +29,7 @@ enum {
 struct query {
     uint64_t id;
     struct rpc_call *call;
-    enum query_kind kind;
+    front_vm_found *found; /* NULL: a list */
     struct vm_query what;
     char region[FLY_REGION_SIZE];
     char machine[FLY_NAME_SIZE];
@@ -124,31 +126,15 @@ static void query_finish(struct front *f, struct query *q, struct owner_now now)
     /* a prefix means one VM only if every slice said so */
     bool one = q->count == 1 && (q->unreachable_count == 0 || q->what.prefix_digits == VMID_DIGITS);
 
-    if (q->kind == QUERY_LIST) {
+    if (q->found == NULL) {
         reply_list(f, q);
     } else if (!one) {
         refuse_vm(q);
-    } else if (q->kind == QUERY_STATUS) {
-        Fly__V1__StatusReply reply = FLY__V1__STATUS_REPLY__INIT;
-        struct vm_message message;
-        struct ingress_place place;
-        front_vm_fill_place(f, &message, &q->vms[0], &place);
-        reply.vm = &message.pb;
-        rpc_call_reply(q->call, &reply.base);
-    } else if (!front_may_be_in(q->call, front_user(q->call), q->vms[0].region) ||
-               (q->kind != QUERY_DESTROY &&
-                !front_may_run(q->call, front_user(q->call), q->vms[0].subject))) {
-        /* refused there */
-    } else if (q->kind == QUERY_DESTROY) {
-        front_destroy_begin(f, q->call, q->vms[0].id, now);
-    } else if (q->kind == QUERY_WANT) {
-        front_want_begin(f, q->call, q->vms[0].id, now);
-    } else if (q->kind == QUERY_KEEPER) {
-        front_keeper_begin(f, q->call, q->vms[0].id);
-    } else if (q->kind == QUERY_LOGS) {
-        front_logs_begin(f, q->call, q->vms[0].id);
     } else {
-        front_exec_begin(f, q->call, q->vms[0].id, &q->first);
+        struct front_request in = front_request_of(q->call, now);
+        in.vm = q->vms[0].id;
+        in.first = &q->first;
+        q->found(f, &in, &q->vms[0]);
     }
     query_free(f, q);
 }
@@ -243,9 +229,13 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
 {
     const struct gossip_member *owner = directory_owner(f->config.directory, tag);
     Fly__V1__SliceListRequest request = FLY__V1__SLICE_LIST_REQUEST__INIT;
-    const struct rpc_call_options options = {.timeout_ms = time_left(q, now), .parent = q->call};
+    const struct remote_call remote = {.to = owner,
+                                       .method = &rpc_slice_list,
+                                       .request = &request.base,
+                                       .parent = q->call,
+                                       .timeout_ms = time_left(q, now)};
 
-    if (f->config.links == NULL || owner == NULL || owner->self || options.timeout_ms <= 0) {
+    if (remote.timeout_ms <= 0) {
         return false;
     }
     request.slice = tag;
@@ -260,8 +250,7 @@ static bool ask_away(struct front *f, struct query *q, uint32_t tag, struct owne
     request.name_prefix = q->name_prefix;
     request.subject = q->subject;
     request.label = q->label;
-    return links_call(f->config.links, &owner->credential.id, &rpc_slice_list, &request.base,
-                      &options, now.boot_ms, asked, f, q->id) == FLY_OK;
+    return front_send(f, &remote, asked, f, q->id);
 }
 
 static void query_run(struct front *f, struct query *q, struct owner_now now)
@@ -284,7 +273,7 @@ static void query_run(struct front *f, struct query *q, struct owner_now now)
 }
 
 /* NULL: refused here. */
-static struct query *query_make(struct front *f, struct rpc_call *call, enum query_kind kind,
+static struct query *query_make(struct front *f, struct rpc_call *call, front_vm_found *found,
                                 uint32_t limit)
 {
     if (f->query_count == FRONT_QUERIES_MAX) {
@@ -295,7 +284,7 @@ static struct query *query_make(struct front *f, struct rpc_call *call, enum que
     FLY_CHECK(q != NULL);
     q->id = ++f->query_next_id;
     q->call = call;
-    q->kind = kind;
+    q->found = found;
     q->limit = limit;
     q->what.region = q->region;
     q->what.machine = q->machine;
@@ -316,9 +305,9 @@ static bool parse_prefix(const char *text, size_t *digits, uint64_t *value)
     return *digits == 0 || (*digits <= VMID_DIGITS && fly_crockford_decode(text, *digits, value));
 }
 
-void front_list(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_list(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__ListRequest *request = (const Fly__V1__ListRequest *)rpc_call_request(call);
+    const Fly__V1__ListRequest *request = in->message;
     const struct catalog_region *region = NULL;
     size_t digits = 0;
     uint64_t prefix = 0;
@@ -326,15 +315,16 @@ void front_list(struct front *f, struct rpc_call *call, struct owner_now now)
                      : request->limit > FRONT_LIST_MAX ? FRONT_LIST_MAX
                                                        : request->limit;
 
-    if (request->region[0] != '\0' && (region = front_region(f, call, request->region)) == NULL) {
+    if (request->region[0] != '\0' &&
+        (region = front_region(f, in->call, request->region)) == NULL) {
         return;
     }
     if (!parse_prefix(request->id_prefix, &digits, &prefix)) {
-        front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                     "'%.16s' does not begin a VM's id", request->id_prefix);
+        front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                     NULL, "'%.16s' does not begin a VM's id", request->id_prefix);
         return;
     }
-    struct query *q = query_make(f, call, QUERY_LIST, limit);
+    struct query *q = query_make(f, in->call, NULL, limit);
     if (q == NULL) {
         return;
     }
@@ -355,17 +345,17 @@ void front_list(struct front *f, struct rpc_call *call, struct owner_now now)
     if (q->tag_count > 0 && q->tags[0] == from) {
         q->what.after = request->after & ((UINT64_C(1) << PLACE_BITS) - 1);
     }
-    query_run(f, q, now);
+    query_run(f, q, in->now);
 }
 
 /* One VM, by its id or a unique prefix: ids say their slice, prefixes do not. `first` is moved;
  * NULL: none. */
-static void look_up(struct front *f, struct rpc_call *call, enum query_kind kind, const char *text,
-                    struct rpc_reply *first, struct owner_now now)
+void front_look_up(struct front *f, struct rpc_call *call, front_vm_found *found, const char *text,
+                   struct rpc_reply *first, struct owner_now now)
 {
     size_t digits = 0;
     uint64_t prefix = 0;
-    struct query *q = query_make(f, call, kind, AMBIGUOUS_MAX);
+    struct query *q = query_make(f, call, found, AMBIGUOUS_MAX);
 
     if (q == NULL) {
         return;
@@ -388,48 +378,22 @@ static void look_up(struct front *f, struct rpc_call *call, enum query_kind kind
     query_run(f, q, now);
 }
 
-void front_status(struct front *f, struct rpc_call *call, struct owner_now now)
+static void reply_status(struct front *f, const struct front_request *in, const struct vm *vm)
 {
-    const Fly__V1__StatusRequest *q = (const Fly__V1__StatusRequest *)rpc_call_request(call);
+    Fly__V1__StatusReply reply = FLY__V1__STATUS_REPLY__INIT;
+    struct vm_message message;
+    struct ingress_place where;
 
-    look_up(f, call, QUERY_STATUS, q->vm, NULL, now);
+    front_vm_fill_place(f, &message, vm, &where);
+    reply.vm = &message.pb;
+    rpc_call_reply(in->call, &reply.base);
 }
 
-void front_destroy_vm(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_status(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__DestroyRequest *q = (const Fly__V1__DestroyRequest *)rpc_call_request(call);
-    uint64_t id = 0;
+    const Fly__V1__StatusRequest *q = in->message;
 
-    if (front_user(call)->region[0] == '\0' && vmid_parse(q->vm, &id) &&
-        streams_find(f->config.streams, vmid_tag(id)) != NULL) {
-        front_destroy_begin(f, call, id, now);
-    } else {
-        look_up(f, call, QUERY_DESTROY, q->vm, NULL, now);
-    }
-}
-
-void front_look_up(struct front *f, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-    const ProtobufCMessage *q = rpc_call_request(call);
-
-    if (method == &rpc_edge_logs) {
-        look_up(f, call, QUERY_LOGS, ((const Fly__V1__LogsRequest *)q)->vm, NULL, now);
-    } else if (method == &rpc_edge_stats) {
-        look_up(f, call, QUERY_KEEPER, ((const Fly__V1__StatsRequest *)q)->vm, NULL, now);
-    } else if (method == &rpc_edge_delete_log) {
-        look_up(f, call, QUERY_KEEPER, ((const Fly__V1__DeleteLogRequest *)q)->vm, NULL, now);
-    } else {
-        look_up(f, call, QUERY_WANT, ((const Fly__V1__WantRequest *)q)->vm, NULL, now);
-    }
-}
-
-void front_look_up_exec(struct front *f, struct rpc_call *call, struct rpc_reply *first,
-                        struct owner_now now)
-{
-    const Fly__V1__ExecStart *start = ((const Fly__V1__ExecRequest *)first->message)->start;
-
-    look_up(f, call, QUERY_EXEC, start != NULL ? start->vm : "", first, now);
+    front_look_up(f, in->call, reply_status, q->vm, NULL, in->now);
 }
 
 void front_query_abandon(struct front *f)
@@ -444,3 +408,9 @@ void front_query_abandon(struct front *f)
         query_free(f, q);
     }
 }
+
+const struct front_method query_methods[] = {
+    {&rpc_edge_list, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_list},
+    {&rpc_edge_status, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = front_status},
+    {.method = NULL},
+};

@@ -8,8 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/edge/history.h"
+#include "node/front/core/forward.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "node/history/history_files.h"
 #include "node/history/history_store.h"
@@ -55,7 +57,7 @@ struct page {
     struct front *front;
     uint64_t ticket;
     struct wanted wanted;
-    uint32_t left; /* answers, and one more while they are being asked for */
+    struct fanout fan;
     uint32_t count;
     struct part {
         uint32_t tag;
@@ -132,11 +134,9 @@ static void answer(const struct page *p, struct rpc_call *call)
     free(h);
 }
 
-static void release(struct page *p)
+static void on_all_replies(struct fanout *fan)
 {
-    if (--p->left > 0) {
-        return;
-    }
+    struct page *p = FLY_CONTAINER(fan, struct page, fan);
     struct rpc_call *call = front_slot_give(&p->front->served, p->ticket);
     if (call != NULL) {
         answer(p, call);
@@ -149,30 +149,33 @@ static void release(struct page *p)
 
 /* --- from files --- */
 
-static void on_blocks(void *user, uint64_t at, struct fly_bytes blocks)
+static void read_blocks(struct part *part, struct fly_bytes blocks)
 {
-    struct page *p = user;
-    struct part *part = &p->parts[at];
     void *memory = malloc(retain_size(HISTORY_LOOKS_MAX, HISTORY_PIECE_BYTES));
 
     FLY_CHECK(memory != NULL);
     retain_init(&part->ring, memory, HISTORY_LOOKS_MAX, HISTORY_PIECE_BYTES);
     history_blocks_read(blocks, part->tag, part->incarnation, part->first, &part->ring);
-    release(p);
 }
 
-static void on_reply(void *user, uint64_t at, struct rpc_reply *reply)
+static void on_blocks(void *user, uint64_t at, struct fly_bytes blocks)
 {
     struct page *p = user;
+
+    read_blocks(&p->parts[at], blocks);
+    fanout_release(&p->fan);
+}
+
+static void on_reply(struct fanout *fan, uint64_t at, const struct rpc_reply *reply)
+{
+    struct page *p = FLY_CONTAINER(fan, struct page, fan);
     const Fly__V1__PastReply *told = (const Fly__V1__PastReply *)reply->message;
 
     if (reply->status == FLY_OK) {
-        on_blocks(p, at, (struct fly_bytes){told->blocks.data, told->blocks.len});
+        read_blocks(&p->parts[at], (struct fly_bytes){told->blocks.data, told->blocks.len});
     } else { /* a node before 0.11.0 has no files */
         p->parts[at].silent = reply->status != FLY_UNIMPLEMENTED;
-        release(p);
     }
-    rpc_reply_fini(reply);
 }
 
 /* False: no answer will come. */
@@ -181,36 +184,43 @@ static bool ask(struct page *p, uint32_t at)
     struct front *f = p->front;
     const struct part *part = &p->parts[at];
     const struct gossip_member *node = directory_host(f->config.directory, part->tag);
-    const struct rpc_call_options options = {.timeout_ms = FILES_MS};
     Fly__V1__PastRequest q = FLY__V1__PAST_REQUEST__INIT;
 
     if (part->tag == f->config.tag && f->history != NULL) {
-        return history_store_read(f->history, part->incarnation, part->first, on_blocks, p, at);
+        const bool reading =
+            history_store_read(f->history, part->incarnation, part->first, on_blocks, p, at);
+        if (reading) {
+            fanout_hold(&p->fan);
+        }
+        return reading;
     }
     q.incarnation = part->incarnation;
     q.upto = part->first;
-    return f->config.links != NULL && node != NULL && !node->self &&
-           links_call(f->config.links, &node->credential.id, &rpc_slice_past, &q.base, &options,
-                      host_now().boot_ms, on_reply, p, at) == FLY_OK;
+    const struct remote_call remote = {
+        .to = node, .method = &rpc_slice_past, .request = &q.base, .timeout_ms = FILES_MS};
+    return fanout_send(&p->fan, &remote, at);
 }
 
-void front_history(struct front *f, struct rpc_call *call)
+static void front_history(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__HistoryRequest *q = (const Fly__V1__HistoryRequest *)rpc_call_request(call);
+    const Fly__V1__HistoryRequest *q = in->message;
     struct cursors place = {.count = 0};
     struct wanted wanted;
 
-    if (!read_request(f, call, &wanted, &place)) {
+    if (!read_request(f, in->call, &wanted, &place)) {
         return;
     }
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const uint64_t ticket = front_slot_take(&f->served, in->call);
     if (ticket == 0) {
-        front_refuse_overloaded(call, "calls");
+        front_refuse_overloaded(in->call, "calls");
         return;
     }
     struct page *p = malloc(sizeof *p);
     FLY_CHECK(p != NULL);
-    *p = (struct page){.front = f, .ticket = ticket, .wanted = wanted, .left = 1};
+    *p = (struct page){.front = f,
+                       .ticket = ticket,
+                       .wanted = wanted,
+                       .fan = fanout_begin(f, on_reply, on_all_replies)};
     for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
         const struct stream *st = streams_at(f->config.streams, i);
         const uint64_t first = history_first(st->tag, st->incarnation, st->retain.last,
@@ -222,9 +232,8 @@ void front_history(struct front *f, struct rpc_call *call)
         *part = (struct part){.tag = st->tag, .incarnation = st->incarnation, .first = first};
         part->asked = first < retain_first(&st->retain);
         part->silent = part->asked && !ask(p, p->count - 1);
-        p->left += part->asked && !part->silent;
     }
-    release(p);
+    fanout_release(&p->fan);
 }
 
 /* --- for another node --- */
@@ -240,16 +249,22 @@ static void on_read(void *user, uint64_t ticket, struct fly_bytes blocks)
     }
 }
 
-void front_slice_past(struct front *f, struct rpc_call *call)
+static void front_slice_past(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__PastRequest *q = (const Fly__V1__PastRequest *)rpc_call_request(call);
-    const uint64_t ticket = front_slot_take(&f->served, call);
+    const Fly__V1__PastRequest *q = in->message;
+    const uint64_t ticket = front_slot_take(&f->served, in->call);
 
     if (ticket == 0) {
-        front_refuse_overloaded(call, "calls");
+        front_refuse_overloaded(in->call, "calls");
     } else if (f->history == NULL) {
         on_read(f, ticket, (struct fly_bytes){.size = 0});
     } else if (!history_store_read(f->history, q->incarnation, q->upto, on_read, f, ticket)) {
         front_refuse_overloaded(front_slot_give(&f->served, ticket), "readers of the history");
     }
 }
+
+const struct front_method history_methods[] = {
+    {&rpc_edge_history, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE, .handle = front_history},
+    {&rpc_slice_past, .roles = NODE_ROLE_EDGE, .handle = front_slice_past},
+    {.method = NULL},
+};

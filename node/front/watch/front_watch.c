@@ -16,7 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "node/front/watch/front_watch_parts.h"
+#include "node/front/watch/watch.h"
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
 
@@ -50,17 +52,18 @@ void front_watch_stop(struct front *f, enum fly_status status, const char *text)
     }
 }
 
-void front_watch_cancel(struct front *f, struct rpc_call *call)
+static void front_watch_cancel(struct front *f, const struct front_request *in)
 {
-    if (rpc_call_user(call) != NULL) {
-        watch_end(f, rpc_call_user(call), FLY_CANCELLED, "cancelled");
+    if (rpc_call_user(in->call) != NULL) {
+        watch_end(f, rpc_call_user(in->call), FLY_CANCELLED, "cancelled");
     }
 }
 
-void front_watch_writable(struct rpc_call *call)
+static void front_watch_writable(struct front *f, const struct front_request *in)
 {
-    if (rpc_call_user(call) != NULL) {
-        struct watcher *w = rpc_call_user(call);
+    (void)f;
+    if (rpc_call_user(in->call) != NULL) {
+        struct watcher *w = rpc_call_user(in->call);
         w->blocked = false;
     }
 }
@@ -158,27 +161,28 @@ static void watcher_begin(struct front *f, struct rpc_call *call, const struct w
     rpc_call_set_user(call, w);
 }
 
-void front_watch(struct front *f, struct rpc_call *call, struct owner_now now)
+static void front_watch(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__WatchRequest *q = (const Fly__V1__WatchRequest *)rpc_call_request(call);
+    const Fly__V1__WatchRequest *q = in->message;
     struct watch_filter filter = {.types = 0};
     const struct catalog_region *region = NULL;
     struct cursors since;
 
     /* Who resumes was told elsewhere that there is such a region; this edge may yet hear of it. */
     bool resumes = q->since[0] != '\0' && strlen(q->region) < FLY_REGION_SIZE;
-    if (q->region[0] != '\0' && !resumes && (region = front_region(f, call, q->region)) == NULL) {
+    if (q->region[0] != '\0' && !resumes &&
+        (region = front_region(f, in->call, q->region)) == NULL) {
         return;
     }
     (void)fly_copy_string(filter.region, sizeof filter.region,
                           region != NULL ? region->code : q->region);
     if (f->watcher_count == FRONT_WATCHERS_MAX) {
-        front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
-                     "%d watchers are connected already", FRONT_WATCHERS_MAX);
+        front_refuse(in->call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
+                     NULL, "%d watchers are connected already", FRONT_WATCHERS_MAX);
         return;
     }
-    if (read_filter(call, q, &filter) && read_since(call, q->since, &since)) {
-        watcher_begin(f, call, &filter, &since, now);
+    if (read_filter(in->call, q, &filter) && read_since(in->call, q->since, &since)) {
+        watcher_begin(f, in->call, &filter, &since, in->now);
     }
 }
 
@@ -564,3 +568,9 @@ void front_watch_turn(struct front *f, struct owner_now now)
     }
     f->tokens_checked = known;
 }
+
+const struct front_method watch_methods[] = {
+    {&rpc_edge_watch, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE, .cancel = front_watch_cancel,
+     .writable = front_watch_writable, .handle = front_watch},
+    {.method = NULL},
+};

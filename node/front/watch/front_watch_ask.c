@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/front/core/forward.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "proto/base/check.h"
 
@@ -41,12 +42,14 @@ static void ask(struct front *f, const struct watcher *w, struct watch_slice *ws
 {
     const struct gossip_member *owner = directory_owner(f->config.directory, ws->tag);
     uint64_t context = w->id << QUESTION_BITS | (uint64_t)(ws - w->slices);
-    const struct rpc_call_options options = {.timeout_ms = WATCH_CALL_MS, .parent = w->call};
+    const struct remote_call remote = {.to = owner,
+                                       .method = method,
+                                       .request = request,
+                                       .parent = w->call,
+                                       .timeout_ms = WATCH_CALL_MS};
 
-    ws->asking = f->config.links != NULL && owner != NULL && !owner->self &&
-                 owner->meta.serving && /* else what it says may be of an old copy */
-                 links_call(f->config.links, &owner->credential.id, method, request, &options,
-                            now_ms, done, f, context) == FLY_OK;
+    /* An owner that does not serve may answer from an old copy. */
+    ws->asking = owner != NULL && owner->meta.serving && front_send(f, &remote, done, f, context);
     if (!ws->asking) {
         ws->ask_ms = now_ms + WATCH_PAUSE_MS;
     }

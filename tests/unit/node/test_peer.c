@@ -14,6 +14,7 @@
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "node/links/peer.h"
+#include "node/loop/methods.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/rpc/methods.h"
@@ -180,7 +181,7 @@ static void check(struct gate *gate, const char *who, struct peer *peer, size_t 
                   const struct rpc_method *method, struct answer want)
 {
     struct gate_refusal why;
-    enum fly_status got = peer_may(gate, peer, method, NOW_MS, &why);
+    enum fly_status got = method_permits(gate, peer, node_find_method(method), NOW_MS, &why);
     char what[160];
 
     (void)snprintf(what, sizeof what, "%s, %s", granted[row].method, who);
@@ -310,7 +311,7 @@ static void test_builtin_is_stricter(void **state)
         while (strcmp(granted[row].method, served(m)->name) != 0) {
             row++;
         }
-        assert_int_equal(peer_may_builtin(user, served(m), NOW_MS, &why),
+        assert_int_equal(method_permits_builtin(user, node_find_method(served(m)), NOW_MS, &why),
                          granted[row].who == SOME ? FLY_PERMISSION_DENIED : FLY_OK);
     }
     peer_destroy(user);
@@ -346,9 +347,12 @@ static void test_method_without_access(void **state)
     struct gate_refusal why;
 
     (void)state;
-    assert_int_equal(peer_may(gate, NULL, &stranger, NOW_MS, &why), FLY_PERMISSION_DENIED);
-    assert_int_equal(peer_may(gate, user, &stranger, NOW_MS, &why), FLY_PERMISSION_DENIED);
-    assert_int_equal(peer_may(gate, node, &stranger, NOW_MS, &why), FLY_PERMISSION_DENIED);
+    assert_int_equal(method_permits(gate, NULL, node_find_method(&stranger), NOW_MS, &why),
+                     FLY_PERMISSION_DENIED);
+    assert_int_equal(method_permits(gate, user, node_find_method(&stranger), NOW_MS, &why),
+                     FLY_PERMISSION_DENIED);
+    assert_int_equal(method_permits(gate, node, node_find_method(&stranger), NOW_MS, &why),
+                     FLY_PERMISSION_DENIED);
     assert_int_equal(why.reason, FLY__V1__REASON__REASON_ROLE);
     peer_destroy(user);
     peer_destroy(node);

@@ -1,0 +1,197 @@
+/* dispatch - checks a call against its method row and routes it to the handler. */
+#include "node/front/auth/auth.h"
+#include "node/front/core/forward.h"
+#include "node/front/core/front_parts.h"
+#include "node/front/front.h"
+#include "node/front/vm/vm.h"
+#include "proto/base/check.h"
+
+enum { VM_HOST_MS = LOG_PAGE_WAIT_MS + 2000 };
+
+/* True: turned away, since this person calls too often. */
+static bool too_often(struct front *f, const struct front_method *row, struct rpc_call *call,
+                      struct owner_now now)
+{
+    const struct peer *peer = rpc_call_peer(call);
+    const struct rpc_method *method = rpc_call_method(call);
+    const bool reads = (method->flags & RPC_READ_ONLY) != 0;
+    const uint32_t per_s = reads ? f->config.reads_per_s : f->config.changes_per_s;
+
+    if (per_s == 0 || peer == NULL || peer->kind != PEER_USER || row->unmetered ||
+        rates_take(reads ? &f->reads : &f->changes, peer_tenant(peer), per_s, 2 * per_s,
+                   now.boot_ms)) {
+        return false;
+    }
+    front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_RATE, true,
+                    "try again in a moment", "%s may %s %u times a second at this edge",
+                    peer->user.subject, reads ? "ask" : "change something", per_s);
+    return true;
+}
+
+static bool admits(struct front *f, const struct front_method *row, struct rpc_call *call,
+                   struct owner_now now)
+{
+    struct gate_refusal why;
+
+    if (method_permits(&f->gate, rpc_call_peer(call), row, front_wall_ms(f, now), &why) != FLY_OK) {
+        front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
+                        why.error.text);
+        return false;
+    }
+    if (front_user(call)->subject[0] != '\0' && front_tokens_doubtful(f, call, now.boot_ms)) {
+        return false;
+    }
+    if (too_often(f, row, call, now)) {
+        return false;
+    }
+    if (f->stopping && !row->while_stopping) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, true, NULL,
+                        "the node is stopping");
+        return false;
+    }
+    if (rpc_call_deadline_ms(call) != 0 && rpc_call_deadline_ms(call) <= now.boot_ms) {
+        front_turn_away(call, FLY_DEADLINE_EXCEEDED, FLY__V1__REASON__REASON_NONE, true, NULL,
+                        "the deadline passed while the call waited: it was not executed");
+        return false;
+    }
+    return true;
+}
+
+/* False: refused, because this node is not an edge or is not ready. */
+static bool edge_serves(const struct front *f, struct rpc_call *call, bool early)
+{
+    const bool edge = (f->config.roles & NODE_ROLE_EDGE) != 0;
+
+    if (!f->open && !(edge && early)) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again in a moment, or at another edge",
+                        "this node has just started and does not know the cluster yet");
+        return false;
+    }
+    if (!edge) {
+        rpc_call_turn_away(call, FLY_UNIMPLEMENTED,
+                           "this node does not serve the method: it lacks the role",
+                           (struct fly_bytes){.size = 0});
+    }
+    return edge;
+}
+
+/* A field that the method's route requires. */
+static const void *field(const struct front_request *in, const char *name, ProtobufCType type)
+{
+    const void *value = message_field(in->message, name, type);
+
+    FLY_CHECK(value != NULL);
+    return value;
+}
+
+static void on_host_reply(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
+{
+    if (reply->status == FLY_UNIMPLEMENTED) {
+        rpc_call_fail(call, FLY_FAILED_PRECONDITION,
+                      "the node of this VM is older than this edge and cannot do it: upgrade it",
+                      (struct fly_bytes){.size = 0});
+    } else {
+        front_relay(f, call, reply);
+    }
+}
+
+static void on_vm_found(struct front *f, const struct front_request *in, const struct vm *vm)
+{
+    const struct front_method *row = front_method_of(f, in->call);
+
+    if (!front_may_use(in, vm)) {
+        return;
+    }
+    if (row->route == ROUTE_VM || front_is_here(f, vm->id)) {
+        row->handle(f, in);
+        return;
+    }
+    const struct remote_call remote = {.to = directory_host(f->config.directory, vmid_tag(vm->id)),
+                                       .method = row->remote,
+                                       .request = in->message,
+                                       .timeout_ms = VM_HOST_MS,
+                                       .vm = vm->id};
+    if (!front_forward(f, in->call, remote, on_host_reply)) {
+        front_refuse_away(in->call);
+    }
+}
+
+/* Repeats the edge's checks: a node does not trust another node to name the user. */
+static void serve_local(struct front *f, const struct front_method *row, struct front_request *in)
+{
+    const uint32_t *slice = field(in, "slice", PROTOBUF_C_TYPE_UINT32);
+    const ProtobufCBinaryData *hash = field(in, "token_hash", PROTOBUF_C_TYPE_BYTES);
+
+    in->user = front_user_here(f, in->call, *slice, row->user_scope, *hash, in->now);
+    if (in->user == NULL) {
+        return;
+    }
+    if (row->route == ROUTE_LOCAL_VM) {
+        const void *const *wrapped = message_field(in->message, "request", PROTOBUF_C_TYPE_MESSAGE);
+        in->vm = *(const uint64_t *)field(in, "vm", PROTOBUF_C_TYPE_FIXED64);
+        in->message = wrapped != NULL ? *wrapped : in->message;
+        if (!front_owns_vm(in->call, host_owner(f->host), in->user, in->vm)) {
+            return;
+        }
+    }
+    if (in->message == NULL) {
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "the field `request` is missing",
+                           (struct fly_bytes){.size = 0});
+    } else {
+        row->handle(f, in);
+    }
+}
+
+void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
+{
+    const struct front_method *row = front_method_of(f, call);
+    struct front_request in = front_request_of(call, now);
+
+    if (!admits(f, row, call, now)) {
+        return;
+    }
+    switch (row->route) {
+    case ROUTE_ANY_NODE:
+        row->handle(f, &in);
+        break;
+    case ROUTE_EDGE:
+        if (edge_serves(f, call, row->early)) {
+            row->handle(f, &in);
+        }
+        break;
+    case ROUTE_VM:
+    case ROUTE_VM_HOST:
+        if (edge_serves(f, call, false)) {
+            const char *const *vm = field(&in, "vm", PROTOBUF_C_TYPE_STRING);
+            front_look_up(f, call, on_vm_found, *vm, NULL, now);
+        }
+        break;
+    case ROUTE_LOCAL_SLICE:
+    case ROUTE_LOCAL_VM:
+        serve_local(f, row, &in);
+        break;
+    default:
+        FLY_UNREACHABLE();
+    }
+}
+
+void front_cancel(struct front *f, struct rpc_call *call)
+{
+    const struct front_method *row = rpc_call_finished(call) ? NULL : front_method_of(f, call);
+
+    if (row != NULL && row->cancel != NULL) {
+        const struct front_request in = front_request_of(call, host_now());
+        row->cancel(f, &in);
+    }
+}
+
+void front_writable(struct front *f, struct rpc_call *call)
+{
+    const struct front_method *row = rpc_call_finished(call) ? NULL : front_method_of(f, call);
+
+    if (row != NULL && row->writable != NULL) {
+        const struct front_request in = front_request_of(call, host_now());
+        row->writable(f, &in);
+    }
+}

@@ -1,0 +1,15 @@
+/*
+ * storage - uploads and volumes.
+ */
+#ifndef FLY_NODE_FRONT_STORAGE_STORAGE_H
+#define FLY_NODE_FRONT_STORAGE_STORAGE_H
+
+#include "node/front/core/front_round.h"
+
+/* What became of a part. */
+void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *told);
+
+/* All volumes of the call's user. If it is refused here, `user` is freed. */
+void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done, void *user);
+
+#endif

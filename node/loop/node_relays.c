@@ -1,0 +1,33 @@
+/* node_relays - RPC methods that the store and the tunnels between VMs answer. */
+#include "fly/v1/council.rpc.h"
+#include "fly/v1/slice.rpc.h"
+#include "node/front/core/front_parts.h"
+#include "node/loop/node_parts.h"
+
+static void store(struct front *f, const struct front_request *in)
+{
+    struct node *n = f->config.agent_user;
+
+    (void)seating_call(n->seating, &n->directory, n->identity.record.root_tag, in->call);
+}
+
+static void dial(struct front *f, const struct front_request *in)
+{
+    struct node *n = f->config.agent_user;
+
+    tunnels_serve(n->tunnels, in->call);
+}
+
+const struct front_method store_methods[] = {
+    {&rpc_council_replicas, .scope = TOKEN_SCOPE_READ, .handle = store},
+    {&rpc_council_settle, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
+    {&rpc_council_rescue, .scope = TOKEN_SCOPE_ADMIN, .handle = store},
+    {&rpc_council_carry, .roles = NODE_ROLE_PEER, .while_stopping = true, .handle = store},
+    {&rpc_council_sit, .roles = NODE_ROLE_PEER, .handle = store},
+    {.method = NULL},
+};
+
+const struct front_method tunnel_methods[] = {
+    {&rpc_slice_dial, .roles = NODE_ROLE_PEER, .handle = dial},
+    {.method = NULL},
+};
