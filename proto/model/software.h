@@ -32,6 +32,7 @@ enum {
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
     SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */
+    SOFTWARE_OWNED_PROGRAMS = 13 << 8,   /* only its owner or an admin destroys a program */
     SOFTWARE_FORWARDED_TOKENS = 13 << 8, /* edges forward calls that need the issuer key */
 };
 

@@ -109,3 +109,13 @@ bool front_may_use(const struct front_request *in, const struct vm *vm)
     return front_may_be_in(in->call, in->user, vm->region) &&
            front_may_run(in->call, in->user, vm->subject);
 }
+
+bool front_may_destroy(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
+                       uint64_t vm)
+{
+    const struct slice_state *s = owner_state(owner);
+    const uint32_t slot = slice_vm_find(s, vm);
+
+    return slot == SLICE_NONE || !workload_given(&slice_record_at(s, slot)->workload) ||
+           front_owns_vm(call, owner, user, vm);
+}

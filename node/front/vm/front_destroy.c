@@ -7,6 +7,7 @@
 #include "node/front/core/steps.h"
 #include "node/front/vm/vm.h"
 #include "proto/base/bytes.h"
+#include "proto/model/software.h"
 #include "proto/model/vmid.h"
 
 static void refuse_unreached(struct rpc_call *call)
@@ -37,15 +38,29 @@ static void front_destroy_begin(struct front *f, struct rpc_call *call, uint64_t
                                 struct owner_now now)
 {
     struct owner_call destroy = {.kind = OWNER_DESTROY, .vm = vm};
+    struct owner *owner = router_owner(f->config.router, vmid_tag(vm));
 
-    begin(f, call, &destroy, now);
+    /* If another node leads the slice, that node checks the ownership. */
+    if (owner == NULL || front_may_destroy(call, owner, front_user(call), vm)) {
+        begin(f, call, &destroy, now);
+    }
 }
 
 static void destroy_found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
-    if (front_may_be_in(in->call, in->user, vm->region)) {
+    if (workload_given(&vm->workload) ? front_may_use(in, vm)
+                                      : front_may_be_in(in->call, in->user, vm->region)) {
         front_destroy_begin(f, in->call, vm->id, in->now);
     }
+}
+
+/* No slice leader checks a token's region, and an old leader does not check ownership. */
+static bool edge_must_check(const struct front *f, const struct gate_peer *user, uint64_t vm)
+{
+    const struct gossip_member *leader = directory_owner(f->config.directory, vmid_tag(vm));
+
+    return user->region[0] != '\0' ||
+           (leader != NULL && leader->meta.software < SOFTWARE_OWNED_PROGRAMS);
 }
 
 static void front_destroy_vm(struct front *f, const struct front_request *in)
@@ -53,7 +68,7 @@ static void front_destroy_vm(struct front *f, const struct front_request *in)
     const Fly__V1__DestroyRequest *q = in->message;
     uint64_t id = 0;
 
-    if (in->user->region[0] == '\0' && vmid_parse(q->vm, &id) &&
+    if (vmid_parse(q->vm, &id) && !edge_must_check(f, in->user, id) &&
         streams_find(f->config.streams, vmid_tag(id)) != NULL) {
         front_destroy_begin(f, in->call, id, in->now);
     } else {
@@ -111,6 +126,10 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
                     destroys ? "destroy it again: that does no harm" : "ask for it again",
                     "the outcome is not known: the slice's log failed");
+    } else if (a->status == FLY_PERMISSION_DENIED) {
+        refusal_set(&r, a->status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                    "ask the VM's owner, or use a token with the scope admin", "%s",
+                    a->text != NULL ? a->text : "the VM belongs to another user");
     } else if (a->status == FLY_FAILED_PRECONDITION && !destroys) { /* it will say so again */
         refusal_set(&r, a->status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
                     a->text != NULL ? a->text : "the owner refused");
