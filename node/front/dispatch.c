@@ -1,10 +1,15 @@
 /* dispatch - checks a call against its method row and routes it to the handler. */
+#include <sodium.h>
+#include <string.h>
+
 #include "node/front/auth/auth.h"
+#include "node/front/auth/key_holder.h"
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/front.h"
 #include "node/front/vm/vm.h"
 #include "proto/base/check.h"
+#include "proto/wire/metadata.h"
 
 enum { VM_HOST_MS = LOG_PAGE_WAIT_MS + 2000 };
 
@@ -28,17 +33,18 @@ static bool too_often(struct front *f, const struct front_method *row, struct rp
     return true;
 }
 
-static bool admits(struct front *f, const struct front_method *row, struct rpc_call *call,
-                   struct owner_now now)
+static bool admits(struct front *f, const struct front_method *row, const struct peer *caller,
+                   struct rpc_call *call, struct owner_now now)
 {
     struct gate_refusal why;
 
-    if (method_permits(&f->gate, rpc_call_peer(call), row, front_wall_ms(f, now), &why) != FLY_OK) {
+    if (method_permits(&f->gate, caller, row, front_wall_ms(f, now), &why) != FLY_OK) {
         front_turn_away(call, why.error.status, (Fly__V1__Reason)why.reason, false, NULL, "%s",
                         why.error.text);
         return false;
     }
-    if (front_user(call)->subject[0] != '\0' && front_tokens_doubtful(f, call, now.boot_ms)) {
+    if (caller != NULL && caller->kind == PEER_USER &&
+        front_tokens_doubtful(f, call, now.boot_ms)) {
         return false;
     }
     if (too_often(f, row, call, now)) {
@@ -143,12 +149,81 @@ static void serve_local(struct front *f, const struct front_method *row, struct 
     }
 }
 
+static bool has_key(const struct front *f, const struct front_method *row)
+{
+    return row->route == ROUTE_ISSUER ? f->issues : f->config.identity->has_admission;
+}
+
+static void route_to_key(struct front *f, const struct front_method *row,
+                         const struct front_request *in)
+{
+    const bool edge = (f->config.roles & NODE_ROLE_EDGE) != 0;
+
+    if (edge && !has_key(f, row)) {
+        if (edge_serves(f, in->call, false)) {
+            key_holder_forward(f, in->call);
+        }
+    } else if (row->route == ROUTE_ADMITTER || edge_serves(f, in->call, true)) {
+        row->handle(f, in);
+    }
+}
+
+static bool forwarded_by_edge(const struct front *f, const struct front_method *row,
+                              const struct front_request *in)
+{
+    const struct peer *peer = rpc_call_peer(in->call);
+
+    return row != NULL && (row->route == ROUTE_ISSUER || row->route == ROUTE_ADMITTER) &&
+           peer != NULL && peer->kind == PEER_NODE && (peer->node.roles & NODE_ROLE_EDGE) != 0 &&
+           peer->node.expires_ms > front_wall_ms(f, in->now);
+}
+
+/* The call has the permissions of the token that it carries: the edge's credential adds none. A
+ * forwarded call is never forwarded again. */
+static void serve_forwarded(struct front *f, const struct front_method *row,
+                            struct front_request in)
+{
+    const struct peer *caller = rpc_call_peer(in.call);
+    struct peer user = {.kind = PEER_USER};
+    char token[TOKEN_TEXT_MAX + 1] = "";
+    struct gate_refusal why;
+    struct fly_bytes text;
+
+    if (metadata_find(rpc_call_metadata(in.call), KEY_HOLDER_TOKEN, &text)) {
+        if (gate_admit(&f->gate, front_wall_ms(f, in.now), (const char *)text.data, text.size,
+                       &user.user, &why) != FLY_OK) {
+            front_turn_away(in.call, why.error.status, (Fly__V1__Reason)why.reason,
+                            why.reason == GATE_RATE, NULL, "%s", why.error.text);
+            return;
+        }
+        FLY_CHECK(text.size < sizeof token);
+        memcpy(token, text.data, text.size);
+        caller = &user;
+        in.user = &user.user;
+        in.token = token;
+    }
+    if (admits(f, row, caller, in.call, in.now)) {
+        if (has_key(f, row)) {
+            row->handle(f, &in);
+        } else {
+            front_turn_away(in.call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
+                            NULL, "node %s lacks the key that this call needs",
+                            f->config.node_name);
+        }
+    }
+    sodium_memzero(token, sizeof token);
+}
+
 void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
 {
     const struct front_method *row = front_method_of(f, call);
     struct front_request in = front_request_of(call, now);
 
-    if (!admits(f, row, call, now)) {
+    if (forwarded_by_edge(f, row, &in)) {
+        serve_forwarded(f, row, in);
+        return;
+    }
+    if (!admits(f, row, rpc_call_peer(call), call, now)) {
         return;
     }
     switch (row->route) {
@@ -170,6 +245,10 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
     case ROUTE_LOCAL_SLICE:
     case ROUTE_LOCAL_VM:
         serve_local(f, row, &in);
+        break;
+    case ROUTE_ISSUER:
+    case ROUTE_ADMITTER:
+        route_to_key(f, row, &in);
         break;
     default:
         FLY_UNREACHABLE();

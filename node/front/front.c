@@ -10,6 +10,7 @@
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/front_failover.h"
 #include "node/front/auth/auth.h"
+#include "node/front/auth/key_holder.h"
 #include "node/front/core/steps.h"
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/launch.h"
@@ -116,6 +117,7 @@ struct front *front_create(const struct front_config *config)
     fly_list_init(&f->watchers);
     fly_list_init(&f->queries);
     fly_list_init(&f->readers);
+    fly_list_init(&f->key_searches);
     f->directs = front_slots_make(TICKET_DESTROY, FRONT_DIRECTS_MAX);
     f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
@@ -144,6 +146,7 @@ void front_destroy(struct front *f)
     front_failover_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
+    key_holder_destroy(f);
     front_cordons_destroy(f);
     steps_destroy(f->steps);
     free(f->directs.slots);
@@ -187,6 +190,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = hosts_ms < due_ms ? hosts_ms : due_ms;
     due_ms = f->execs_due_ms < due_ms ? f->execs_due_ms : due_ms;
     due_ms = front_tokens_deadline(f) < due_ms ? front_tokens_deadline(f) : due_ms;
+    due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
     due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
@@ -200,6 +204,7 @@ void front_turn(struct front *f, struct owner_now now)
         fetch_tick(f->config.fetch, now.boot_ms);
     }
     front_tokens_turn(f, now);
+    key_holder_turn(f, now.boot_ms);
     front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);

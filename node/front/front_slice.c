@@ -316,6 +316,9 @@ static void front_slice_host(struct front *f, const struct front_request *in)
     struct host_facts facts;
     struct host_message message;
 
+    if (f->issues) {
+        reply.issuer_proof = (ProtobufCBinaryData){sizeof f->issuer_proof, f->issuer_proof};
+    }
     if (hosts_own(f->config.hosts, &facts)) {
         host_facts_fill(&message, &facts);
         reply.slice = facts.slice;
@@ -381,7 +384,8 @@ static void front_slice_list(struct front *f, const struct front_request *in)
 }
 
 const struct front_method slice_methods[] = {
-    {&rpc_slice_present, .roles = NODE_ROLE_EDGE, .handle = front_present},
+    /* A peer with issuer.key presents a token to mark an invite as used. */
+    {&rpc_slice_present, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER, .handle = front_present},
     {&rpc_slice_call, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER, .handle = front_slice_call},
     {&rpc_slice_run, .roles = NODE_ROLE_EDGE, .handle = front_slice_run},
     {&rpc_slice_replay, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,

@@ -9,6 +9,7 @@
  *              --expired DIR                  with a credential that has run out, by DIR's
  * admission key
  *              --roles LIST                   and with these roles
+ *              --forward TOKEN                with a user's token in each call's metadata
  *
  *              --nng                          N is the port of its nng door
  *
@@ -29,11 +30,13 @@
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "node/folder/identity.h"
+#include "node/front/auth/key_holder.h"
 #include "proto/auth/hello.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/rpc/channel.h"
 #include "proto/rpc/methods.h"
+#include "proto/wire/metadata.h"
 
 enum { DAY_MS = 86400000, TIMEOUT_MS = 5000 };
 
@@ -54,10 +57,24 @@ struct caller {
     struct credential shown;
 };
 
+static struct fly_bytes metadata; /* of every call */
+
 static void die(const struct fly_error *error)
 {
     (void)fprintf(stderr, "caller: %s\n", error->text);
     exit(1);
+}
+
+static void forward_token(const char *token)
+{
+    static uint8_t bytes[FRAME_METADATA_MAX];
+    struct fly_writer w = fly_writer_over(bytes, sizeof bytes);
+    struct fly_error error;
+
+    if (metadata_put_text(&w, KEY_HOLDER_TOKEN, token, &error) != FLY_OK) {
+        die(&error);
+    }
+    metadata = (struct fly_bytes){bytes, w.size};
 }
 
 static void open_folder(const char *dir, struct identity *out)
@@ -167,7 +184,7 @@ static void print(const char *what, const struct rpc_reply *reply)
 
 static void call(struct rpc_channel *channel, const struct rpc_method *method)
 {
-    const struct rpc_call_options options = {.timeout_ms = TIMEOUT_MS};
+    const struct rpc_call_options options = {.metadata = metadata, .timeout_ms = TIMEOUT_MS};
     struct rpc_reply reply = {.status = FLY_OK};
     ProtobufCMessage *request = calloc(1, method->request->sizeof_message);
 
@@ -204,6 +221,7 @@ enum {
     OPTION_CREDENTIAL,
     OPTION_CLUSTER,
     OPTION_EXPIRED,
+    OPTION_FORWARD,
     OPTION_ROLES,
     OPTION_NNG,
 };
@@ -237,6 +255,9 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     case OPTION_EXPIRED:
         c->expired = value;
         return 0;
+    case OPTION_FORWARD:
+        forward_token(value);
+        return 0;
     case OPTION_ROLES:
         if (!node_roles_parse(value, &c->roles)) {
             argp_error(state, "--roles %s", value);
@@ -259,6 +280,7 @@ int main(int argc, char **argv)
         {"cluster", OPTION_CLUSTER, "DIR", 0, "whose cluster's id to use", 0},
         {"expired", OPTION_EXPIRED, "DIR", 0, "who signs a credential that has expired", 0},
         {"roles", OPTION_ROLES, "LIST", 0, "in it", 0},
+        {"forward", OPTION_FORWARD, "TOKEN", 0, "forward calls for this user", 0},
         {0},
     };
     static const struct argp argp = {.options = options, .parser = parse_option};

@@ -67,7 +67,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
-    [Slice/Present]=edge [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
+    [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer

@@ -12,6 +12,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "node/front/auth/auth.h"
+#include "node/front/auth/key_holder.h"
 #include "node/front/core/front_parts.h"
 #include "proto/auth/invite.h"
 #include "proto/base/check.h"
@@ -35,24 +36,21 @@ void front_issuer_load(struct front *f)
 
     f->issues = identity != NULL && identity->has_issuer &&
                 identity_issuer(identity, &f->issuer, &error) == FLY_OK;
+    if (f->issues) {
+        key_holder_prove(f);
+    }
 }
 
 /* False: refused here. */
-static bool issues(const struct front *f, struct rpc_call *call)
+static bool may_issue(struct rpc_call *call, const struct gate_peer *user)
 {
-    if (front_user(call)->narrowed) {
+    if (user->narrowed) {
         front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
                         "`flyrpc token narrow` passes on a part of it",
                         "a token that was narrowed makes no others");
         return false;
     }
-    if (f->issues) {
-        return true;
-    }
-    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
-                    "the node that founded the cluster has it",
-                    "this node cannot sign tokens: it lacks issuer.key");
-    return false;
+    return true;
 }
 
 static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
@@ -73,14 +71,18 @@ static void authority(struct front *f, const struct front_request *in)
 
 /* --- Invite --- */
 
-/* Where this edge is reached, by its own words or the caller's. */
-static bool own_url(const struct front *f, const char *told, char out[static INVITE_EDGES_SIZE])
+/* The address of the edge that the user called: from gossip, or else from the request. */
+static bool edge_url(const struct front *f, const struct peer *caller, const char *told,
+                     char out[static INVITE_EDGES_SIZE])
 {
     const struct directory *d = f->config.directory;
     char url[DIRECTORY_URL_SIZE];
 
     for (uint32_t i = 0; i < d->member_count; i++) {
-        if (d->members[i].self && d->members[i].meta.rpc_port != 0) {
+        const bool called = caller->kind == PEER_NODE
+                                ? node_id_equal(&d->members[i].credential.id, &caller->node.id)
+                                : d->members[i].self;
+        if (called && d->members[i].meta.rpc_port != 0) {
             directory_rpc_url(&d->members[i], url);
             return fly_copy_string(out, INVITE_EDGES_SIZE, url);
         }
@@ -91,8 +93,8 @@ static bool own_url(const struct front *f, const char *told, char out[static INV
 }
 
 /* False: refused here. */
-static bool read_invite_request(const struct front *f, struct rpc_call *call, int64_t wall_ms,
-                                struct invite *out)
+static bool read_invite_request(const struct front *f, struct rpc_call *call,
+                                const struct gate_peer *user, int64_t wall_ms, struct invite *out)
 {
     const Fly__V1__InviteRequest *q = (const Fly__V1__InviteRequest *)rpc_call_request(call);
     int64_t life_ms = q->life_s != 0 ? q->life_s * INT64_C(1000) : INVITE_LIFE_MAX_MS;
@@ -108,14 +110,14 @@ static bool read_invite_request(const struct front *f, struct rpc_call *call, in
         wrong = "an invite is good for 23 hours at the most";
     } else if (session_ms < INVITE_SESSION_MIN_MS || session_ms > INVITE_SESSION_MAX_MS) {
         wrong = "who signs in stays so for 1 minute to 365 days";
-    } else if (!own_url(f, q->edge, out->edges)) {
+    } else if (!edge_url(f, rpc_call_peer(call), q->edge, out->edges)) {
         wrong = "this edge does not know its own address: tell it";
     }
     if (wrong != NULL) {
         refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, wrong, NULL);
         return false;
     }
-    if ((out->scopes & ~front_user(call)->scopes) != 0) {
+    if ((out->scopes & ~user->scopes) != 0) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                "nobody can give scopes that his own token lacks", NULL);
         return false;
@@ -133,8 +135,8 @@ static void make_invite(struct front *f, const struct front_request *in)
     char word[INVITE_TEXT_MAX];
     char id[INVITE_ID_TEXT_SIZE];
 
-    if (!issues(f, in->call) ||
-        !read_invite_request(f, in->call, front_wall_ms(f, in->now), &invite)) {
+    if (!may_issue(in->call, in->user) ||
+        !read_invite_request(f, in->call, in->user, front_wall_ms(f, in->now), &invite)) {
         return;
     }
     memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
@@ -223,7 +225,7 @@ static void login(struct front *f, const struct front_request *in)
     char token[TOKEN_TEXT_MAX + 1];
     struct fly_error error;
 
-    if (!issues(f, in->call) || !read_login(f, in->call, wall_ms, &invite) ||
+    if (!may_issue(in->call, in->user) || !read_login(f, in->call, wall_ms, &invite) ||
         !front_hosts_agree(f, in->call, SOFTWARE_INVITES)) {
         return;
     }
@@ -279,11 +281,11 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
 
 static void renew(struct front *f, const struct front_request *in)
 {
-    const char *text = front_token(in->call);
+    const char *text = in->token;
     const int64_t wall_ms = front_wall_ms(f, in->now);
     struct token_claims claims;
 
-    if (!issues(f, in->call)) {
+    if (!may_issue(in->call, in->user)) {
         return;
     }
     /* it was verified when it was shown */
@@ -325,7 +327,7 @@ static void create_token(struct front *f, const struct front_request *in)
     const struct gate_peer *own = in->user;
     uint32_t scopes = 0;
 
-    if (!issues(f, in->call)) {
+    if (!may_issue(in->call, in->user)) {
         return;
     }
     if (!fly_name_ok(q->subject) || !token_scopes_parse(q->scope, ' ', &scopes) ||
@@ -351,13 +353,11 @@ static void create_token(struct front *f, const struct front_request *in)
 
 const struct front_method sign_in_methods[] = {
     {&rpc_edge_authority, .open = true, .route = ROUTE_EDGE, .early = true, .handle = authority},
-    {&rpc_edge_invite, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_EDGE, .early = true,
-     .handle = make_invite},
-    {&rpc_edge_login, .open = true, .route = ROUTE_EDGE, .early = true,
-     .answer = front_login_answer, .handle = login},
-    {&rpc_edge_renew, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_EDGE, .early = true,
-     .handle = renew},
-    {&rpc_edge_create_token, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_EDGE, .early = true,
+    {&rpc_edge_invite, .scope = TOKEN_SCOPE_ADMIN, .route = ROUTE_ISSUER, .handle = make_invite},
+    {&rpc_edge_login, .open = true, .route = ROUTE_ISSUER, .answer = front_login_answer,
+     .handle = login},
+    {&rpc_edge_renew, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_ISSUER, .handle = renew},
+    {&rpc_edge_create_token, .scope = TOKEN_SCOPE_ALL, .route = ROUTE_ISSUER,
      .handle = create_token},
     {.method = NULL},
 };

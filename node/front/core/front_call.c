@@ -44,6 +44,14 @@ uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call)
     return front_slot_ticket(t, (uint32_t)(slot - t->slots));
 }
 
+struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket)
+{
+    const struct ticket of = ticket_decode(ticket);
+
+    FLY_CHECK(of.kind == t->kind && of.place < t->fresh);
+    return t->slots[of.place].generation == of.generation ? t->slots[of.place].call : NULL;
+}
+
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket)
 {
     const struct ticket of = ticket_decode(ticket);
@@ -166,8 +174,11 @@ void front_refuse_away(struct rpc_call *call)
 
 struct front_request front_request_of(struct rpc_call *call, struct owner_now now)
 {
-    return (struct front_request){
-        .call = call, .message = rpc_call_request(call), .user = front_user(call), .now = now};
+    return (struct front_request){.call = call,
+                                  .message = rpc_call_request(call),
+                                  .user = front_user(call),
+                                  .token = front_token(call),
+                                  .now = now};
 }
 
 const struct front_method *front_method_of(const struct front *f, const struct rpc_call *call)

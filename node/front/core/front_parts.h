@@ -101,6 +101,8 @@ struct front {
     int64_t figures_ms;
     uint64_t tokens_checked;        /* version of the book for which all watchers were looked at */
     struct token_secret_key issuer; /* of user tokens, if `issues` */
+    uint8_t issuer_proof[NODE_SIGNATURE_SIZE]; /* if `issues` */
+    struct fly_list key_searches;              /* those that wait for a connection */
     bool issues;
     bool open; /* the cluster is known here: users are served */
     bool stopping;
@@ -151,6 +153,8 @@ uint64_t front_slot_take(struct direct_table *t, struct rpc_call *call);
 uint64_t front_slot_ticket(const struct direct_table *t, uint32_t i);
 /* The call of a ticket, whose slot is free from now on; NULL: it was answered before. */
 struct rpc_call *front_slot_give(struct direct_table *t, uint64_t ticket);
+/* The same, but the call keeps its slot. */
+struct rpc_call *front_slot_peek(const struct direct_table *t, uint64_t ticket);
 /* Whether the slice here has the VM. */
 bool front_is_here(const struct front *f, uint64_t vm);
 /* `owner` (may be NULL), if it is another node and was shown the caller's token; else NULL. */

@@ -18,6 +18,7 @@ struct front_request {
     struct rpc_call *call;
     const void *message; /* the request; ROUTE_LOCAL_VM: its field `request`, if it has one */
     const struct gate_peer *user; /* verified on this node; all zero if there is no user */
+    const char *token;            /* the user's token; NULL if this node has only its hash */
     uint64_t vm;                  /* set by the three VM routes */
     struct rpc_reply *first;      /* the first message of a client's stream, once it is read */
     struct owner_now now;
@@ -39,6 +40,10 @@ enum front_route {
     ROUTE_LOCAL_SLICE,
     /* Like ROUTE_LOCAL_SLICE, and the node checks that the user owns `vm`. */
     ROUTE_LOCAL_VM,
+    /* An edge without issuer.key forwards the call to a node that has the key. */
+    ROUTE_ISSUER,
+    /* An edge without an admission key forwards the call to a node that has one. */
+    ROUTE_ADMITTER,
 };
 
 struct front_method {

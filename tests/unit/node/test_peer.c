@@ -94,7 +94,7 @@ static const struct {
     {"fly.v1.Council/Rescue", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Council/Carry", SOME, 0, NODE_ROLE_PEER},
     {"fly.v1.Council/Sit", SOME, 0, NODE_ROLE_PEER},
-    {"fly.v1.Slice/Present", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.Slice/Present", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER},
     {"fly.v1.Slice/Call", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER},
     {"fly.v1.Slice/Run", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Slice/Layer", SOME, 0, NODE_ROLE_PEER},
