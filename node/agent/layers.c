@@ -212,7 +212,7 @@ static void on_unpacked(struct child_run *child, int status)
 
 /* An earlier try may have left its folder. */
 static const char unpack[] = "rm -rf -- \"$1\" && mkdir -m 700 -- \"$1\" && cd -- \"$1\" && "
-                             "exec \"$0\" \"$2\" <\"$3\" >\"$4\"";
+                             "exec \"$0\" \"$2\" \"$5\" <\"$3\" >\"$4\"";
 
 static void begin(struct agent *a, const char *hex, uint64_t size, uint64_t ticket)
 {
@@ -221,7 +221,8 @@ static void begin(struct agent *a, const char *hex, uint64_t size, uint64_t tick
     char blob[PATH_MAX + NEW_SIZE + 16];
     char words[sizeof root + 4];
     char folders[sizeof root + sizeof FOLDERS];
-    const char *const argv[] = {"sh", "-c", unpack, program, root, hex, blob, folders, NULL};
+    char pid[16];
+    const char *const argv[] = {"sh", "-c", unpack, program, root, hex, blob, folders, pid, NULL};
     struct fly_error error;
 
     if (!agent_find_program("flylayer", program)) {
@@ -236,6 +237,7 @@ static void begin(struct agent *a, const char *hex, uint64_t size, uint64_t tick
     c->size = size;
     c->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_unpacked};
     c->patience.due = on_patience;
+    (void)snprintf(pid, sizeof pid, "%d", getpid());
     (void)snprintf(c->name, sizeof c->name, "new-%s", hex);
     (void)snprintf(root, sizeof root, "%s/images/%s", a->dir, c->name);
     (void)snprintf(words, sizeof words, "%s.err", root);

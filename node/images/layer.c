@@ -2,7 +2,10 @@
  * flylayer - unpacks a layer of an image into the empty folder where it begins, as overlayfs wants
  * a lower layer:
  *
- *   flylayer SHA256 <ARCHIVE
+ *   flylayer SHA256 [PARENT] <ARCHIVE
+ *
+ * It dies with its parent, because the next agent unpacks into the same directory. PARENT is the
+ * parent's PID, which reveals a parent that died before flylayer started.
  *
  * Owners, modes and times are those of the archive. `.wh.NAME` says that lower layers have no NAME:
  * that becomes the character device 0:0. `.wh..wh..opq` says that nothing of them shines through
@@ -26,7 +29,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -36,6 +38,7 @@
 #include "node/images/confine.h"
 #include "proto/base/bytes.h"
 #include "proto/base/id.h"
+#include "proto/base/parent_death.h"
 
 #define BYTES_MAX (UINT64_C(64) << 30)     /* unpacked */
 #define FREE_BYTES_MIN (UINT64_C(1) << 28) /* the disk keeps so much … */
@@ -379,20 +382,34 @@ static void take_all(struct layer *l)
     }
 }
 
+/* Returns -1 if the text is not a PID. */
+static pid_t parse_pid(const char *text)
+{
+    char *end = NULL;
+    const long pid = strtol(text, &end, 10);
+
+    return *end == '\0' && pid > 0 && pid <= INT_MAX ? (pid_t)pid : -1;
+}
+
 int main(int argc, char **argv)
 {
     static struct layer layer;
     uint8_t digest[DIGEST_SIZE];
+    const pid_t parent = argc == 3 ? parse_pid(argv[2]) : getppid();
 
-    if (argc != 2 || !fly_hex_decode(argv[1], strlen(argv[1]), digest, sizeof digest)) {
-        give_up(EXIT_USAGE, "usage: flylayer SHA256 <ARCHIVE, in an empty folder");
+    if (argc < 2 || argc > 3 || parent < 0 ||
+        !fly_hex_decode(argv[1], strlen(argv[1]), digest, sizeof digest)) {
+        give_up(EXIT_USAGE, "usage: flylayer SHA256 [PARENT] <ARCHIVE, in an empty folder");
     }
     /* No locale is set: in one of UTF-8 libarchive composes the accents of names, and translations
      * would be looked for among the layer's own files. */
     (void)umask(022);
     open_archives(&layer);
-    if (!confine() || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) { /* the next agent begins anew */
+    if (!confine()) {
         give_up(EXIT_HOST, "cannot give up rights: %s", strerror(errno));
+    }
+    if (!parent_death_signal(parent, SIGKILL)) {
+        give_up(EXIT_HOST, "the agent that started it has exited");
     }
     take_all(&layer);
     check_digest(&layer, digest);

@@ -174,6 +174,30 @@ has_ended() { [ ! -e "/proc/$reader" ] || grep -q '^State:.*Z' "/proc/$reader/st
 wait_for 10 "its end" has_ended
 exec 3>&-
 
+step "it unpacks nothing if the agent died before it started"
+mkdir "$tmp/orphan"
+digest=$(sha256sum <"$tmp/all" | cut -c 1-64)
+expect_exit 75 bash -c 'cd "$1" && exec flylayer "$2" "$3" <"$4"' - "$tmp/orphan" "$digest" "$agent" "$tmp/all"
+expect_text "$err" "has exited"
+expect_equal "$(ls -A "$tmp/orphan")" "" "the unpacked files"
+expect_exit 64 env -C "$tmp/orphan" flylayer "$digest" 12x
+
+step "it ends if the agent dies just before it asks for the parent-death signal"
+# strace stops flylayer after its chroot; -D keeps the shell as its parent
+(cd "$tmp/orphan" && exec bash -c 'strace -D -o "$3" -e trace=chroot -e inject=chroot:signal=STOP \
+    setsid flylayer "$0" <"$1" 2>"$3.err" & echo $! >"$2"; wait' "$digest" "$tmp/slower" "$tmp/stopped" "$tmp/trace") &
+agent=$!
+exec 3>"$tmp/slower"
+wait_for 30 "flylayer to stop" grep -qs 'stopped by SIGSTOP' "$tmp/trace"
+wait_for 10 "its PID" test -s "$tmp/stopped"
+reader=$(cat "$tmp/stopped")
+kill -9 "$agent"
+wait "$agent" 2>/dev/null || true
+kill -CONT "$reader"
+wait_for 10 "its end" has_ended
+expect_text "$tmp/trace.err" "has exited"
+exec 3>&-
+
 step "its words are not the layer's"
 archive translated <<'END'
 from struct import pack

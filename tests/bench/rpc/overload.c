@@ -22,13 +22,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/parent_death.h"
 #include "storm.rpc.h"
 
 enum {
@@ -106,7 +106,6 @@ static int serve(struct shared *shared)
     sigset_t term;
     int number = 0;
 
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)sigemptyset(&term);
     (void)sigaddset(&term, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &term, NULL);
@@ -370,12 +369,16 @@ static struct shared *map(int fd)
 static pid_t start_server(int fd, char **argv)
 {
     char number[16];
+    const pid_t parent = getpid();
     pid_t pid = fork();
 
     if (pid < 0) {
         err(1, "fork");
     }
     if (pid == 0) {
+        if (!parent_death_signal(parent, SIGKILL)) {
+            _exit(1);
+        }
         (void)snprintf(number, sizeof number, "%d", fd);
         (void)setenv("OVERLOAD_SERVER_FD", number, 1);
         (void)execv("/proc/self/exe", argv);

@@ -30,13 +30,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "proto/base/parent_death.h"
 #include "proto/base/rng.h"
 
 enum { EXIT_BUSY = 75, KILLED_BY_US = 1, DRAINED_BY_US = 2, NUMBER_SIZE = 24 };
@@ -169,12 +169,15 @@ static pid_t start(struct driver *d, const char *role, size_t first, size_t coun
     (void)sigemptyset(&term);
     (void)sigaddset(&term, SIGTERM);
     (void)sigprocmask(SIG_BLOCK, &term, &before);
+    const pid_t parent = getpid();
     pid = fork();
     if (pid < 0) {
         err(1, "fork");
     }
     if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        if (!parent_death_signal(parent, SIGKILL)) {
+            _exit(1);
+        }
         (void)execv(d->options.program, arguments);
         err(1, "%s", d->options.program);
     }
