@@ -234,7 +234,7 @@ static int run_run(int argc, char **argv)
                    (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
                    "Runs a node of a cluster that was made with `flynode init` and joined with "
                    "`flynode join`.\v" PRECEDENCE);
-    if (config_check_run(&config, &run, &error) != FLY_OK) {
+    if (node_check_run(&config, &run, &error) != FLY_OK) {
         die(&error);
     }
     if (failpoint_setup(&error) != FLY_OK) {

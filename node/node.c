@@ -2,6 +2,8 @@
 
 #include <malloc.h>
 #include <sodium.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "node/host/ticket.h"
 #include "node/links/own_address.h"
@@ -10,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/small_file.h"
 
 /* --- the host's hooks --- */
 
@@ -258,6 +261,12 @@ static enum fly_status who_we_are(struct node *n, const struct node_config *conf
     return config_check_roles(config, roles, error);
 }
 
+static void use_stored_addresses(const struct node_settings *stored, struct node_config *config)
+{
+    (void)fly_copy_string(config->rpc, sizeof config->rpc, stored->rpc);
+    (void)fly_copy_string(config->advertise, sizeof config->advertise, stored->advertise);
+}
+
 /* Addresses that init or join kept are for a start that tells none. */
 static enum fly_status take_kept_addresses(const struct node_settings *kept,
                                            const struct node_config *config, struct config_run *run,
@@ -268,8 +277,7 @@ static enum fly_status take_kept_addresses(const struct node_settings *kept,
     if (config->rpc[0] != '\0' || config->advertise[0] != '\0') {
         return FLY_OK;
     }
-    (void)fly_copy_string(both.rpc, sizeof both.rpc, kept->rpc);
-    (void)fly_copy_string(both.advertise, sizeof both.advertise, kept->advertise);
+    use_stored_addresses(kept, &both);
     if (config_check_run(&both, run, error) != FLY_OK) {
         return fly_error_wrap(error, "with what " SETTINGS_FILE " keeps");
     }
@@ -282,6 +290,50 @@ static void take_kept_host(const struct node *n, const struct node_config *confi
 {
     run->host = run->host || (config->host[0] == '\0' && n->identity.settings.host &&
                               (n->roles & NODE_ROLE_PEER) != 0);
+}
+
+/* Reads without the directory's lock. node_run reports a file that cannot be read. */
+static bool read_stored_settings(const char *state, struct node_settings *out)
+{
+    char path[CONFIG_TEXT_SIZE + sizeof "/" SETTINGS_FILE];
+    char text[SETTINGS_FILE_MAX];
+    struct fly_error ignored;
+
+    (void)snprintf(path, sizeof path, "%s/" SETTINGS_FILE, state);
+    return small_file_read(path, SMALL_FILE_PUBLIC, text, sizeof text, &ignored) == FLY_OK &&
+           settings_decode(text, strlen(text), out, &ignored) == FLY_OK;
+}
+
+/* Whether other machines can dial this address. */
+static bool is_reachable(const char *host)
+{
+    struct config_address address;
+
+    return config_host_parse(host, &address) && !address.loopback;
+}
+
+enum fly_status node_check_run(struct node_config *config, struct config_run *run,
+                               struct fly_error *error)
+{
+    struct node_settings stored;
+    struct config_address rpc;
+    const enum fly_status status = config_check_run(config, run, error);
+
+    if (status == FLY_OK || !read_stored_settings(config->state, &stored)) {
+        return status;
+    }
+    if (stored.host && config->host[0] == '\0' &&
+        (config->host_cores[0] != '\0' || config->host_reserve[0] != '\0')) {
+        (void)fly_copy_string(config->host, sizeof config->host, "on");
+    }
+    if (config->advertise[0] == '\0' && config->rpc[0] == '\0') {
+        use_stored_addresses(&stored, config);
+    } else if (config->advertise[0] == '\0' &&
+               config_address_parse(config->rpc, CONFIG_RPC_PORT, &rpc) && rpc.any &&
+               is_reachable(stored.advertise)) {
+        (void)fly_copy_string(config->advertise, sizeof config->advertise, stored.advertise);
+    }
+    return config_check_run(config, run, error);
 }
 
 int node_run(const struct node_config *config, struct config_run *run)
