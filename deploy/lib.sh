@@ -40,30 +40,21 @@ packages_install() {
         say ""
         exit 1
     fi
-    say "installing ${#missing[@]} packages: ${missing[*]}"
+    packages_add "${missing[@]}"
+}
+
+# packages_add NAME... - installs them; needs root
+packages_add() {
+    say "installing $# packages: $*"
     export DEBIAN_FRONTEND=noninteractive
     apt-get update -q </dev/null >&2 || die "apt-get update failed"
-    apt-get install -q -y --no-install-recommends "${missing[@]}" </dev/null >&2 ||
+    apt-get install -q -y --no-install-recommends "$@" </dev/null >&2 ||
         die "apt-get install failed: see above"
 }
 
 # packages_try SECTION... - the same, for what can be done without
 packages_try() {
     (packages_install "$@") || say "${0##*/}: goes on without: $(packages_missing "$@" | tr '\n' ' ')"
-}
-
-# etcd_try - Debian's etcd without the service that comes with it: nodes start their own
-etcd_try() {
-    local policy=/usr/sbin/policy-rc.d unit=/etc/systemd/system/etcd.service ours=
-    [ -n "$(packages_missing copies)" ] || return 0
-    if [ ! -e "$policy" ]; then
-        printf '#!/bin/sh\n[ "$1" != etcd ] || exit 101\n' >"$policy"
-        chmod 755 "$policy"
-        ours=1
-    fi
-    [ -e "$unit" ] || [ ! -d "${unit%/*}" ] || ln -s /dev/null "$unit"
-    packages_try copies
-    [ -z "$ours" ] || rm -f "$policy"
 }
 
 # process_mark PID - a text that no later process with the same number has; fails when it is gone

@@ -159,6 +159,8 @@ void local_free(struct local *l);
 
 /* --- run_keeper.c --- */
 
+/* Whether deploy/stop-vms has forbidden new keepers. Its marker counts only until the next boot. */
+bool host_is_stopping(const struct agent *a);
 /* Begins the keeper of its folder, once the VM's volumes are there, if it has any. False: errno. */
 bool run_keeper(struct local *l, bool volumes);
 

@@ -330,6 +330,10 @@ static void start(struct local *l, const struct agent_step *step)
     struct fly_error error;
     bool volumes = false;
 
+    if (host_is_stopping(a)) { /* not a failure: the core asks again after AGENT_PATIENCE_MS */
+        fly_log_info("agent.host_stopping", F_STR("vm", l->name));
+        return;
+    }
     cgroup_hurry(); /* the VM comes to its cgroup soon */
     enum fly_status status = store_open(&dir, &a->vms, l->name, &error);
     if (status == FLY_OK) {

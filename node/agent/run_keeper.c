@@ -1,5 +1,6 @@
 /* run_keeper - how the keeper of a VM begins. */
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "node/agent/agent_parts.h"
@@ -14,6 +15,15 @@ static const char in_scope[] =
     "while [ -e $left ]; do sleep 0.1; done\n" /* for at most AGENT_PATIENCE_MS */
     "exec systemd-run --quiet --collect --scope --slice=flylight.slice --unit=\"$0\" "
     "--property=Delegate=yes \"$1\" \"$2\"";
+
+bool host_is_stopping(const struct agent *a)
+{
+    char path[PATH_SIZE];
+    char boot_id[STATE_BOOT_SIZE] = "";
+
+    (void)snprintf(path, sizeof path, "%s/stopping", a->dir);
+    return readlink(path, boot_id, sizeof boot_id - 1) > 0 && strcmp(boot_id, a->boot_id) == 0;
+}
 
 bool run_keeper(struct local *l, bool volumes)
 {
