@@ -1,4 +1,3 @@
-#include <fcntl.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -7,6 +6,7 @@
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,6 +14,7 @@
 #include "node/guest/told.h"
 #include "node/keeper/ctl_parts.h"
 #include "node/keeper/oci/bundle.h"
+#include "node/keeper/oci/dev_null.h"
 #include "proto/base/check.h"
 
 enum { EXIT_SIGNAL = 128, LOST_MS = 1000 };
@@ -41,7 +42,7 @@ void ctl_dial(struct ctl_client *client, uint16_t port)
     dial_drop(&client->dial);
     client->dial = (struct dial){.done = on_dialled};
     client->port = port;
-    dial_start(&client->dial, ctl->loop, ctl->inside, port);
+    dial_for_caller(&client->dial, ctl->loop, ctl->inside, port, -1);
 }
 
 void ctl_link(struct ctl_client *client, const json_t *request)
@@ -158,7 +159,7 @@ static const char *find_fault(const struct ctl_client *client, const json_t *com
     return count == 0                 ? "command must be a list of texts, the program first"
            : client->program.pid != 0 ? "one program at a time on a connection"
            : !client->ctl->vm_lives(client->ctl) ? "the VM does not run"
-           : client->fds[0] == 0 || (!terminal && client->fds[CTL_FDS - 1] == 0)
+           : client->fds[0] == 0 || (!terminal && (client->fds[1] == 0 || client->fds[2] == 0))
                ? "descriptors 0, 1 and 2 must come with the request, or one terminal"
                : NULL;
 }
@@ -185,9 +186,25 @@ static void join_log(struct ctl_client *client, const char *words)
     ctl_close_fds(client);
     output_say(client->ctl->output, words);
     for (int i = 0; i < CTL_FDS; i++) {
-        int fd = i > 0 ? output_join(client->ctl->output, i - 1) : -1;
-        fd = fd >= 0 ? fd : open("/dev/null", O_RDWR | O_CLOEXEC);
+        int fd = i > 0 ? output_join(client->ctl->output, i - 1) : dev_null_substitute();
         client->fds[i] = fd >= 0 ? fd : 0;
+    }
+}
+
+/* The VM would come to own a device of the host. As input it is replaced; as output it is dropped,
+ * so that the request is refused. */
+static void withhold_devices(struct ctl_client *client)
+{
+    struct stat info;
+
+    for (int i = 0; i < CTL_FDS; i++) {
+        const int fd = client->fds[i];
+        if (fd != 0 && fstat(fd, &info) == 0 && (S_ISCHR(info.st_mode) || S_ISBLK(info.st_mode)) &&
+            !isatty(fd)) {
+            (void)close(fd);
+            const int substitute = i == STDIN_FILENO ? dev_null_substitute() : -1;
+            client->fds[i] = substitute >= 0 ? substitute : 0;
+        }
     }
 }
 
@@ -201,6 +218,7 @@ void ctl_exec(struct ctl_client *client, const json_t *request)
     if (log != NULL) {
         join_log(client, log);
     }
+    withhold_devices(client);
     const char *fault = find_fault(client, command, terminal != NULL);
     if (fault != NULL) {
         ctl_close_fds(client);

@@ -131,7 +131,7 @@ static void obey(struct keeper *k, enum life_step step)
         drain_cancel(&k->drain);
     }
     if (!k->life.alive) {
-        relay_close(&k->relay);
+        relay_finish(&k->relay);
         k->loop.ended = k->ending;
     }
     if (k->loop.ended) {
@@ -253,7 +253,10 @@ static void on_running(struct run *run)
 
 static void on_ending(struct run *run)
 {
-    ctl_ending(&FLY_CONTAINER(run, struct keeper, run)->ctl);
+    struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
+
+    relay_shut(&k->relay); /* a proxy retries a refused connection on another replica */
+    ctl_ending(&k->ctl);
 }
 
 static void on_refused(struct run *run, const char *words)
@@ -297,9 +300,8 @@ static void dial_in(struct relay *relay, struct dial *dial, int caller)
 {
     const struct keeper *k = FLY_CONTAINER(relay, struct keeper, relay);
 
-    (void)caller;
-    dial_start(dial, relay->loop, &k->run.inside,
-               k->health.answers != 0 ? k->health.answers : k->vm.port);
+    dial_for_caller(dial, relay->loop, &k->run.inside,
+                    k->health.answers != 0 ? k->health.answers : k->vm.port, caller);
 }
 
 static bool vm_lives(const struct ctl *ctl)
@@ -385,9 +387,10 @@ static bool open_signals(struct keeper *k)
 static bool open_parts(struct keeper *k)
 {
     const struct vm *vm = &k->vm;
-    uint32_t relays = vm->links != NULL ? 2 : 1; /* in, and out */
-    uint32_t files = descriptors_raise(relays * (RELAY_MAX * RELAY_FDS + RELAY_SPARE)) / relays;
+    const uint32_t files = descriptors_raise(RELAY_FILES); /* the program inherits this limit */
+    const uint32_t kept_for_links = json_array_size(vm->links) > 0 ? files / 8 : 0;
 
+    descriptors_keep(files, RELAY_SPARE / 2);
     k->output = (struct output){.loop = &k->loop, .ring = &k->ring, .grown = on_grown};
     k->disk = (struct disk){.loop = &k->loop,
                             .children = &k->children,
@@ -429,8 +432,8 @@ static bool open_parts(struct keeper *k)
                               .disk = &k->disk,
                               .sampled = on_sampled};
     output_init(&k->output);
-    k->relay = (struct relay){.loop = &k->loop, .dial = dial_in};
-    relay_init(&k->relay, files);
+    k->relay = (struct relay){.loop = &k->loop, .dial = dial_in, .output = &k->output};
+    relay_init(&k->relay, files - kept_for_links);
     k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};
     k->links = (struct links){.vm = vm, .inside = &k->run.inside, .output = &k->output};
     links_init(&k->links, &k->loop, files);
@@ -480,6 +483,7 @@ void keeper_run(struct keeper *k)
 {
     run_clean(&k->run);
     loop_run(&k->loop);
+    relay_finish(&k->links.relay);
     root_close(&k->root);
     (void)unlink("ctl");
     cgroup_leave(&k->cgroup);

@@ -34,7 +34,8 @@ static const struct named_vm *find_well(const struct names *names, const struct 
 
     *count = 0;
     while ((vm = names_next(names, like->name, &cursor)) != NULL) {
-        if (vm->healthy && strcmp(vm->subject, like->subject) == 0 && (*count)++ == skip) {
+        if (vm->healthy && vm->state != VM_STOPPING && strcmp(vm->subject, like->subject) == 0 &&
+            (*count)++ == skip) {
             return vm;
         }
     }

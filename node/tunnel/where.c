@@ -9,7 +9,7 @@
 
 /* NULL: there is no such VM here, or none is known yet, in words. */
 static const struct slice_record *record_of(const struct tunnels_config *node, uint64_t vm,
-                                            struct fly_error *error)
+                                            bool even_destroyed, struct fly_error *error)
 {
     struct owner *owner =
         *node->host != NULL && vmid_tag(vm) == node->tag ? host_owner(*node->host) : NULL;
@@ -20,7 +20,8 @@ static const struct slice_record *record_of(const struct tunnels_config *node, u
     }
     const struct slice_state *s = owner_state(owner);
     uint32_t slot = slice_vm_find(s, vm);
-    if (slot == SLICE_NONE || slice_record_at(s, slot)->state == VM_DESTROYED) {
+    if (slot == SLICE_NONE ||
+        (!even_destroyed && slice_record_at(s, slot)->state == VM_DESTROYED)) {
         (void)fly_error_set(error, FLY_NOT_FOUND, "it was destroyed");
         return NULL;
     }
@@ -30,7 +31,8 @@ static const struct slice_record *record_of(const struct tunnels_config *node, u
 enum fly_status where_leads(const struct tunnels_config *node, uint64_t from, const char *name,
                             struct tunnel_target *out, struct fly_error *error)
 {
-    const struct slice_record *asks = record_of(node, from, error);
+    /* A destroyed VM needs its links until its last requests have finished. */
+    const struct slice_record *asks = record_of(node, from, true, error);
 
     if (asks == NULL) {
         return error->status;
@@ -56,7 +58,7 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from, co
 enum fly_status where_is(const struct tunnels_config *node, uint64_t vm, const char *subject,
                          bool *stranger, struct fly_error *error)
 {
-    const struct slice_record *r = record_of(node, vm, error);
+    const struct slice_record *r = record_of(node, vm, false, error);
 
     if (r == NULL) {
         return error->status;

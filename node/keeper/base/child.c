@@ -12,13 +12,10 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "proto/base/check.h"
-
-enum { FILES = 1024 };
 
 /* First above all that will be replaced, then down to their places. */
 static bool place_fds(const int fds[static CHILD_FDS])
@@ -45,17 +42,6 @@ static bool hide_unified(void)
 {
     return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
            umount2("/sys/fs/cgroup/unified", MNT_DETACH) == 0;
-}
-
-/* The keeper may open more files than is good for programs that use select(2). */
-static void limit_files(void)
-{
-    struct rlimit files;
-
-    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur > FILES) {
-        files.rlim_cur = FILES;
-        (void)setrlimit(RLIMIT_NOFILE, &files);
-    }
 }
 
 /* A runtime must be where a VM cannot write to it through /proc. crun sees to that itself, and
@@ -94,13 +80,11 @@ static _Noreturn void become(const struct child_way *way, pid_t keeper)
     }
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
-    if (!way->many_files) {
-        limit_files();
-    }
     if (getppid() != keeper) {
         _exit(CHILD_NOT_RUN); /* it was killed meanwhile */
     }
     if (place_fds(way->fds) && (!way->without_unified || hide_unified()) &&
+        (way->prepare == NULL || way->prepare()) &&
         (!way->terminal || (setsid() >= 0 && ioctl(STDIN_FILENO, TIOCSCTTY, 0) == 0))) {
         run_read_only(way->argv);
         (void)execvp(way->argv[0], (char *const *)way->argv);

@@ -23,7 +23,7 @@ struct child {
 struct child_way {
     const char *const *argv; /* found by PATH; NULL at the end */
     int fds[CHILD_FDS];      /* borrowed; they become 0, 1, 2 and so on. 0: /dev/null */
-    bool many_files;         /* it may open as many as the keeper */
+    bool (*prepare)(void);   /* runs in the child before exec, unless NULL. False: errno */
     bool terminal;           /* fds[0] is one, and shall control it */
     bool without_unified; /* where cgroup v2 stands beside v1, hides it: crun takes no such mix */
 };

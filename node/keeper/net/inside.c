@@ -21,7 +21,7 @@ bool inside_init(struct inside *inside)
     return inside->home >= 0;
 }
 
-int inside_socket(const struct inside *inside, int type)
+static int open_socket(const struct inside *inside, int family, int type)
 {
     if (inside->vm < 0) {
         errno = ECONNREFUSED;
@@ -30,11 +30,29 @@ int inside_socket(const struct inside *inside, int type)
     if (setns(inside->vm, CLONE_NEWNET) != 0) {
         return -1;
     }
-    int fd = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int error = errno;
     FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
     errno = error;
     return fd;
+}
+
+int inside_socket(const struct inside *inside, int type)
+{
+    return open_socket(inside, AF_INET, type);
+}
+
+static bool route_replies(struct inside *inside)
+{
+    const int netlink = open_socket(inside, AF_NETLINK, SOCK_RAW); /* NETLINK_ROUTE is 0 */
+
+    if (netlink < 0) {
+        return false;
+    }
+    inside->ipv6 = source_route_replies(netlink, AF_INET6);
+    const bool routed = source_route_replies(netlink, AF_INET);
+    (void)close(netlink);
+    return routed;
 }
 
 bool inside_enter(struct inside *inside, pid_t pid)
@@ -50,7 +68,7 @@ bool inside_enter(struct inside *inside, pid_t pid)
     }
     bool up = ioctl(fd, SIOCSIFFLAGS, &lo) == 0;
     (void)close(fd);
-    return up;
+    return up && route_replies(inside);
 }
 
 void inside_forget(struct inside *inside)
@@ -109,6 +127,50 @@ static void end(struct dial *dial, int error)
     dial->done(dial, error == 0 ? fd : -1, error);
 }
 
+/* Returns 0 or errno. */
+static int start_connect(struct dial *dial, int family)
+{
+    union ip_address to = {.v6 = {.sin6_family = AF_INET6,
+                                  .sin6_port = htons(dial->port),
+                                  .sin6_addr = IN6ADDR_LOOPBACK_INIT}};
+    const int fd = open_socket(dial->inside, family, SOCK_STREAM);
+
+    if (fd < 0) {
+        return errno;
+    }
+    if (family == AF_INET) {
+        to.v4 = (struct sockaddr_in){.sin_family = AF_INET,
+                                     .sin_port = htons(dial->port),
+                                     .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    }
+    if ((dial->outside && !source_bind(fd, family, &dial->source)) ||
+        (connect(fd, &to.any, sizeof to) != 0 && errno != EINPROGRESS)) {
+        const int error = errno;
+        (void)close(fd);
+        return error;
+    }
+    return loop_watch(dial->loop, &dial->watch, fd, EPOLLOUT) ? 0 : ENOMEM;
+}
+
+/* Tries the caller's address family first, then the other one. */
+static void try_next_family(struct dial *dial)
+{
+    int error = ECONNREFUSED;
+
+    loop_close(dial->loop, &dial->watch);
+    while (error != 0 && dial->attempts < 2) {
+        const bool first = dial->attempts++ == 0;
+        if (first != (dial->source.any.sa_family == AF_INET6)) {
+            error = start_connect(dial, AF_INET);
+        } else if (dial->inside->ipv6 && start_connect(dial, AF_INET6) == 0) {
+            error = 0;
+        }
+    }
+    if (error != 0) {
+        end(dial, error);
+    }
+}
+
 static void on_ready(struct loop_watch *watch, uint32_t events)
 {
     struct dial *dial = FLY_CONTAINER(watch, struct dial, watch);
@@ -119,7 +181,11 @@ static void on_ready(struct loop_watch *watch, uint32_t events)
     if (getsockopt(watch->fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) {
         error = errno;
     }
-    end(dial, error);
+    if (error == ECONNREFUSED) {
+        try_next_family(dial);
+    } else {
+        end(dial, error);
+    }
 }
 
 static void on_late(struct loop_timer *timer)
@@ -129,28 +195,21 @@ static void on_late(struct loop_timer *timer)
 
 void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port)
 {
-    struct sockaddr_in to = {
-        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = inside_socket(inside, SOCK_STREAM);
-
     dial->loop = loop;
+    dial->inside = inside;
+    dial->port = port;
     dial->watch = (struct loop_watch){.fd = -1, .ready = on_ready};
     dial->timer.due = on_late;
-    if (fd < 0) {
-        dial->done(dial, -1, errno);
-        return;
-    }
-    if (connect(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno != EINPROGRESS) {
-        int error = errno;
-        (void)close(fd);
-        dial->done(dial, -1, error);
-        return;
-    }
-    if (!loop_watch(loop, &dial->watch, fd, EPOLLOUT)) {
-        dial->done(dial, -1, ENOMEM);
-        return;
-    }
-    loop_set(loop, &dial->timer, DIAL_LIMIT_MS);
+    loop_set(loop, &dial->timer, dial->outside ? DIAL_CALLER_LIMIT_MS : DIAL_LIMIT_MS);
+    try_next_family(dial);
+}
+
+void dial_for_caller(struct dial *dial, struct loop *loop, const struct inside *inside,
+                     uint16_t port, int caller)
+{
+    dial->outside = true;
+    dial->source = source_of(caller);
+    dial_start(dial, loop, inside, port);
 }
 
 void dial_drop(struct dial *dial)

@@ -147,7 +147,8 @@ static void dial_out(struct relay *relay, struct dial *dial, int caller)
 void links_init(struct links *links, struct loop *loop, uint32_t files)
 {
     links->steered = -1;
-    links->relay = (struct relay){.loop = loop, .dial = dial_out};
+    links->relay =
+        (struct relay){.loop = loop, .dial = dial_out, .output = links->output, .outgoing = true};
     relay_init(&links->relay, files);
 }
 

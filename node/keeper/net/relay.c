@@ -7,22 +7,34 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/keeper/log/output.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/descriptors.h"
 
 enum {
     CHUNK = 65536,  /* what a pipe holds */
     TURNS_MAX = 16, /* chunks that one connection moves before others get their turn */
+    /* With so many dials in progress, a burst waits in the listener's backlog: until one of them
+       ends, or for PAUSE_MS. */
+    DIALS_MAX = 32,
+    PAUSE_MS = 250,
+    LOG_EVERY_MS = 10000,
+    FINISH_MS = 2000,
+    FINISH_BUFFER = 64 << 20, /* more than the socket buffers of a connection hold */
 };
 
-/* One direction. Bytes wait in a pipe, so that they never enter this process. */
+/* One direction. Bytes enter this process only when the receiver is too slow for a whole chunk. */
 struct way {
-    int pipe[2];
-    size_t held;
+    uint8_t *rest; /* of that chunk, or NULL */
+    size_t size;
+    size_t sent;
     bool ended; /* nothing more comes */
     bool shut;  /* and the other side knows */
 };
@@ -42,16 +54,11 @@ static void link_end(struct link *l)
     dial_drop(&l->dial);
     for (int i = 0; i < 2; i++) {
         loop_close(relay->loop, &l->sides[i]);
-        if (l->ways[i].pipe[0] >= 0) {
-            (void)close(l->ways[i].pipe[0]);
-            (void)close(l->ways[i].pipe[1]);
-        }
+        free(l->ways[i].rest);
     }
     fly_list_drop(&l->link);
     free(l);
-    if (relay->count-- == relay->max && relay->listener.fd >= 0) {
-        loop_change(relay->loop, &relay->listener, EPOLLIN);
-    }
+    relay->count--;
 }
 
 void relay_spoil(int fd)
@@ -71,7 +78,7 @@ static void link_break(struct link *l)
     link_end(l);
 }
 
-enum moved { MOVED, NOTHING, ENDED, BROKEN };
+enum moved { MOVED, NOTHING, BROKEN };
 
 bool relay_listens(int fd)
 {
@@ -80,34 +87,60 @@ bool relay_listens(int fd)
     return poll(&one, 1, 0) == 0;
 }
 
-/* From that side to the other. A pipe that holds something is emptied first: so "try again" always
- * means the socket. */
+static enum moved send_rest(struct way *way, int to)
+{
+    const ssize_t put =
+        send(to, way->rest + way->sent, way->size - way->sent, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+    if (put < 0 && errno == EAGAIN) {
+        return NOTHING;
+    }
+    way->sent += put > 0 ? (size_t)put : 0;
+    if (put < 0 || way->sent == way->size) {
+        /* A receiver that has gone ends only this direction: its last bytes still go the other way.
+         */
+        free(way->rest);
+        *way = (struct way){.ended = put < 0, .shut = put < 0};
+    }
+    return MOVED;
+}
+
+/* Takes all `size` bytes out of the shared pipe, so that no other connection can get them. */
+static void empty_pipe(const struct relay *relay, size_t size, struct way *way, int to)
+{
+    const ssize_t put = splice(relay->pipe[0], NULL, to, NULL, size, SPLICE_F_NONBLOCK);
+
+    way->size = size - (put > 0 ? (size_t)put : 0);
+    if (way->size > 0) {
+        way->rest = malloc(way->size);
+        FLY_CHECK(way->rest != NULL);
+        FLY_CHECK(read(relay->pipe[0], way->rest, way->size) == (ssize_t)way->size);
+    }
+}
+
+/* From that side to the other. */
 static enum moved move(struct link *l, int side)
 {
     struct way *way = &l->ways[side];
     int from = l->sides[side].fd;
     int to = l->sides[1 - side].fd;
 
-    if (way->held == 0 && !way->ended) {
-        ssize_t got =
-            splice(from, NULL, way->pipe[1], NULL, CHUNK, SPLICE_F_MOVE | SPLICE_F_NONBLOCK);
+    if (way->rest != NULL) {
+        return send_rest(way, to);
+    }
+    if (!way->ended) {
+        ssize_t got = splice(from, NULL, l->relay->pipe[1], NULL, CHUNK, SPLICE_F_NONBLOCK);
         if (got < 0) {
             return errno == EAGAIN ? NOTHING : BROKEN;
         }
-        way->held = (size_t)got;
-        way->ended = got == 0;
-    }
-    if (way->ended && !l->ways[1 - side].shut && !relay_listens(from)) {
-        return BROKEN;
-    }
-    if (way->held > 0) {
-        ssize_t put =
-            splice(way->pipe[0], NULL, to, NULL, way->held, SPLICE_F_MOVE | SPLICE_F_NONBLOCK);
-        if (put <= 0) {
-            return put < 0 && errno == EAGAIN ? NOTHING : ENDED; /* it takes no more */
+        if (got > 0) {
+            empty_pipe(l->relay, (size_t)got, way, to);
+            return MOVED;
         }
-        way->held -= (size_t)put;
-        return MOVED;
+        way->ended = true;
+    }
+    if (!l->ways[1 - side].shut && !relay_listens(from)) {
+        return BROKEN;
     }
     if (!way->shut) {
         way->shut = true;
@@ -126,10 +159,6 @@ static void pump(struct link *l)
         }
         if (moved[0] == BROKEN || moved[1] == BROKEN) {
             link_break(l);
-            return;
-        }
-        if (moved[0] == ENDED || moved[1] == ENDED) {
-            link_end(l);
             return;
         }
     }
@@ -174,23 +203,68 @@ void relay_prepare(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
 }
 
+static void set_dialling(struct relay *relay, uint32_t count)
+{
+    const bool was_paused = relay->dialling >= DIALS_MAX;
+    const bool paused = count >= DIALS_MAX;
+
+    relay->dialling = count;
+    if (paused) {
+        loop_set(relay->loop, &relay->resume, PAUSE_MS);
+    } else {
+        loop_unset(&relay->resume);
+    }
+    if (paused != was_paused && relay->listener.fd >= 0) {
+        loop_change(relay->loop, &relay->listener, paused ? 0 : EPOLLIN);
+    }
+}
+
+static void on_resume(struct loop_timer *timer)
+{
+    set_dialling(FLY_CONTAINER(timer, struct relay, resume), 0);
+}
+
 static void on_dialled(struct dial *dial, int fd, int error)
 {
     struct link *l = FLY_CONTAINER(dial, struct link, dial);
     uint32_t events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 
+    if (l->relay->dialling > 0) {
+        set_dialling(l->relay, l->relay->dialling - 1);
+    }
     if (error != 0) {
         link_break(l);
         return;
     }
     relay_prepare(fd);
-    if (!loop_watch(l->relay->loop, &l->sides[1], fd, events) ||
-        pipe2(l->ways[0].pipe, O_CLOEXEC | O_NONBLOCK) != 0 ||
-        pipe2(l->ways[1].pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
+    if (!loop_watch(l->relay->loop, &l->sides[1], fd, events)) {
         link_end(l);
         return;
     }
     loop_change(l->relay->loop, &l->sides[0], events);
+}
+
+static void refuse(struct relay *relay, int fd)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+    char text[240];
+
+    relay_spoil(fd);
+    (void)close(fd);
+    relay->refused++;
+    if (now_ms < relay->quiet_until_ms) {
+        return;
+    }
+    relay->quiet_until_ms = now_ms + LOG_EVERY_MS;
+    (void)snprintf(text, sizeof text,
+                   "connection refused: the limit of %u open %s connections is reached (%llu "
+                   "refused so far)%s",
+                   relay->count, relay->outgoing ? "link" : "incoming",
+                   (unsigned long long)relay->refused,
+                   relay->count < RELAY_MAX
+                       ? "; raise the host's hard limit of open files (LimitNOFILE, ulimit -Hn)"
+                       : "");
+    output_say(relay->output, text);
 }
 
 static void on_connection(struct loop_watch *watch, uint32_t events)
@@ -200,6 +274,13 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
 
     (void)events;
     if (fd < 0) {
+        if (errno == EMFILE || errno == ENFILE) {
+            set_dialling(relay, DIALS_MAX);
+        }
+        return;
+    }
+    if (relay->count >= relay->max || !descriptors_spare(fd)) {
+        refuse(relay, fd);
         return;
     }
     struct link *l = calloc(1, sizeof *l);
@@ -211,17 +292,14 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
     l->dial.done = on_dialled;
     l->sides[1] = (struct loop_watch){.fd = -1, .ready = on_vm};
     l->sides[0].ready = on_caller;
-    l->ways[0].pipe[0] = -1;
-    l->ways[1].pipe[0] = -1;
     fly_list_append(&relay->links, &l->link);
-    if (++relay->count == relay->max) {
-        loop_change(relay->loop, &relay->listener, 0);
-    }
+    relay->count++;
     relay_prepare(fd);
     if (!loop_watch(relay->loop, &l->sides[0], fd, 0)) {
         link_end(l);
         return;
     }
+    set_dialling(relay, relay->dialling + 1);
     relay->dial(relay, &l->dial, fd);
 }
 
@@ -231,18 +309,25 @@ void relay_init(struct relay *relay, uint32_t files)
 
     relay->max = max < RELAY_MAX ? max : RELAY_MAX;
     relay->count = 0;
+    relay->pipe[0] = -1;
+    relay->resume.due = on_resume;
     relay->listener = (struct loop_watch){.fd = -1, .ready = on_connection};
     fly_list_init(&relay->links);
 }
 
 bool relay_serve(struct relay *relay, int fd)
 {
-    return loop_watch(relay->loop, &relay->listener, fd, relay->count < relay->max ? EPOLLIN : 0);
+    if (relay->pipe[0] < 0 && pipe2(relay->pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
+        (void)close(fd);
+        return false;
+    }
+    return loop_watch(relay->loop, &relay->listener, fd, EPOLLIN);
 }
 
 void relay_shut(struct relay *relay)
 {
     loop_close(relay->loop, &relay->listener);
+    set_dialling(relay, 0);
 }
 
 static socklen_t parse_address(const char *text, uint16_t port, struct sockaddr_storage *out)
@@ -291,4 +376,46 @@ void relay_close(struct relay *relay)
         next = at->next;
         link_end(FLY_CONTAINER(at, struct link, link));
     }
+    if (relay->pipe[0] >= 0) {
+        (void)close(relay->pipe[0]);
+        (void)close(relay->pipe[1]);
+        relay->pipe[0] = -1;
+    }
+}
+
+/* Moves all that is left from that side into the send buffer of the other. False: bytes are lost.
+ */
+static bool flush(struct link *l, int side, int64_t until_ms)
+{
+    const struct way *way = &l->ways[side];
+    const int to = l->sides[1 - side].fd;
+    const int room = FINISH_BUFFER;
+    struct pollfd from = {.fd = l->sides[side].fd, .events = POLLIN};
+
+    (void)setsockopt(to, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
+    (void)setsockopt(to, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &room, sizeof room);
+    while (!way->ended) {
+        const enum moved moved = move(l, side);
+        const int64_t left_ms = until_ms - fly_clock_boot_ms();
+        if (moved != MOVED && !way->ended &&
+            (moved == BROKEN || way->rest != NULL || left_ms <= 0 ||
+             poll(&from, 1, (int)left_ms) <= 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void relay_finish(struct relay *relay)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + FINISH_MS;
+
+    for (struct fly_list *at = relay->links.next, *next; at != &relay->links; at = next) {
+        struct link *l = FLY_CONTAINER(at, struct link, link);
+        next = at->next;
+        if (l->sides[1].fd < 0 || !flush(l, relay->outgoing ? 0 : 1, until_ms)) {
+            link_break(l);
+        }
+    }
+    relay_close(relay);
 }

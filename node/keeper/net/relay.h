@@ -13,22 +13,34 @@
 #include "proto/base/status.h"
 
 enum {
-    RELAY_MAX = 1000, /* connections at a time; further ones wait until one of these ends */
-    RELAY_FDS = 6,    /* that each of them takes */
-    RELAY_SPARE = 64, /* left to the rest of the keeper */
+    RELAY_MAX = 16000,   /* open connections; further ones are refused */
+    RELAY_FDS = 2,       /* that each of them takes */
+    RELAY_SPARE = 64,    /* left to the rest of the keeper */
+    RELAY_FILES = 65536, /* the limit of open files that two full relays need */
 };
+
+struct output;
 
 struct relay {
     struct loop *loop;
     /* Makes the connection that leads on (dial->done), for that of `caller`. */
     void (*dial)(struct relay *relay, struct dial *dial, int caller);
+    struct output *output; /* for refusals */
+    bool outgoing;         /* the callers are in the VM */
+
     struct loop_watch listener;
     uint32_t count;
     uint32_t max;
     struct fly_list links;
+    int pipe[2];              /* shared by all connections, and empty between their turns */
+    uint32_t dialling;        /* recently accepted connections that do not lead on yet */
+    struct loop_timer resume; /* of accepting */
+    uint64_t refused;
+    int64_t quiet_until_ms; /* no refusal is logged before */
 };
 
-/* `loop` and `dial` are set. `files`: how many descriptors it may have. */
+/* The members before `listener` are set, the others zero. `files`: how many descriptors it may
+ * have. */
 void relay_init(struct relay *relay, uint32_t files);
 /* Takes over a socket that listens. False: no memory. */
 bool relay_serve(struct relay *relay, int fd);
@@ -44,6 +56,9 @@ void relay_prepare(int fd);
 bool relay_listens(int fd);
 /* Closed, it will look broken to the other side, and not ended. */
 void relay_spoil(int fd);
+/* The VM has ended. Hands what it wrote to the kernel, which delivers it even after the keeper's
+ * exit, then does relay_close(). Never waits for a peer outside the VM. */
+void relay_finish(struct relay *relay);
 /* Refuses new connections and cuts those that are there. */
 void relay_close(struct relay *relay);
 

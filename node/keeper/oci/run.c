@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "node/keeper/base/state.h"
+#include "node/keeper/oci/dev_null.h"
 #include "node/keeper/oci/orphans.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -125,7 +126,8 @@ static void create(struct run *run)
     /* this folder tells the next keeper that there may be something to clean */
     bool ok = (mkdir(run->root, 0700) == 0 || errno == EEXIST) && pipe2(told, O_CLOEXEC) == 0 &&
               pipe2(let_go, O_CLOEXEC) == 0;
-    const int fds[CHILD_FDS] = {0, ends[0], ends[1], told[1], let_go[0]};
+    const int fds[CHILD_FDS] = {dev_null_substitute(), ends[0], ends[1], told[1], let_go[0]};
+    ok = ok && fds[0] > 0;
     for (size_t i = 0; ok && i < FLY_ARRAY_COUNT(ends); i++) {
         /* programs open /dev/stdout anew, and not every runtime sees to it that they may */
         ok = fchown(ends[i], run->vm->ids, run->vm->ids) == 0;
@@ -138,7 +140,7 @@ static void create(struct run *run)
              tool(run, RUN_CREATE, arguments, fds);
     }
     int error = errno;
-    for (int i = 1; i < CHILD_FDS; i++) {
+    for (int i = 0; i < CHILD_FDS; i++) {
         (void)close(fds[i]);
     }
     if (!ok) {
@@ -153,7 +155,7 @@ static void finish(struct run *run);
 /* The program begins when flyinit stands and the network does, or never will. */
 static void let_go(struct run *run)
 {
-    if (run->stage == RUN_NETWORK && run->ready.fd < 0) {
+    if (run->stage == RUN_NETWORK && !run->slirp.starting) {
         run->stage = RUN_RUNNING;
         run->running(run);
         (void)close(run->let_go);
@@ -161,64 +163,15 @@ static void let_go(struct run *run)
     }
 }
 
-static void without_slirp(struct run *run, const char *why)
+static void on_slirp_changed(struct slirp *slirp)
 {
-    char text[160];
+    struct run *run = FLY_CONTAINER(slirp, struct run, slirp);
 
-    (void)snprintf(text, sizeof text, "there is no way out of this VM: %s", why);
-    output_say(run->output, text);
-    loop_close(run->loop, &run->ready);
-    let_go(run);
-}
-
-static void on_slirp_ended(struct child *child, int status)
-{
-    struct run *run = FLY_CONTAINER(child, struct run, slirp);
-
-    if (run->stage == RUN_DELETE) {
-        if (run->tool.pid == 0) {
-            finish(run);
-        }
-        return;
+    if (run->stage != RUN_DELETE) {
+        let_go(run);
+    } else if (run->tool.pid == 0 && slirp->process.pid == 0) {
+        finish(run);
     }
-    without_slirp(run, WIFEXITED(status) && WEXITSTATUS(status) == CHILD_NOT_RUN
-                           ? "slirp4netns is not installed: apt install slirp4netns"
-                           : "slirp4netns has ended");
-}
-
-static void on_slirp_ready(struct loop_watch *watch, uint32_t events)
-{
-    struct run *run = FLY_CONTAINER(watch, struct run, ready);
-
-    (void)events;
-    loop_close(run->loop, watch);
-    let_go(run);
-}
-
-static bool start_slirp(struct run *run)
-{
-    char userns[64];
-    char pid[32];
-    int ready[2] = {-1, -1};
-    int end[2] = {-1, -1};
-    const char *const argv[] = {
-        "slirp4netns",  "--configure", "--mtu=65520", "--disable-host-loopback",
-        "--ready-fd=3", "--exit-fd=4", userns,        pid,
-        "tap0",         NULL};
-
-    (void)snprintf(userns, sizeof userns, "--userns-path=/proc/%d/ns/user", run->first.pid);
-    (void)snprintf(pid, sizeof pid, "%d", run->first.pid);
-    if (pipe2(ready, O_CLOEXEC) != 0 || pipe2(end, O_CLOEXEC) != 0) {
-        return false;
-    }
-    const struct child_way way = {
-        .argv = argv, .fds = {0, 0, 0, ready[1], end[0]}, .many_files = true};
-    bool ok = loop_watch(run->loop, &run->ready, ready[0], EPOLLIN) &&
-              child_start(run->children, &run->slirp, &way);
-    (void)close(ready[1]);
-    (void)close(end[0]);
-    run->slirp_end = end[1];
-    return ok;
 }
 
 static void start(struct run *run)
@@ -227,11 +180,16 @@ static void start(struct run *run)
     const int fds[CHILD_FDS] = {0};
 
     if (!inside_enter(&run->inside, run->first.pid)) {
-        refuse(run, "the VM's network cannot be entered");
+        char words[RUN_WORDS_SIZE];
+        (void)snprintf(
+            words, sizeof words,
+            "cannot set up the VM's network, which needs policy routing in the kernel: %s",
+            strerror(errno));
+        refuse(run, words);
         return;
     }
-    if (run->vm->out && !start_slirp(run)) {
-        without_slirp(run, strerror(errno));
+    if (run->vm->out) {
+        slirp_start(&run->slirp, run->first.pid);
     }
     if (!tool(run, RUN_START, arguments, fds)) {
         refuse(run, strerror(errno));
@@ -298,9 +256,7 @@ static void on_first_ended(struct child *child, int status)
     if (!run->is_refused) {
         judge(run, status);
     }
-    if (run->slirp.pid != 0) {
-        (void)kill(run->slirp.pid, SIGKILL);
-    }
+    slirp_stop(&run->slirp);
     if (run->tool.pid == 0) {
         dispose(run, RUN_DELETE);
     } else { /* the runtime ends first; crun waits for ever if it came too late */
@@ -316,15 +272,10 @@ static void finish(struct run *run)
     sweep(run);
     output_close(run->output);
     inside_forget(&run->inside);
-    loop_close(run->loop, &run->ready);
     loop_close(run->loop, &run->told);
-    if (run->slirp_end >= 0) {
-        (void)close(run->slirp_end);
-    }
     if (run->let_go >= 0) {
         (void)close(run->let_go);
     }
-    run->slirp_end = -1;
     run->let_go = -1;
     run->stage = RUN_NONE;
     if (refused) {
@@ -396,7 +347,7 @@ static void on_tool_ended(struct child *child, int status)
         on_started(run, status);
         return;
     case RUN_DELETE:
-        if (run->slirp.pid == 0) { /* else it ends next */
+        if (run->slirp.process.pid == 0) { /* else it ends next */
             finish(run);
         }
         return;
@@ -421,10 +372,11 @@ bool run_init(struct run *run)
     run->tool = (struct child){.ended = on_tool_ended};
     run->late.due = on_late;
     run->first = (struct child){.ended = on_first_ended};
-    run->slirp = (struct child){.ended = on_slirp_ended};
-    run->ready = (struct loop_watch){.fd = -1, .ready = on_slirp_ready};
+    run->slirp = (struct slirp){.loop = run->loop,
+                                .children = run->children,
+                                .output = run->output,
+                                .changed = on_slirp_changed};
     run->told = (struct loop_watch){.fd = -1, .ready = on_told_closed};
-    run->slirp_end = -1;
     run->let_go = -1;
     return inside_init(&run->inside);
 }
@@ -444,6 +396,9 @@ void run_begin(struct run *run)
     run->is_refused = false;
     run->words[0] = '\0';
     run->end = (struct life_end){.known = false};
+    if (dev_null_repair()) {
+        output_say(run->output, "the host's /dev/null belonged to a VM; it belongs to root again");
+    }
     create(run);
 }
 

@@ -20,6 +20,7 @@
 #include "node/keeper/base/vm.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/net/inside.h"
+#include "node/keeper/net/slirp.h"
 #include "node/keeper/oci/cgroup.h"
 
 enum { RUN_WORDS_SIZE = 300 };
@@ -55,12 +56,10 @@ struct run {
     struct child tool;      /* the runtime, at one of its commands */
     struct loop_timer late; /* it has had its time for that */
     struct child first;     /* process 1 of the VM */
-    struct child slirp;     /* its way out */
+    struct slirp slirp;     /* its way out */
     struct inside inside;
-    struct loop_watch ready; /* slirp4netns says so there */
-    int slirp_end;           /* it ends when this is closed */
-    struct loop_watch told;  /* flyinit's words; it ends when this is hung up */
-    int let_go;              /* it holds the program until this is closed */
+    struct loop_watch told; /* flyinit's words; it ends when this is hung up */
+    int let_go;             /* it holds the program until this is closed */
     struct life_end end;
     bool is_refused;
     char words[RUN_WORDS_SIZE];
