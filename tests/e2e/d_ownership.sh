@@ -52,7 +52,7 @@ denied logs --delete "$vm"
 dash DELETE "/v1/vms/$vm"
 http_error 403 SCOPE_MISSING
 expect_json '.error.retryable == false'
-expect_exit 0 flyrpc cancel --key second
+expect_exit 0 flyrpc cancel second
 vm_is '.state == "VM_STATE_STARTED"' || fail "the program does not run"
 
 step "a standby leader refuses the user too, and obeys an admin"
