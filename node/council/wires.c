@@ -29,7 +29,8 @@ struct wires {
     struct fly_list ended;
     uint32_t count;
     bool stopped;
-    struct bell bells[WIRES_MAX];
+    struct bells bells;
+    struct bell bell_memory[WIRES_MAX];
 };
 
 struct wires *wires_create(const struct wires_config *config)
@@ -40,7 +41,8 @@ struct wires *wires_create(const struct wires_config *config)
     all->config = *config;
     fly_list_init(&all->live);
     fly_list_init(&all->ended);
-    bells_init(all->bells, WIRES_MAX, config->ring, config->user);
+    all->bells =
+        (struct bells){.wake = config->ring, .user = config->user, .unused = all->bell_memory};
     return all;
 }
 
@@ -61,7 +63,7 @@ static void finish(struct wire *w)
     end_close(&w->socket);
     links_stream_close(&w->there);
     w->call = NULL;
-    w->bell->taken = false;
+    bell_release(w->bell);
     w->all->count--;
     fly_list_drop(&w->link);
     fly_list_append(&w->all->ended, &w->link);
@@ -133,7 +135,7 @@ static struct wire *make(struct wires *all)
         return NULL;
     }
     w->all = all;
-    w->bell = bells_take(all->bells);
+    w->bell = bells_take(&all->bells, w);
     w->ends = (struct ends){.loop = all->config.loop, .gone = on_gone};
     w->socket = (struct end){.of = &w->ends, .ready = on_socket, .fd = -1};
     fly_list_append(&all->live, &w->link);
@@ -209,8 +211,10 @@ void wires_serve(struct wires *all, struct rpc_call *call)
     bell_ring(w->bell);
 }
 
-static void turn(struct wire *w)
+static void turn(void *wire)
 {
+    struct wire *w = wire;
+
     if (w->call != NULL && rpc_call_cancelled(w->call)) {
         cut(w, "the caller is gone");
     } else if (w->begun) {
@@ -232,13 +236,7 @@ static void free_ended(struct wires *all)
 
 void wires_turn(struct wires *all)
 {
-    for (struct fly_list *at = all->live.next, *next; at != &all->live; at = next) {
-        struct wire *w = FLY_CONTAINER(at, struct wire, link);
-        next = at->next;
-        if (bell_heard(w->bell)) {
-            turn(w);
-        }
-    }
+    bells_answer(&all->bells, turn);
     free_ended(all);
 }
 

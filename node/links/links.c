@@ -157,6 +157,7 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
                                               .hello_check = link_hello_check,
                                               .closed = closed,
                                               .calls_max = LINK_CALLS_MAX,
+                                              .bulk_calls_max = LINK_BULK_CALLS_MAX,
                                               .stream_window = LINK_STREAM_WINDOW,
                                               .conn_window = 16 * LINK_STREAM_WINDOW,
                                               .connect_timeout_ms = LINK_CONNECT_MS,

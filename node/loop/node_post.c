@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fly/v1/slice.rpc.h"
 #include "node/front/monitor/monitor.h"
 #include "node/links/answer.h"
 #include "node/links/peer.h"
@@ -105,6 +106,11 @@ static enum fly_status on_allow(void *user, const struct rpc_call *call, struct 
     return status;
 }
 
+static bool is_bulk(const void *peer, const struct rpc_method *method)
+{
+    return method == &rpc_slice_dial && ((const struct peer *)peer)->kind == PEER_NODE;
+}
+
 /* All methods of ours but those of services that the RPC layer answers. */
 static size_t own_methods(const struct node *n, const struct rpc_method **out)
 {
@@ -173,6 +179,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
         .workers = 1, /* descriptions and metrics may take a while to write down */
         .queue_max = BUILTIN_QUEUE_MAX,
         .tenant_calls_max = TENANT_CALLS_MAX,
+        .is_bulk = is_bulk,
+        .bulk_calls_max = LINK_BULK_CALLS_MAX,
         .user = n,
         .on_allow = on_allow,
         .on_hello = on_hello,

@@ -1,33 +1,52 @@
 #include "node/tunnel/bells.h"
 
-void bells_init(struct bell *bells, size_t count, void (*wake)(void *user), void *user)
+struct bell *bells_take(struct bells *bells, void *owner)
 {
-    for (size_t i = 0; i < count; i++) {
-        bells[i].wake = wake;
-        bells[i].user = user;
-        bells[i].taken = false;
-        atomic_init(&bells[i].rung, false);
+    struct bell *bell = bells->free;
+
+    if (bell != NULL) {
+        bells->free = bell->next_free;
+    } else {
+        bell = bells->unused++;
+        bell->all = bells;
     }
+    bell->owner = owner;
+    return bell;
 }
 
-struct bell *bells_take(struct bell *bells)
+void bell_release(struct bell *bell)
 {
-    while (bells->taken) {
-        bells++;
-    }
-    bells->taken = true;
-    return bells;
+    bell->owner = NULL;
+    bell->next_free = bell->all->free;
+    bell->all->free = bell;
 }
 
 void bell_ring(void *bell)
 {
     struct bell *b = bell;
 
-    atomic_store(&b->rung, true);
-    b->wake(b->user);
+    if (!atomic_exchange(&b->rung, true)) {
+        struct bell *first = atomic_load(&b->all->rung);
+        do {
+            b->next_rung = first;
+        } while (!atomic_compare_exchange_weak(&b->all->rung, &first, b));
+    }
+    b->all->wake(b->all->user);
 }
 
-bool bell_heard(struct bell *bell)
+void bells_answer(struct bells *bells, void (*answer)(void *owner))
 {
-    return atomic_exchange(&bell->rung, false);
+    struct bell *oldest = NULL;
+
+    for (struct bell *b = atomic_exchange(&bells->rung, NULL), *next; b != NULL; b = next) {
+        next = b->next_rung;
+        b->next_rung = oldest;
+        oldest = b;
+    }
+    for (struct bell *b = oldest, *next; b != NULL; b = next) {
+        next = b->next_rung; /* another thread may change it once `rung` is false */
+        if (atomic_exchange(&b->rung, false) && b->owner != NULL) {
+            answer(b->owner);
+        }
+    }
 }

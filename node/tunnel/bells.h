@@ -12,18 +12,27 @@
 #include <stddef.h>
 
 struct bell {
-    void (*wake)(void *user); /* whoever looks at the bells */
-    void *user;
+    struct bells *all;
+    void *owner; /* NULL: free */
+    struct bell *next_free;
+    struct bell *next_rung;
     atomic_bool rung;
-    bool taken;
 };
 
-void bells_init(struct bell *bells, size_t count, void (*wake)(void *user), void *user);
-/* One of them is free. `taken` is false again when its user has ended. */
-struct bell *bells_take(struct bell *bells);
+/* The caller sets the first three members, and zeroes the others. */
+struct bells {
+    void (*wake)(void *user); /* has bells_answer() called soon */
+    void *user;
+    struct bell *unused; /* a zeroed array with room for all bells that are taken at one time */
+    struct bell *free;
+    struct bell *_Atomic rung;
+};
+
+struct bell *bells_take(struct bells *bells, void *owner);
+void bell_release(struct bell *bell);
 /* Any thread. */
 void bell_ring(void *bell);
-/* Whether it was rung since the last time. */
-bool bell_heard(struct bell *bell);
+/* Calls `answer` for each bell that was rung since the last call, oldest first. */
+void bells_answer(struct bells *bells, void (*answer)(void *owner));
 
 #endif

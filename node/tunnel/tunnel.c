@@ -20,6 +20,7 @@
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
 #include "proto/base/list.h"
+#include "proto/model/software.h"
 #include "proto/model/vmid.h"
 
 enum { TEXT_MAX = 1024 }; /* of what a keeper says */
@@ -51,7 +52,8 @@ struct tunnels {
     uint32_t count; /* of those that live */
     bool stopped;
     uint64_t next_id;
-    struct bell bells[TUNNELS_MAX];
+    struct bells bells;
+    struct bell bell_memory[TUNNELS_MAX];
 };
 
 struct tunnels *tunnels_create(const struct tunnels_config *config)
@@ -62,7 +64,8 @@ struct tunnels *tunnels_create(const struct tunnels_config *config)
     all->config = *config;
     fly_list_init(&all->live);
     fly_list_init(&all->ended);
-    bells_init(all->bells, TUNNELS_MAX, config->ring, config->user);
+    all->bells =
+        (struct bells){.wake = config->ring, .user = config->user, .unused = all->bell_memory};
     return all;
 }
 
@@ -87,7 +90,7 @@ static void finish(struct tunnel *t)
     }
     links_stream_close(&t->there);
     t->call = NULL;
-    t->bell->taken = false;
+    bell_release(t->bell);
     t->all->count--;
     fly_list_drop(&t->link);
     fly_list_append(&t->all->ended, &t->link);
@@ -171,8 +174,9 @@ static void on_socket(struct end *end)
 
 static void begin(struct tunnel *t, int fd)
 {
-    t->pump = calloc(1, sizeof *t->pump);
+    t->pump = malloc(sizeof *t->pump);
     FLY_CHECK(t->pump != NULL);
+    memset(t->pump, 0, offsetof(struct pump, chunk)); /* untouched buffers take no memory */
     end_open(&t->end[SOCKET], fd);
     t->pump->socket = &t->end[SOCKET];
     t->pump->call = t->call;
@@ -236,7 +240,7 @@ void tunnels_opened(struct tunnels *all, uint64_t ticket, int fd, const struct f
 {
     char line[80];
 
-    for (struct fly_list *at = all->live.next; at != &all->live; at = at->next) {
+    for (struct fly_list *at = all->live.prev; at != &all->live; at = at->prev) {
         struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
         if (t->id != ticket) {
             continue;
@@ -274,7 +278,8 @@ static void reach(struct tunnel *t, uint64_t vm, const char *subject)
 static void reach_away(struct tunnel *t, const struct tunnel_target *target)
 {
     const struct tunnels_config *config = &t->all->config;
-    const struct rpc_call_options options = {.timeout_ms = 0};
+    const struct rpc_call_options options = {.bulk = target->owner->meta.software >=
+                                                     SOFTWARE_BULK_CALLS};
     Fly__V1__SliceDial first = FLY__V1__SLICE_DIAL__INIT;
 
     (void)fly_copy_string(t->node, sizeof t->node, target->owner->credential.name);
@@ -384,7 +389,7 @@ static struct tunnel *make(struct tunnels *all)
         return NULL;
     }
     t->all = all;
-    t->bell = bells_take(all->bells);
+    t->bell = bells_take(&all->bells, t);
     t->id = TUNNEL_TICKET | ++all->next_id;
     t->ends = (struct ends){.loop = all->config.loop, .gone = on_gone};
     for (enum which which = ASKER; which < ENDS; which++) {
@@ -450,8 +455,10 @@ void tunnels_serve(struct tunnels *all, struct rpc_call *call)
 
 /* --- all of them --- */
 
-static void turn(struct tunnel *t)
+static void turn(void *tunnel)
 {
+    struct tunnel *t = tunnel;
+
     if (t->pump != NULL) {
         move(t);
     } else if (t->call != NULL && rpc_call_cancelled(t->call)) {
@@ -476,13 +483,7 @@ static void free_ended(struct tunnels *all)
 
 void tunnels_turn(struct tunnels *all)
 {
-    for (struct fly_list *at = all->live.next, *next; at != &all->live; at = next) {
-        struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
-        next = at->next;
-        if (bell_heard(t->bell)) {
-            turn(t);
-        }
-    }
+    bells_answer(&all->bells, turn);
     free_ended(all);
 }
 

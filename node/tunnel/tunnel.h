@@ -18,7 +18,7 @@
 #include "node/names/registry.h"
 #include "proto/rpc/server.h"
 
-enum { TUNNELS_MAX = 512 }; /* at a time, to and from other hosts or on their way */
+enum { TUNNELS_MAX = LINK_BULK_CALLS_MAX }; /* to and from other hosts, or on their way */
 
 /* In every ticket of theirs, and in none of execs. */
 #define TUNNEL_TICKET (UINT64_C(1) << 62)

@@ -23,7 +23,8 @@ static bool on_preface(struct rpc_link *link)
 
     uint32_t calls_max =
         link->theirs.calls_max < channel->calls_max ? link->theirs.calls_max : channel->calls_max;
-    struct call_slot *slots = calloc(calls_max, sizeof *slots);
+    struct call_slot *slots =
+        calloc((size_t)calls_max + channel->config.bulk_calls_max, sizeof *slots);
     if (calls_max == 0 || slots == NULL) {
         free(slots);
         return false;

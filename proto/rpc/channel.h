@@ -92,11 +92,12 @@ struct rpc_channel_config {
      * known before keepalive_ms tells, a process that stands still is not meant. 0: not looked at
      */
     int64_t unacknowledged_ms;
-    uint32_t calls_max;     /* in flight; 0: 1,024; the server's own limit counts too */
-    uint32_t frame_max;     /* largest frame taken; 0: 1 MiB */
-    uint32_t out_max;       /* bytes waiting to be sent; 0: 4 MiB; past it calls are refused */
-    uint32_t stream_window; /* bytes a stream may send ahead of its reader; 0: 64 KiB */
-    uint32_t conn_window;   /* the same, of all streams together; 0: 1 MiB */
+    uint32_t calls_max;      /* in flight; 0: 1,024; the server's own limit counts too */
+    uint32_t frame_max;      /* largest frame taken; 0: 1 MiB */
+    uint32_t out_max;        /* bytes waiting to be sent; 0: 4 MiB; past it calls are refused */
+    uint32_t stream_window;  /* bytes a stream may send ahead of its reader; 0: 64 KiB */
+    uint32_t conn_window;    /* the same, of all streams together; 0: 1 MiB */
+    uint32_t bulk_calls_max; /* in flight besides calls_max; at most the server's bulk_calls_max */
 };
 
 struct rpc_call_options {
@@ -108,6 +109,8 @@ struct rpc_call_options {
     const struct rpc_call *parent;
     /* rpc_client only: wait for a connection (until the deadline), rather than fail at once */
     bool wait_for_ready;
+    /* Counts against bulk_calls_max. Only for calls that the server's is_bulk accepts. */
+    bool bulk;
 };
 
 /* Runs once (see the top for where): it must not wait. The reply is lent: move it

@@ -99,7 +99,8 @@ static enum fly_status check_open(const struct rpc_channel *channel, struct fly_
 /* Under the lock: a slot and the frame, or the reason why not. */
 static enum fly_status put_request(struct rpc_channel *channel, struct frame_header header,
                                    struct fly_bytes meta, const ProtobufCMessage *request,
-                                   size_t size, struct call_slot **out, struct fly_error *error)
+                                   size_t size, bool bulk, struct call_slot **out,
+                                   struct fly_error *error)
 {
     struct rpc_link *link = &channel->link;
     enum fly_status status = check_open(channel, error);
@@ -107,10 +108,10 @@ static enum fly_status put_request(struct rpc_channel *channel, struct frame_hea
     if (status != FLY_OK) {
         return status;
     }
-    struct call_slot *slot = channel_slot_next(channel);
+    struct call_slot *slot = channel_slot_next(channel, bulk);
     if (slot == NULL) {
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%u calls are in flight already",
-                             channel->calls_max);
+                             bulk ? channel->config.bulk_calls_max : channel->calls_max);
     }
     uint64_t position = transport_position(link->transport);
     header.call_id = channel_slot_id(channel, slot);
@@ -212,7 +213,7 @@ enum fly_status channel_start(struct rpc_channel *channel, const struct ending_t
     size_t size = request != NULL ? protobuf_c_message_get_packed_size(request) : 0;
     rpc_link_lock(&channel->link);
     status = put_request(channel, head.header, (struct fly_bytes){meta, meta_size}, request, size,
-                         &slot, error);
+                         options != NULL && options->bulk, &slot, error);
     if (status == FLY_OK) {
         slot->target = *target;
         slot->deadline_ms = head.deadline_ms;

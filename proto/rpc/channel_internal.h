@@ -61,7 +61,8 @@ struct call_slot {
     int64_t deadline_ms;   /* 0: none */
     uint64_t position;     /* of its REQ among all bytes of the connection */
     uint32_t request_size; /* of that frame */
-    bool begun;            /* HEAD or MSG came: no HEAD may follow */
+    bool bulk;
+    bool begun; /* HEAD or MSG came: no HEAD may follow */
 };
 
 enum channel_phase {
@@ -83,6 +84,7 @@ struct rpc_channel {
     uint32_t slots_used;        /* those behind have never been: nobody looks at them */
     uint32_t free_first;
     uint32_t taken;      /* slots */
+    uint32_t bulk_taken; /* of these */
     uint32_t streams;    /* open ones */
     uint32_t blocked;    /* threads that wait for a call */
     uint32_t crowd_rest; /* so many calls more do not wait for each other */
@@ -163,7 +165,7 @@ enum fly_status channel_start(struct rpc_channel *channel, const struct ending_t
 /* channel_slot.c */
 uint32_t channel_slot_id(const struct rpc_channel *channel, const struct call_slot *slot);
 /* Under the lock: one to be used, or NULL: calls_max. It is taken by channel_slot_take. */
-struct call_slot *channel_slot_next(struct rpc_channel *channel);
+struct call_slot *channel_slot_next(struct rpc_channel *channel, bool bulk);
 void channel_slot_take(struct rpc_channel *channel, struct call_slot *slot);
 /* Frames; false: a violation. */
 bool channel_on_head(struct rpc_channel *channel, const struct frame *frame);

@@ -24,15 +24,17 @@ uint32_t channel_slot_id(const struct rpc_channel *channel, const struct call_sl
     return frame_call_id(slot_number(channel, slot), slot->generation);
 }
 
-struct call_slot *channel_slot_next(struct rpc_channel *channel)
+struct call_slot *channel_slot_next(struct rpc_channel *channel, bool bulk)
 {
     uint32_t generation_max = (1U << FRAME_GENERATION_BITS) - 1;
     uint32_t number = channel->free_first != SLOT_NONE ? channel->free_first : channel->slots_used;
 
-    if (number >= channel->calls_max) {
+    if (bulk ? channel->bulk_taken >= channel->config.bulk_calls_max
+             : channel->taken - channel->bulk_taken >= channel->calls_max) {
         return NULL;
     }
     struct call_slot *slot = &channel->slots[number];
+    slot->bulk = bulk;
     /* a number that is not used after all is no loss */
     slot->generation = slot->generation == generation_max ? 1 : slot->generation + 1;
     return slot;
@@ -46,6 +48,7 @@ void channel_slot_take(struct rpc_channel *channel, struct call_slot *slot)
         channel->slots_used++;
     }
     channel->taken++;
+    channel->bulk_taken += slot->bulk;
     slot->state = SLOT_PENDING;
     slot->begun = false;
 }
@@ -53,6 +56,7 @@ void channel_slot_take(struct rpc_channel *channel, struct call_slot *slot)
 static void slot_free(struct rpc_channel *channel, struct call_slot *slot)
 {
     channel->taken--;
+    channel->bulk_taken -= slot->bulk;
     slot->state = SLOT_FREE;
     slot->next_free = channel->free_first;
     channel->free_first = slot_number(channel, slot);

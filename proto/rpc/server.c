@@ -44,8 +44,8 @@ static enum fly_status check_config(const struct rpc_server_config *config, stru
                              RPC_SERVER_URLS_MAX);
     }
     if (config->frame_max < FRAME_SIZE_MIN || config->frame_max > FRAME_SIZE_MAX ||
-        config->calls_max > 1U << FRAME_SLOT_BITS || config->stream_window > INT32_MAX ||
-        config->conn_window > INT32_MAX) {
+        (uint64_t)config->calls_max + config->bulk_calls_max > 1U << FRAME_SLOT_BITS ||
+        config->stream_window > INT32_MAX || config->conn_window > INT32_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "RPC limits out of range");
     }
     return FLY_OK;

@@ -102,6 +102,12 @@ struct rpc_server_config {
     int64_t frame_timeout_ms;     /* [10,000] for the rest of a frame that has begun */
     int64_t handshake_timeout_ms; /* [2,000] from accept until HELLO was answered */
     int64_t keepalive_ms;         /* [30,000] PING after so much silence, closed after twice that */
+
+    /* Bulk calls, such as long-lived streams of trusted peers, count against neither calls_max nor
+     * tenant_calls_max, so they cannot crowd out other calls. Runs under the connection's lock, and
+     * `peer` is not NULL. May be NULL. */
+    bool (*is_bulk)(const void *peer, const struct rpc_method *method);
+    uint32_t bulk_calls_max; /* [0] in flight on one connection */
 };
 
 /* Since the start; `connections` and `calls_active` are now. */

@@ -103,6 +103,7 @@ void server_call_leave(struct rpc_call *call, bool finished)
     struct server_stats *stats = &conn->server->stats;
 
     conn->active--;
+    conn->bulk_active -= call->bulk;
     server_limits_leave(call->entry, call->tenanted ? conn->tenant : NULL);
     if (!call->begun) {
         return;

@@ -118,6 +118,7 @@ struct server_conn {
     void *peer;
     struct server_tenant *tenant; /* counted there; NULL: none */
     uint32_t active;              /* calls queued, pooled or at the application */
+    uint32_t bulk_active;         /* of these */
     uint32_t alive;               /* calls whose memory is there; one more until `closed` is over */
     uint64_t admitted;            /* where the last REQ that became a call ended */
     struct call_counts counts;
@@ -162,8 +163,9 @@ struct rpc_call {
     enum call_stage stage;
     void (*changed)(void *user, struct rpc_call *call); /* instead of the config's callbacks */
     void *changed_user;
-    bool attached;    /* in its slot */
-    bool begun;       /* counted as such */
+    bool attached; /* in its slot */
+    bool begun;    /* counted as such */
+    bool bulk;
     bool tenanted;    /* counted at its tenant */
     bool cancel_owed; /* on_cancel waits for the handler to return */
     bool head_late;   /* HEAD or a message was sent */
@@ -251,6 +253,8 @@ void server_tenant_end(struct server_tenant *tenant);
 enum fly_status server_limits_request(struct rpc_server *server, const struct method_entry *entry,
                                       const struct frame *frame,
                                       const struct frame_request *request, struct fly_error *error);
+/* Under the lock. */
+bool server_limits_is_bulk(const struct server_conn *conn, const struct method_entry *entry);
 /* Under the lock; not OK: nothing is counted. */
 enum fly_status server_limits_enter(struct server_conn *conn, struct method_entry *entry,
                                     uint32_t slot, struct fly_error *error);

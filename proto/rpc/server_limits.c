@@ -61,7 +61,7 @@ static enum fly_status exhausted(struct server_conn *conn, struct fly_error *err
 /* Room for this slot in the table, which grows as it is needed. */
 static bool slots_reach(struct server_conn *conn, uint32_t slot)
 {
-    uint32_t max = conn->server->config.calls_max;
+    uint32_t max = conn->server->config.calls_max + conn->server->config.bulk_calls_max;
     uint32_t count = conn->slot_count > 0 ? conn->slot_count : 8;
 
     if (slot < conn->slot_count) {
@@ -81,18 +81,30 @@ static bool slots_reach(struct server_conn *conn, uint32_t slot)
     return true;
 }
 
+bool server_limits_is_bulk(const struct server_conn *conn, const struct method_entry *entry)
+{
+    const struct rpc_server_config *config = &conn->server->config;
+
+    return config->is_bulk != NULL && conn->state == CONN_OPEN && conn->peer != NULL &&
+           config->is_bulk(conn->peer, entry->method);
+}
+
 enum fly_status server_limits_enter(struct server_conn *conn, struct method_entry *entry,
                                     uint32_t slot, struct fly_error *error)
 {
     struct rpc_server *server = conn->server;
     const struct rpc_server_config *config = &server->config;
     bool open = (entry->method->flags & RPC_OPEN) != 0;
+    const bool bulk = server_limits_is_bulk(conn, entry);
+    struct server_tenant *tenant = bulk ? NULL : conn->tenant;
 
     if (conn->state == CONN_OPEN && conn->peer == NULL && config->on_hello != NULL && !open) {
         stat_add(&server->stats.unauthenticated);
         return fly_error_set(error, FLY_UNAUTHENTICATED, "this method needs a token");
     }
-    if (slot >= config->calls_max || conn->active >= config->calls_max) {
+    if (slot >= config->calls_max + config->bulk_calls_max ||
+        (bulk ? conn->bulk_active >= config->bulk_calls_max
+              : conn->active - conn->bulk_active >= config->calls_max)) {
         return exhausted(conn, error, "too many calls in flight on this connection");
     }
     if (atomic_load_explicit(&server->budget.used, memory_order_relaxed) >= server->budget.max) {
@@ -101,12 +113,12 @@ enum fly_status server_limits_enter(struct server_conn *conn, struct method_entr
     if (!slots_reach(conn, slot)) {
         return exhausted(conn, error, "out of memory");
     }
-    if (conn->tenant != NULL && !server_tenant_begin(server, conn->tenant)) {
+    if (tenant != NULL && !server_tenant_begin(server, tenant)) {
         return exhausted(conn, error, "too many calls in flight of this tenant");
     }
     if (!method_begin(entry)) {
-        if (conn->tenant != NULL) {
-            server_tenant_end(conn->tenant);
+        if (tenant != NULL) {
+            server_tenant_end(tenant);
         }
         return exhausted(conn, error, "too many calls of this method in flight");
     }

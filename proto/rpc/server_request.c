@@ -163,7 +163,7 @@ static bool call_leave_queue(struct rpc_call *call)
         conn->counts.begun++;
     }
     call->begun = true;
-    if (conn->tenant == NULL || call->tenanted) {
+    if (conn->tenant == NULL || call->tenanted || call->bulk) {
         return true;
     }
     call->tenanted = server_tenant_begin(conn->server, conn->tenant);
@@ -259,7 +259,8 @@ static struct rpc_call *call_enter(struct server_conn *conn, struct method_entry
     if (request->timeout_ms > 0) {
         call->deadline_ms = conn->link.heard_us / 1000 + (int64_t)request->timeout_ms;
     }
-    call->tenanted = conn->tenant != NULL;
+    call->bulk = server_limits_is_bulk(conn, entry);
+    call->tenanted = conn->tenant != NULL && !call->bulk;
     call->begun = !waits;
     conn->counts.begun += call->begun ? 1 : 0;
     call->stage = waits ? CALL_QUEUED : CALL_DISPATCHED;
@@ -267,6 +268,7 @@ static struct rpc_call *call_enter(struct server_conn *conn, struct method_entry
     conn->slots[frame_call_slot(call->id)] = call;
     call->attached = true;
     conn->active++;
+    conn->bulk_active += call->bulk;
     conn->admitted = rpc_link_taken(&conn->link);
     return call;
 }
@@ -296,7 +298,7 @@ static enum verdict admit(struct server_conn *conn, struct method_entry *entry,
     } else {
         *call = call_enter(conn, entry, frame, request);
         if (*call == NULL) {
-            server_limits_leave(entry, conn->tenant);
+            server_limits_leave(entry, server_limits_is_bulk(conn, entry) ? NULL : conn->tenant);
             verdict = TURNED_AWAY;
             (void)fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
         }
