@@ -25,6 +25,7 @@ enum {
     READY_MS = 20000, /* it listens by then, or is started anew */
     SILENT_MAX = 5,   /* commands in a row that it did not do: likewise */
     GOOD_MS = 60000,  /* pauses begin anew */
+    COUNT_EVERY_MS = 10000,
 };
 
 struct haproxy {
@@ -53,7 +54,8 @@ struct haproxy {
     int64_t since_ms;                 /* it was started */
     int64_t start_ms;                 /* not before */
     int64_t pause_ms;
-    bool full; /* that was told */
+    bool full;        /* that was told */
+    int64_t count_ms; /* when connections are counted next */
 };
 
 /* --- the thread --- */
@@ -235,6 +237,18 @@ static void publish(struct haproxy *h)
     (void)pthread_mutex_unlock(&h->mutex);
 }
 
+static void warn_at_connection_limit(struct haproxy *h, int64_t now_ms)
+{
+    if (now_ms < h->count_ms) {
+        return;
+    }
+    h->count_ms = now_ms + COUNT_EVERY_MS;
+    if (haproxy_connections(h->dir) >= haproxy_connections_max()) {
+        fly_log_warn("names.connection_limit", F_U64("limit", haproxy_connections_max()),
+                     F_STR("effect", "the proxy refuses further connections"));
+    }
+}
+
 /* What is due now, and when to go on; -1: after news. */
 static int64_t step(struct haproxy *h)
 {
@@ -255,7 +269,8 @@ static int64_t step(struct haproxy *h)
     haproxy_trim_log(h->dir);
     int64_t due_ms = tell(h);
     publish(h);
-    return due_ms;
+    warn_at_connection_limit(h, now_ms);
+    return due_ms >= 0 && due_ms < h->count_ms ? due_ms : h->count_ms;
 }
 
 static void *run(void *user)

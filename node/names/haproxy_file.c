@@ -9,17 +9,18 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/names/haproxy_parts.h"
 #include "proto/base/small_file.h"
 
-enum { PEM_MAX = 32 * 1024, THREADS_MAX = 8 };
+enum { PEM_MAX = 32 * 1024, THREADS_MAX = 8, FILES_MAX = 65536 };
 
 /* Behind "global" and the runtime socket. Left to themselves HAProxy and OpenSSL agree on P-384,
  * which costs ten times as much. */
 static const char general[] =
-    "  fd-hard-limit 20000\n"
+    "  fd-hard-limit %d\n"
     "  noreuseport\n" /* or two of them would share an address */
     "  hard-stop-after 1h\n"
     "  tune.bufsize 32768\n" /* a head must fit: cookies and tokens get large */
@@ -36,27 +37,48 @@ static const char general[] =
     "  timeout tunnel 1h\n"
     "  timeout client-fin 10s\n"
     "  timeout server-fin 10s\n"
+    "  option abortonclose\n" /* a request ends when its visitor closes the connection */
+    "  option clitcpka\n"     /* or disappears */
+    "  clitcpka-idle 60s\n"
+    "  clitcpka-intvl 15s\n"
+    "  clitcpka-cnt 8\n"
     "  retries 3\n"
     "  option redispatch 1\n"
     "backend files from all\n" /* "add server" takes only files that are loaded */
     "  server none 127.0.0.1:1 disabled ssl crt node.pem ca-file ca.pem\n";
 
-/* Behind "frontend hosts" and its addresses. The port of the VM stands in the name of the copy,
- * which the edge's HAProxy sends along; a connection belongs to one copy, so the first request
- * tells it, and what follows is passed on unread. If the VM does not answer, neither does this one:
- * the edge alone knows which requests may be asked again, and asks another copy. */
+/* Follows "frontend hosts" and its addresses. The edge sends its name for the server, which
+ * contains the VM's port. If that port refuses the connection, the edge may safely try another
+ * replica. It learns this from `undelivered`; an edge before 0.13.0 expects an empty response
+ * instead. */
 static const char hosts[] =
-    "  mode tcp\n"
-    "  tcp-request inspect-delay 10s\n"
-    "  tcp-request content set-var(sess.port) req.hdr(x-flylight-copy),field(2,-),add(0) if "
-    "{ req.hdr(x-flylight-copy) -m found }\n"
-    "  tcp-request content reject unless { var(sess.port) -m int %u:%u }\n"
-    "  tcp-request content set-dst str(%s)\n"
-    "  tcp-request content set-dst-port var(sess.port)\n"
-    "  use_backend here\n"
-    "backend here from all\n"
-    "  mode tcp\n"
+    "  timeout client 1h\n" /* the edge's timeouts decide */
+    "  timeout http-keep-alive 1h\n"
+    "  option idle-close-on-response\n"
+    "  http-request set-var(txn.port) req.hdr(x-flylight-copy),field(2,-),add(0)\n"
+    "  http-request reject unless { var(txn.port) -m int %u:%u }\n"
+    "  http-request set-dst str(%s)\n"
+    "  http-request set-dst-port var(txn.port)\n"
+    "  use_backend here if { req.hdr(x-flylight-copy) -m end -- -r }\n"
+    "  default_backend here_for_old_edges\n"
+    "defaults vms from all\n"
+    "  timeout server 1h\n"
+    "  retries 0\n"
+    "  http-reuse never\n" /* a connection to a VM closes with the edge's connection */
+    "  http-error status 502 content-type text/html file 503.html\n"
+    "  http-error status 504 content-type text/html file 503.html\n"
+    "backend here from vms\n"
+    "  errorfile 503 undelivered.http\n"
+    "  server vm 0.0.0.0:0\n"
+    "backend here_for_old_edges from vms\n"
+    "  errorfile 503 /dev/null\n"
     "  server vm 0.0.0.0:0\n";
+
+/* Of the statuses on which HAProxy can retry, 425 says that the request was not processed. */
+static const char undelivered[] = "HTTP/1.1 425 Too Early\r\n"
+                                  "x-flylight-undelivered: 1\r\n"
+                                  "content-length: 0\r\n"
+                                  "connection: close\r\n\r\n";
 
 /* Behind "frontend names" and its addresses. Each rule here costs every request something: what is
  * for a name that nobody has stands in a backend of its own. */
@@ -64,7 +86,8 @@ static const char names_rules[] =
     "  compression algo gzip\n"
     "  compression type text/html text/css text/plain text/javascript application/javascript "
     "application/json image/svg+xml\n"
-    "  http-request disable-l7-retry unless METH_GET\n"
+    "  http-response return status 503 content-type text/html file 503.html if "
+    "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n"
     "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
@@ -81,8 +104,8 @@ static const char names_rules[] =
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
     "  http-request return status 404 content-type text/html lf-file 404.html\n"
     "defaults copies from all\n"
-    "  timeout server 1h\n" /* exports take their time, and streams of events rest */
-    "  retry-on conn-failure empty-response\n"
+    "  timeout server 1h\n"         /* exports take their time, and streams of events rest */
+    "  retry-on conn-failure 425\n" /* not on an empty response: the request may have crashed it */
     "  http-send-name-header x-flylight-copy\n"
     "  http-error status 502 content-type text/html file 503.html\n"
     "  http-error status 503 content-type text/html file 503.html\n"
@@ -172,7 +195,8 @@ static void write_backends(FILE *file, const struct plan *plan)
             const struct plan_entry *e = &entries[k];
             if (e->backend == i && e->told == PLAN_SERVES) {
                 haproxy_server(&e->copy, server);
-                (void)fprintf(file, "  server c%u-%u %s\n", e->server, e->copy.port, server);
+                (void)fprintf(file, "  server " HAPROXY_SERVER_NAME " %s\n", e->server,
+                              e->copy.port, server);
             }
         }
     }
@@ -194,6 +218,25 @@ static unsigned thread_count(void)
     return count < 1 ? 1 : count > THREADS_MAX ? THREADS_MAX : (unsigned)count;
 }
 
+/* A little below the maxconn that HAProxy derives from its limit of open files. At maxconn it would
+ * leave visitors waiting without an answer. */
+uint32_t haproxy_connections_max(void)
+{
+    struct rlimit limit;
+    const uint32_t files = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max < FILES_MAX
+                               ? (uint32_t)limit.rlim_max
+                               : FILES_MAX;
+
+    return files / 2 - (files < 4096 ? files / 16 : 256);
+}
+
+static void begin_frontend(FILE *file, const char *name)
+{
+    (void)fprintf(file,
+                  "frontend %s from all\n  tcp-request connection reject if { fe_conn gt %u }\n",
+                  name, haproxy_connections_max());
+}
+
 static bool write_configuration(const struct haproxy_config *c, int dir, const struct plan *plan,
                                 const char *socket)
 {
@@ -204,15 +247,15 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
     }
     (void)fprintf(file, "global\n  stats socket unix@%s mode 600 level admin expose-fd listeners\n",
                   socket);
-    (void)fprintf(file, general, thread_count());
+    (void)fprintf(file, general, FILES_MAX, thread_count());
     if (c->names.hosts) {
-        (void)fputs("frontend hosts from all\n", file);
+        begin_frontend(file, "hosts");
         write_bind(file, &c->names.hosts_address,
                    " ssl crt node.pem ca-file ca.pem verify required alpn http/1.1");
         (void)fprintf(file, hosts, c->vm_port_min, c->vm_port_max, c->vm_host);
     }
     if (c->names.on) {
-        (void)fputs("frontend names from all\n", file);
+        begin_frontend(file, "names");
         write_bind(file, &c->names.address, "");
         if (c->names.tls) {
             write_bind(file, &c->names.tls_address, " ssl crt names.pem alpn h2,http/1.1");
@@ -253,8 +296,8 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
 
     if (status == FLY_OK &&
         !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
-          write_domains(&config->names, dir) && write_map(dir, plan) &&
-          write_configuration(config, dir, plan, socket))) {
+          write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
+          write_map(dir, plan) && write_configuration(config, dir, plan, socket))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;

@@ -14,6 +14,9 @@
 /* Under this name every HAProxy of a cluster tells the cluster's id. */
 #define HAPROXY_OWN_NAME "flylight.localhost"
 
+/* A server's name, from its number and the VM's port. Edges before 0.13.0 have no third field. */
+#define HAPROXY_SERVER_NAME "c%u-%u-r"
+
 /* False: somebody listens there. */
 bool haproxy_can_bind(const struct config_address *at);
 /* It is the HAProxy of another node of this cluster. */
@@ -35,6 +38,10 @@ void haproxy_server(const struct plan_copy *copy, char out[static HAPROXY_SERVER
 
 /* The HAProxy that listens on the runtime socket; 0: none. */
 pid_t haproxy_find(int dir);
+/* A frontend refuses connections beyond this number. */
+uint32_t haproxy_connections_max(void);
+/* How many connections are open now; 0: no answer. */
+uint32_t haproxy_connections(int dir);
 /* False: it has not done it. */
 bool haproxy_tell(int dir, const struct plan_step *step);
 

@@ -3,6 +3,7 @@
  * Each has a connection of its own, which HAProxy closes behind its answer.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -81,14 +82,24 @@ bool haproxy_is_ready(int dir, const char *socket)
            renameat(dir, socket, dir, runtime) == 0;
 }
 
+uint32_t haproxy_connections(int dir)
+{
+    static const char key[] = "\nCurrConns: ";
+    char answer[ANSWER_SIZE];
+    const char *line = ask(dir, runtime, "show info\n", answer) ? strstr(answer, key) : NULL;
+
+    return line != NULL ? (uint32_t)strtoul(line + strlen(key), NULL, 10) : 0;
+}
+
 /* Connections are used again, and HAProxy looks whether the host is there: the host itself looks
- * after the program's health. "check port": without TLS. */
+ * after the program's health. "check port": without TLS. Idle connections close soon: a stopping VM
+ * waits for them. */
 void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SIZE])
 {
     uint16_t port = c->tls_port != 0 ? c->tls_port : c->port;
 
     (void)snprintf(out, HAPROXY_SERVER_SIZE,
-                   "%s:%u %s pool-max-conn 100 pool-purge-delay 5s check port %u inter 2s fall 2 "
+                   "%s:%u %s pool-max-conn 100 pool-purge-delay 1s check port %u inter 2s fall 2 "
                    "rise 1",
                    c->host, port,
                    c->tls_port != 0 ? "ssl crt node.pem ca-file ca.pem verify required verifyhost "
@@ -105,7 +116,8 @@ bool haproxy_tell(int dir, const struct plan_step *s)
     char server[HAPROXY_SERVER_SIZE];
     const char *expected = ""; /* in the answer; most commands answer nothing */
 
-    (void)snprintf(name, sizeof name, "b%u/c%u-%u", s->backend, s->server, s->copy.port);
+    (void)snprintf(name, sizeof name, "b%u/" HAPROXY_SERVER_NAME, s->backend, s->server,
+                   s->copy.port);
     switch (s->action) {
     case PLAN_ADD:
         expected = "New server registered";
@@ -128,10 +140,10 @@ bool haproxy_tell(int dir, const struct plan_step *s)
         (void)snprintf(command, sizeof command, "del map names.map %s\n", s->copy.name);
         break;
     case PLAN_RESUME:
-    case PLAN_DRAIN:
+    case PLAN_DRAIN: /* "maint" lets requests finish too, and also closes idle connections */
     default:
         (void)snprintf(command, sizeof command, "set server %s state %s\n", name,
-                       s->action == PLAN_DRAIN ? "drain" : "ready");
+                       s->action == PLAN_DRAIN ? "maint" : "ready");
         break;
     }
     return ask(dir, runtime, command, answer) && strstr(answer, expected) != NULL;
