@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "node/council/doors.h"
+#include "node/council/member_disk.h"
 #include "node/council/roster.h"
 #include "node/council/sync_probe.h"
 #include "node/folder/folder.h"
@@ -31,7 +32,6 @@ enum {
     FAILS = 4,         /* ends in a row, until a process outlives the last one … */
     STARTED_MS = 3000, /* … by so much */
     FILE_MAX = ROSTER_TEXT_SIZE + 128,
-    LOG_MAX = 4 << 20,
 };
 
 /* How its process begins. */
@@ -165,25 +165,17 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     uv_close((uv_handle_t *)process, on_process_closed);
 }
 
-static int open_log(const struct member *m)
-{
-    struct stat s;
-    int fd = openat(m->folder.fd, "log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-
-    if (fd >= 0 && fstat(fd, &s) == 0 && s.st_size > LOG_MAX) {
-        (void)!ftruncate(fd, 0);
-    }
-    return fd;
-}
-
 /* What other seats have left goes first: they are none any more. A member ends with its node, and
  * at once: one that took its time would remove the sockets of the next. It would take
- * ETCD_NAME for an order, and http_proxy for its way to the others. */
+ * ETCD_NAME for an order, and http_proxy for its way to the others. GOGC limits garbage to half of
+ * the live heap. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
-    "shift\n"
-    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" setpriv --pdeathsig KILL \"$@\"\n";
+    "node=$2; shift 2\n"
+    "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 setpriv --pdeathsig KILL \\\n"
+    "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n"; /* the node still runs
+                                                                             */
 
 /* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
 static int run(struct member *m, int log)
@@ -192,7 +184,9 @@ static int run(struct member *m, int log)
     char url[ROSTER_URL_SIZE] = "";
     char client[ROSTER_URL_SIZE + 8];
     char election[16];
+    char node[16];
 
+    (void)snprintf(node, sizeof node, "%d", (int)getpid());
     m->running_election_ms = m->election_ms;
     (void)snprintf(election, sizeof election, "%" PRIu32, m->election_ms);
     if (m->seat != 0) {
@@ -202,7 +196,7 @@ static int run(struct member *m, int log)
     (void)snprintf(client, sizeof client, "unix://client-%s:1", name);
     /* clang-format off */
     const char *const arguments[] = {
-        "sh", "-c", script, "flylight-member", name,
+        "sh", "-c", script, "flylight-member", name, node,
         m->seat != 0 ? "etcd" : NULL,
         "--name", name, "--data-dir", name,
         "--listen-peer-urls", url, "--initial-advertise-peer-urls", url,
@@ -231,7 +225,7 @@ static int run(struct member *m, int log)
 
 static void start(struct member *m)
 {
-    const int log = open_log(m);
+    const int log = member_disk_open_log(m->folder.fd);
     char socket[DOORS_NAME_SIZE];
 
     for (enum wire_for who = WIRE_CLIENT; who <= WIRE_MEMBER && m->seat != 0; who++) {
@@ -269,6 +263,11 @@ void member_measure(struct member *m)
         m->open++;
         sync_probe_begin(&m->probe);
     }
+}
+
+int member_dir(const struct member *m)
+{
+    return m->folder.fd;
 }
 
 uint32_t member_sync_ms(const struct member *m)

@@ -6,7 +6,7 @@
  *              NAME/       data
  *              NAME:1      where it listens for other members; client-NAME:1 for nodes
  *              OTHER:1     one for each other member, where this node listens for it
- *              log         what it says
+ *              log, log.1  what it says
  *
  * Shell; the loop's thread.
  */
@@ -54,6 +54,8 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
 bool member_rescued(const struct member *m);
 /* Its etcd answers: from now on a start without data founds none. */
 enum fly_status member_settled(struct member *m, struct fly_error *error);
+/* The descriptor of STATE/etcd; borrowed. */
+int member_dir(const struct member *m);
 /* Finds out anew how slow the disk is, in some seconds. */
 void member_measure(struct member *m);
 /* What was found last; 0: it is quick. */

@@ -8,6 +8,7 @@
 
 #include "fly/v1/council.rpc.h"
 #include "node/council/seating_parts.h"
+#include "node/council/upkeep.h"
 #include "node/links/answer.h"
 #include "proto/base/check.h"
 
@@ -114,6 +115,11 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
         return status;
     }
     s->wires = wires_create(&wires);
+    s->upkeep = upkeep_create(&(struct upkeep_config){.loop = config->loop,
+                                                      .member = s->member,
+                                                      .directory = config->directory,
+                                                      .dial = dial,
+                                                      .user = s});
     FLY_CHECK(etcd_create(&s->etcd, &client, error) == FLY_OK);
     *etcd = s->etcd;
     *out = s;
@@ -126,6 +132,7 @@ void seating_close(struct seating *s, void (*closed)(void *user), void *user)
 
     s->member = NULL;
     s->etcd = NULL;
+    upkeep_stop(s->upkeep);
     wires_stop(s->wires);
     member_close(member, closed, user);
 }
@@ -133,6 +140,7 @@ void seating_close(struct seating *s, void (*closed)(void *user), void *user)
 void seating_destroy(struct seating *s)
 {
     if (s != NULL) {
+        upkeep_destroy(s->upkeep);
         wires_destroy(s->wires);
         free(s);
     }
@@ -214,6 +222,9 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     }
     know_members(s);
     pace_turn(s, now_ms);
+    if (!s->leaves) {
+        upkeep_turn(s->upkeep);
+    }
     ask_give_up(s, now_ms);
     if (seats_era(s->config.directory) > s->era) {
         if (s->era != 0) {

@@ -20,6 +20,7 @@ struct seating {
     struct etcd *etcd;
     struct member *member; /* NULL: it is closed */
     struct wires *wires;
+    struct upkeep *upkeep;
     int64_t began_ms;
     bool may_sit;
     int64_t sought_ms;   /* the program was looked for then */

@@ -5,6 +5,7 @@
 
 #include "kv.pb-c.h"
 #include "node/etcd/h2.h"
+#include "node/etcd/padding.h"
 #include "proto/base/check.h"
 #include "proto/base/list.h"
 #include "proto/base/log.h"
@@ -148,6 +149,7 @@ static void send_all(struct etcd *e)
         if (!r->sent && e->h2 != NULL && h2_takes(e->h2)) {
             r->sent = true;
             h2_call(e->h2, r->path, r->packed, r->number);
+            padding_send(e->h2, e->dialer.dial != NULL ? r->packed.size : 0); /* own etcd only */
         }
     }
 }

@@ -4,13 +4,11 @@
 #include <stdlib.h>
 
 #include "node/etcd/txn.h"
+#include "node/replica/snapshot_plan.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum {
-    SNAPSHOT_ENTRIES = 4096,  /* a snapshot is due after so many, */
-    SNAPSHOT_BYTES = 8 << 20, /* or after so much, */
-    SNAPSHOT_GROWTH = 5,      /* but not before that is a fifth of the last one */
     FRESH_MS = 3000,
     LATE_MS = 50, /* this node stood still, and not etcd */
 };
@@ -23,6 +21,7 @@ struct snapshot {
     uint8_t *data;
     size_t size;
     uint64_t index;
+    struct log_span replaces;
     uint8_t sum[REPLICA_SUM_BYTES];
 };
 
@@ -32,6 +31,9 @@ struct etcd_log {
     uv_timer_t timer;
     struct snapshot snapshot;
     bool keeping; /* one is taken or kept */
+    struct log_span since_encoded;
+    uint64_t encoded_bytes;
+    int64_t encoded_ms;
     bool leaves;
     uint8_t *loading;
     uint64_t loading_size;
@@ -90,12 +92,16 @@ static void on_encoded(uv_work_t *work, int status)
     (void)status;
     l->config.hooks.release(l->config.user, s->view);
     s->view = NULL;
+    l->encoded_bytes = s->size;
     if (l->closed != NULL) {
         close_now(l);
-    } else if (l->over || s->status != FLY_OK || !replica_may_keep(&l->replica)) {
+    } else if (l->over || s->status != FLY_OK || !replica_may_keep(&l->replica) ||
+               !snapshot_plan_pays(s->replaces, l->stats.snapshot_bytes, s->size)) {
         l->stats.snapshot_failures += s->status != FLY_OK;
         snapshot_drop(l);
     } else {
+        l->stats.log_bytes -= s->replaces.bytes;
+        l->replica.sizes.kept = snapshot_plan_kept(s->replaces);
         replica_keep(&l->replica, s->index, s->sum, (struct fly_bytes){s->data, s->size});
         step(l);
     }
@@ -105,11 +111,11 @@ static void snapshot_take(struct etcd_log *l)
 {
     struct journal_stats *stats = &l->stats;
     struct snapshot *s = &l->snapshot;
-    const uint64_t entries = l->replica.last - stats->snapshot_index;
+    const int64_t now_ms = (int64_t)uv_now(l->config.loop);
 
     if (!replica_may_keep(&l->replica) || l->keeping || l->leaves ||
-        (entries < SNAPSHOT_ENTRIES && stats->log_bytes < SNAPSHOT_BYTES) ||
-        stats->log_bytes * SNAPSHOT_GROWTH < stats->snapshot_bytes ||
+        !snapshot_plan_due(l->since_encoded, l->encoded_bytes, now_ms - l->encoded_ms) ||
+        l->replica.last <= stats->snapshot_index ||
         (s->view = l->config.hooks.view(l->config.user)) == NULL) {
         return;
     }
@@ -117,7 +123,9 @@ static void snapshot_take(struct etcd_log *l)
     s->index = l->replica.last;
     memcpy(s->sum, l->replica.sum, sizeof s->sum);
     s->work.data = l;
-    stats->log_bytes = 0;
+    s->replaces = (struct log_span){s->index - stats->snapshot_index, stats->log_bytes};
+    l->since_encoded = (struct log_span){0};
+    l->encoded_ms = now_ms;
     FLY_CHECK(uv_queue_work(l->config.loop, &s->work, encode, on_encoded) == 0);
 }
 
@@ -159,6 +167,7 @@ static enum fly_status on_loaded(void *user, struct fly_error *error)
     free(l->loading);
     l->loading = NULL;
     l->stats.snapshot_bytes = l->loading_size;
+    l->encoded_bytes = l->loading_size;
     l->stats.snapshot_index = l->replica.floor.index;
     if (status == FLY_OK && l->config.hooks.restored != NULL) {
         l->config.hooks.restored(l->config.user);
@@ -173,6 +182,8 @@ static void on_apply(void *user, uint64_t index, uint64_t term, struct fly_bytes
     l->stats.applied++;
     l->stats.applied_bytes += data.size;
     l->stats.log_bytes += data.size;
+    l->since_encoded.entries++;
+    l->since_encoded.bytes += data.size;
     l->config.hooks.apply(l->config.user, index, term, data.data, data.size);
 }
 
@@ -180,6 +191,17 @@ static void on_lead(void *user, uint64_t term)
 {
     struct etcd_log *l = user;
 
+    if (l->replica.floor.index !=
+        l->stats.snapshot_index) { /* founded, or stored by another node */
+        const uint64_t applied = l->since_encoded.entries;
+        const uint64_t after = l->replica.last - l->replica.floor.index;
+        if (after < applied) {
+            l->stats.log_bytes = l->stats.log_bytes / applied * after; /* an estimate */
+            l->since_encoded = (struct log_span){after, l->stats.log_bytes};
+        }
+        l->stats.snapshot_bytes = l->encoded_bytes = l->replica.floor.size;
+    }
+    l->encoded_ms = (int64_t)uv_now(l->config.loop);
     free((void *)(uintptr_t)l->config.founding.data);
     l->config.founding = (struct fly_bytes){.size = 0};
     l->stats.term = term;
