@@ -12,68 +12,6 @@
 #include "dash/api/works.h"
 #include "proto/base/check.h"
 
-typedef void api_handler(struct api *api, struct http_call *call, const char *rest);
-
-enum {
-    CHANGES_APPS = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY,
-};
-
-const struct api_route api_routes[] = {
-    {HTTP_GET, "/v1/regions", TOKEN_SCOPE_REGIONS, "listRegions"},
-    {HTTP_GET, "/v1/machines", TOKEN_SCOPE_READ, "listMachines"},
-    {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms"},
-    {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm"},
-    {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm"},
-    {HTTP_DELETE, "/v1/vms/{id}", TOKEN_SCOPE_DESTROY, "destroyVm"},
-    {HTTP_POST, "/v1/vms/{id}/start", TOKEN_SCOPE_RUN, "startVm"},
-    {HTTP_POST, "/v1/vms/{id}/stop", TOKEN_SCOPE_RUN, "stopVm"},
-    {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm"},
-    {HTTP_GET, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "getLogs"},
-    {HTTP_DELETE, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "deleteLog"},
-    {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_READ, "getStats"},
-    {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps"},
-    {HTTP_POST, "/v1/apps", CHANGES_APPS | TOKEN_SCOPE_EXEC, "deployApp"},
-    {HTTP_POST, "/v1/apps/plan", CHANGES_APPS | TOKEN_SCOPE_EXEC, "planApp"},
-    {HTTP_GET, "/v1/apps/{name}/releases", TOKEN_SCOPE_READ, "listReleases"},
-    {HTTP_POST, "/v1/apps/{name}/rollback", CHANGES_APPS, "rollbackApp"},
-    {HTTP_POST, "/v1/apps/{name}/scale", CHANGES_APPS, "scaleApp"},
-    {HTTP_POST, "/v1/apps/{name}/restart", TOKEN_SCOPE_RUN, "restartApp"},
-    {HTTP_DELETE, "/v1/apps/{name}", TOKEN_SCOPE_DESTROY, "destroyApp"},
-    {HTTP_GET, "/v1/changes/{id}", TOKEN_SCOPE_READ, "getChange"},
-    {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents"},
-    {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory"},
-    {HTTP_GET, "/v1/members", TOKEN_SCOPE_READ, "listMembers"},
-    {HTTP_GET, "/v1/limits", 0, "getLimits"},
-    {HTTP_GET, "/v1/work", TOKEN_SCOPE_READ, "listQueues"},
-    {HTTP_GET, "/v1/jobs", TOKEN_SCOPE_READ, "listJobs"},
-    {HTTP_GET, "/v1/workers", TOKEN_SCOPE_READ, "listWorkers"},
-    {HTTP_POST, "/v1/work/{queue}", TOKEN_SCOPE_RUN, "putJob"},
-    {HTTP_POST, "/v1/work/{queue}/lease", TOKEN_SCOPE_RUN, "leaseJob"},
-    {HTTP_PUT, "/v1/work/{id}/lease", TOKEN_SCOPE_RUN, "extendLease"},
-    {HTTP_PUT, "/v1/work/{id}/result", TOKEN_SCOPE_RUN, "putResult"},
-    {HTTP_GET, "/v1/work/{id}", TOKEN_SCOPE_READ, "getJob"},
-    {HTTP_GET, "/v1/work/{id}/result", TOKEN_SCOPE_READ, "getResult"},
-    {HTTP_POST, "/v1/work/{id}/retry", TOKEN_SCOPE_RUN, "retryJob"},
-    {HTTP_DELETE, "/v1/work/{id}", TOKEN_SCOPE_RUN, "cancelJob"},
-    {HTTP_POST, "/api/v1/work", TOKEN_SCOPE_RUN, "oldPut"},
-    {HTTP_GET, "/api/v1/work", TOKEN_SCOPE_READ, "oldGetNothing"},
-    {HTTP_GET, "/api/v1/work/{id}", TOKEN_SCOPE_READ, "oldGet"},
-    {HTTP_OTHER, NULL, 0, NULL},
-};
-
-/* In the order of api_routes. */
-static api_handler *const handlers[] = {
-    api_get_regions,   api_get_machines, api_list_vms,     api_launch_vm,   api_get_vm,
-    api_destroy_vm,    api_start_vm,     api_stop_vm,      api_restart_vm,  api_get_logs,
-    api_delete_log,    api_get_stats,    api_list_apps,    api_deploy_app,  api_plan_app,
-    api_list_releases, api_rollback_app, api_scale_app,    api_restart_app, api_destroy_app,
-    api_get_change,    api_watch,        api_get_history,  api_get_members, api_get_limits,
-    api_list_queues,   api_list_jobs,    api_list_workers, api_put_job,     api_lease_job,
-    api_extend_lease,  api_put_result,   api_get_job,      api_get_result,  api_retry_job,
-    api_cancel_job,    api_old_put,      api_old_get,      api_old_get,
-};
-_Static_assert(FLY_ARRAY_COUNT(handlers) + 1 == FLY_ARRAY_COUNT(api_routes), "one for each");
-
 /* `rest` is what stands for {id}, "" where the pattern has none. False: another path. */
 static bool match(const char *pattern, const char *path, char rest[static HTTP_PATH_MAX + 1])
 {
@@ -170,7 +108,7 @@ void api_call(struct api *api, struct http_call *call)
         const struct api_route *route = &api_routes[i];
         if (route->method == http_method(call) && match(route->path, http_path(call), rest)) {
             if (may(call, route)) {
-                handlers[i](api, call, rest);
+                route->handle(api, call, rest);
             }
             return;
         }

@@ -18,6 +18,8 @@ struct api_route {
     const char *path;      /* "/v1/vms/{id}" */
     uint32_t scope;        /* of enum token_scope; 0: anybody who is signed in */
     const char *operation; /* operationId of docs/openapi.json */
+    /* `rest` is the part of the path that matched {id}, or "". */
+    void (*handle)(struct api *api, struct http_call *call, const char *rest);
 };
 /* The last one's path is NULL. */
 extern const struct api_route api_routes[];

@@ -79,6 +79,8 @@ unsigned api_http_status(enum fly_status status, uint32_t reason);
 void api_reply(struct http_call *call, unsigned status, const char *headers, json_t *object);
 /* A number that JSON can hold. */
 json_t *api_number(uint64_t value);
+/* Adds the members of `more`, and takes both objects over. NULL if either is NULL. */
+json_t *api_merge(json_t *object, json_t *more);
 /* Appends; takes the value over; NULL spoils the array (it becomes NULL). */
 void api_append(json_t **array, json_t *value);
 
@@ -106,15 +108,9 @@ void api_get_machines(struct api *api, struct http_call *call, const char *rest)
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_list_vms(struct api *api, struct http_call *call, const char *rest);
-void api_get_vm(struct api *api, struct http_call *call, const char *rest);
 void api_launch_vm(struct api *api, struct http_call *call, const char *rest);
-void api_start_vm(struct api *api, struct http_call *call, const char *rest);
-void api_stop_vm(struct api *api, struct http_call *call, const char *rest);
-void api_restart_vm(struct api *api, struct http_call *call, const char *rest);
 void api_get_logs(struct api *api, struct http_call *call, const char *rest);
-void api_delete_log(struct api *api, struct http_call *call, const char *rest);
 void api_get_stats(struct api *api, struct http_call *call, const char *rest);
-void api_destroy_vm(struct api *api, struct http_call *call, const char *rest);
 void api_watch(struct api *api, struct http_call *call, const char *rest);
 void api_list_apps(struct api *api, struct http_call *call, const char *rest);
 void api_list_releases(struct api *api, struct http_call *call, const char *rest);
@@ -146,7 +142,7 @@ void api_old_refuse(struct http_call *call);
 /* This address may bring one more VM or app now. False: answered. */
 bool api_take_turn(struct api *api, struct http_call *call);
 
-/* {"id", "name", … "subject"} of docs/reference/DASH.md. */
+/* shape_vm, with the older field names of the HTTP API added. */
 json_t *api_vm(const Fly__V1__Vm *vm);
 
 /* --- the cap on VMs (api_cap.c) --- */

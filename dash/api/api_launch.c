@@ -327,7 +327,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
         (order.near && !resolve_near(api, call, &order))) {
         return;
     }
-    struct task *task = task_create(api, TASK_LAUNCH, http_token(call), launch_ended);
+    struct task *task = task_create_launch(api, http_token(call), launch_ended);
     (void)fly_copy_string(task->region, sizeof task->region, order.region);
     (void)fly_copy_string(task->name, sizeof task->name, order.name);
     task->cores = order.need.cores;

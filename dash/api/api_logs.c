@@ -1,9 +1,8 @@
-/* api_logs - /v1/vms/{id}/logs: what is asked for, which dash/api/sse.h reads; and its deletion. */
+/* api_logs - /v1/vms/{id}/logs: what is asked for, which dash/api/sse.h reads. */
 #include <string.h>
 
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"
-#include "dash/api/task.h"
 #include "proto/base/check.h"
 
 enum { LINES_MAX = 1000000 };
@@ -41,29 +40,4 @@ void api_get_logs(struct api *api, struct http_call *call, const char *rest)
         return;
     }
     sse_logs(api->sse, call, &log);
-}
-
-static void delete_ended(struct task *task)
-{
-    struct http_call *call = http_find(task->api->server, task->call);
-
-    if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, true, NULL, NULL);
-    } else if (call != NULL) {
-        const Fly__V1__LogsReply *reply = (const Fly__V1__LogsReply *)task->reply.message;
-        api_reply(call, 200, NULL, json_pack("{s:I}", "next", (json_int_t)reply->next));
-    }
-    task_destroy(task);
-}
-
-void api_delete_log(struct api *api, struct http_call *call, const char *rest)
-{
-    char vm[API_VM_SIZE];
-
-    if (!api_params(call, NULL, 0) || !api_take_vm(call, rest, vm)) {
-        return;
-    }
-    struct task *task = task_create(api, TASK_DELETE_LOG, http_token(call), delete_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
-    api_submit(call, task);
 }

@@ -1,7 +1,7 @@
 /* api_stats - GET /v1/vms/{id}/stats: what a VM takes, now and in the last minutes. */
 #include "client/lib/output/shape.h"
 #include "dash/api/task.h"
-#include "fly/v1/edge.pb-c.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -37,12 +37,13 @@ static void stats_ended(struct task *task)
         api_refuse_failure(call, &task->failure, false, NULL, NULL);
     } else if (call != NULL) {
         const Fly__V1__StatsReply *stats = (const Fly__V1__StatsReply *)task->reply.message;
-        api_reply(call, 200, NULL,
-                  json_pack("{s:o,s:o,s:o,s:o,s:o}", "started", time_or_null(stats->started_at_ms),
-                            "memory", api_number(stats->memory_bytes), "processes",
-                            api_number(stats->processes), "disk",
-                            stats->disk_bytes != 0 ? api_number(stats->disk_bytes) : json_null(),
-                            "samples", samples_json(stats, task->limit)));
+        json_t *object = shape_stats(&stats->base);
+        /* the older field names of the HTTP API, and the samples */
+        json_t *more = json_pack(
+            "{s:O,s:O,s:O,s:o}", "started", json_object_get(object, "started_at"), "memory",
+            json_object_get(object, "memory_used_bytes"), "disk",
+            json_object_get(object, "disk_bytes"), "samples", samples_json(stats, task->limit));
+        api_reply(call, 200, NULL, api_merge(object, more));
     }
     task_destroy(task);
 }
@@ -58,8 +59,10 @@ void api_get_stats(struct api *api, struct http_call *call, const char *rest)
         !api_param_number(call, "limit", limit, 1, SAMPLES_MAX, &number)) {
         return;
     }
-    struct task *task = task_create(api, TASK_STATS, http_token(call), stats_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
+    Fly__V1__StatsRequest request = FLY__V1__STATS_REQUEST__INIT;
+    request.vm = vm;
+    struct task *task =
+        task_create(api, http_token(call), &rpc_edge_stats, &request.base, stats_ended);
     task->limit = (uint32_t)number;
     api_submit(call, task);
 }

@@ -20,30 +20,33 @@ json_t *api_number(uint64_t value)
     return json_integer(value <= INT64_MAX ? (json_int_t)value : INT64_MAX);
 }
 
+json_t *api_merge(json_t *object, json_t *more)
+{
+    if (json_object_update_new(object, more) != 0) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
 json_t *api_vm(const Fly__V1__Vm *vm)
 {
-    char created[FLY_TIME_TEXT_SIZE];
+    json_t *object = shape_vm(vm);
     char destroyed[FLY_TIME_TEXT_SIZE];
 
-    fly_time_format(vm->created_at_ms, created);
-    fly_time_format(vm->destroyed_at_ms, destroyed);
-    json_t *object = json_pack(
-        "{s:o,s:o,s:o,s:o,s:o,s:o,s:s,s:o,s:s,s:o,s:o}", "id", shape_text(vm->id), "name",
-        shape_text(vm->name), "region", shape_text(vm->region), "machine", shape_text(vm->machine),
-        "cores", api_number(vm->cores), "memory", api_number(vm->memory_bytes), "state",
-        shape_vm_state((uint32_t)vm->state), "slice", shape_text(vm->slice), "created", created,
-        "destroyed", vm->destroyed_at_ms > 0 ? json_string(destroyed) : json_null(), "subject",
-        shape_text(vm->subject));
+    /* The HTTP API does not publish these two, and has "" where --json has null. */
+    (void)json_object_del(object, "key");
+    (void)json_object_del(object, "seq");
     if (vm->url != NULL && vm->url[0] != '\0') {
         (void)json_object_set_new(object, "name_url", shape_text(vm->url));
     }
-    const bool labelled = vm->labels != NULL && vm->labels[0] != '\0';
-    if ((labelled && json_object_set_new(object, "labels", shape_words(vm->labels)) != 0) ||
-        !running_put_vm_json(vm, object)) {
-        json_decref(object);
-        object = NULL;
-    }
-    return object;
+    fly_time_format(vm->destroyed_at_ms, destroyed);
+    return api_merge(object,
+                     json_pack("{s:o,s:o,s:o,s:O,s:O,s:o}", "name", shape_text(vm->name), "machine",
+                               shape_text(vm->machine), "subject", shape_text(vm->subject),
+                               "memory", json_object_get(object, "memory_bytes"), "created",
+                               json_object_get(object, "created_at"), "destroyed",
+                               vm->destroyed_at_ms > 0 ? json_string(destroyed) : json_null()));
 }
 
 void api_append(json_t **array, json_t *value)

@@ -1,5 +1,4 @@
-/* api_vms - VMs: listed, shown, stopped, started and destroyed through an edge, as the person who
- * asks. */
+/* api_vms - forwards requests to an edge with the token of the caller, and lists VMs. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -7,6 +6,7 @@
 #include "client/lib/output/shape.h"
 #include "dash/api/api_key.h"
 #include "dash/api/task.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -27,33 +27,47 @@ void api_submit(struct http_call *call, struct task *task)
     }
 }
 
-/* --- list --- */
-
-static void list_ended(struct task *task)
+static void forward_ended(struct task *task)
 {
     struct http_call *call = http_find(task->api->server, task->call);
 
     if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, false, NULL, NULL);
+        api_refuse_failure(call, &task->failure, task->changes, NULL, NULL);
     } else if (call != NULL) {
-        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)task->reply.message;
-        json_t *vms = json_array();
-        json_t *missing = json_array();
-        char next[24];
-        for (size_t i = 0; i < page->n_vms; i++) {
-            api_append(&vms, api_vm(page->vms[i]));
-        }
-        for (size_t i = 0; i < page->n_unreachable; i++) {
-            api_append(&missing, shape_text(page->unreachable[i]));
-        }
-        (void)snprintf(next, sizeof next, "%llu", (unsigned long long)page->next);
-        /* a text: it is larger than what JavaScript's numbers hold exactly */
-        api_reply(call, 200, NULL,
-                  json_pack("{s:o,s:o,s:o}", "vms", vms, "next",
-                            page->next != 0 ? json_string(next) : json_null(), "unreachable",
-                            missing));
+        api_reply(call, 200, NULL, task->to_json(task->reply.message));
     }
     task_destroy(task);
+}
+
+void api_forward(struct api *api, struct http_call *call, const struct rpc_method *method,
+                 const ProtobufCMessage *request, shape_reply *to_json)
+{
+    struct task *task = task_create(api, http_token(call), method, request, forward_ended);
+
+    task->to_json = to_json;
+    task->changes = http_method(call) != HTTP_GET;
+    api_submit(call, task);
+}
+
+/* --- list --- */
+
+static json_t *list_json(const ProtobufCMessage *message)
+{
+    const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)message;
+    json_t *vms = json_array();
+    json_t *missing = json_array();
+    char next[24];
+
+    for (size_t i = 0; i < page->n_vms; i++) {
+        api_append(&vms, api_vm(page->vms[i]));
+    }
+    for (size_t i = 0; i < page->n_unreachable; i++) {
+        api_append(&missing, shape_text(page->unreachable[i]));
+    }
+    (void)snprintf(next, sizeof next, "%llu", (unsigned long long)page->next);
+    /* a text: it is larger than what JavaScript's numbers hold exactly */
+    return json_pack("{s:o,s:o,s:o}", "vms", vms, "next",
+                     page->next != 0 ? json_string(next) : json_null(), "unreachable", missing);
 }
 
 void api_list_vms(struct api *api, struct http_call *call, const char *rest)
@@ -87,15 +101,15 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
                          "'%.24s' is no state of a VM", state);
         return;
     }
-    struct task *task = task_create(api, TASK_LIST, http_token(call), list_ended);
-    (void)fly_copy_string(task->region, sizeof task->region, region);
-    (void)fly_copy_string(task->machine, sizeof task->machine, machine);
-    (void)fly_copy_string(task->name, sizeof task->name, name);
-    (void)fly_copy_string(task->subject, sizeof task->subject, subject);
-    task->state = vm_state;
-    task->after = place;
-    task->limit = (uint32_t)number;
-    api_submit(call, task);
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    request.region = region;
+    request.machine = machine;
+    request.name_prefix = name;
+    request.subject = subject;
+    request.state = (Fly__V1__VmState)vm_state;
+    request.after = place;
+    request.limit = (uint32_t)number;
+    api_forward(api, call, &rpc_edge_list, &request.base, list_json);
 }
 
 /* --- one --- */
@@ -114,85 +128,4 @@ bool api_take_vm(struct http_call *call, const char *text, char out[static API_V
         out[i] = text[i] >= 'A' && text[i] <= 'Z' ? (char)(text[i] - 'A' + 'a') : text[i];
     }
     return true;
-}
-
-static void status_ended(struct task *task)
-{
-    struct http_call *call = http_find(task->api->server, task->call);
-
-    if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, task->kind == TASK_WANT, NULL, NULL);
-    } else if (call != NULL) {
-        const Fly__V1__StatusReply *reply = (const Fly__V1__StatusReply *)task->reply.message;
-        api_reply(call, 200, NULL, reply->vm != NULL ? api_vm(reply->vm) : NULL);
-    }
-    task_destroy(task);
-}
-
-void api_get_vm(struct api *api, struct http_call *call, const char *rest)
-{
-    char vm[API_VM_SIZE];
-
-    if (!api_params(call, NULL, 0) || !api_take_vm(call, rest, vm)) {
-        return;
-    }
-    struct task *task = task_create(api, TASK_STATUS, http_token(call), status_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
-    api_submit(call, task);
-}
-
-static void want(struct api *api, struct http_call *call, const char *id, Fly__V1__VmWant what)
-{
-    char vm[API_VM_SIZE];
-
-    if (!api_params(call, NULL, 0) || !api_take_vm(call, id, vm)) {
-        return;
-    }
-    struct task *task = task_create(api, TASK_WANT, http_token(call), status_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
-    task->want = what;
-    api_submit(call, task);
-}
-
-void api_start_vm(struct api *api, struct http_call *call, const char *rest)
-{
-    want(api, call, rest, FLY__V1__VM_WANT__VM_WANT_RUN);
-}
-
-void api_stop_vm(struct api *api, struct http_call *call, const char *rest)
-{
-    want(api, call, rest, FLY__V1__VM_WANT__VM_WANT_STOP);
-}
-
-void api_restart_vm(struct api *api, struct http_call *call, const char *rest)
-{
-    want(api, call, rest, FLY__V1__VM_WANT__VM_WANT_RESTART);
-}
-
-static void destroy_ended(struct task *task)
-{
-    struct http_call *call = http_find(task->api->server, task->call);
-
-    if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, true, NULL, NULL);
-    } else if (call != NULL) {
-        const Fly__V1__DestroyReply *reply = (const Fly__V1__DestroyReply *)task->reply.message;
-        api_reply(call, 200, NULL,
-                  reply->vm == NULL ? NULL
-                                    : json_pack("{s:o,s:b}", "vm", api_vm(reply->vm), "already",
-                                                (int)reply->already));
-    }
-    task_destroy(task);
-}
-
-void api_destroy_vm(struct api *api, struct http_call *call, const char *rest)
-{
-    char vm[API_VM_SIZE];
-
-    if (!api_params(call, NULL, 0) || !api_take_vm(call, rest, vm)) {
-        return;
-    }
-    struct task *task = task_create(api, TASK_DESTROY, http_token(call), destroy_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
-    api_submit(call, task);
 }

@@ -9,6 +9,7 @@
 #include "dash/api/api_internal.h"
 #include "dash/api/sse.h"
 #include "dash/api/task.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/events/cursors.h"
 
@@ -61,25 +62,6 @@ void api_watch(struct api *api, struct http_call *call, const char *rest)
     sse_watch(api->sse, call, &query);
 }
 
-static void history_ended(struct task *task)
-{
-    struct http_call *call = http_find(task->api->server, task->call);
-
-    if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, false, NULL, NULL);
-    } else if (call != NULL) {
-        const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)task->reply.message;
-        json_t *changes = json_array();
-        for (size_t i = 0; i < page->n_events; i++) {
-            api_append(&changes, shape_event(page->events[i], NULL));
-        }
-        api_reply(call, 200, NULL,
-                  json_pack("{s:o,s:o}", "changes", changes, "next",
-                            page->next[0] != '\0' ? shape_text(page->next) : json_null()));
-    }
-    task_destroy(task);
-}
-
 void api_get_history(struct api *api, struct http_call *call, const char *rest)
 {
     char before[HTTP_QUERY_MAX + 1] = "";
@@ -103,14 +85,15 @@ void api_get_history(struct api *api, struct http_call *call, const char *rest)
         (region[0] != '\0' && !api_region_find(api, call, region, &ignored))) {
         return;
     }
-    struct task *task = task_create(api, TASK_HISTORY, http_token(call), history_ended);
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
-    (void)fly_copy_string(task->region, sizeof task->region, region);
-    task->limit = (uint32_t)number;
+    Fly__V1__HistoryRequest request = FLY__V1__HISTORY_REQUEST__INIT;
+    Fly__V1__EventType wanted[SSE_TYPES_MAX];
     for (uint32_t i = 0; i < query.type_count; i++) {
-        task->types[task->type_count++] = (Fly__V1__EventType)query.types[i];
+        wanted[request.n_types++] = (Fly__V1__EventType)query.types[i];
     }
-    task->before = strdup(before);
-    FLY_CHECK(task->before != NULL);
-    api_submit(call, task);
+    request.types = wanted;
+    request.vm = vm;
+    request.region = region;
+    request.limit = (uint32_t)number;
+    request.before = before;
+    api_forward(api, call, &rpc_edge_history, &request.base, shape_history);
 }

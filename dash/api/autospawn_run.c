@@ -8,6 +8,7 @@
 #include "client/lib/output/text.h"
 #include "dash/api/autospawn.h"
 #include "dash/api/task.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -109,8 +110,7 @@ static void launch_ended(struct task *task)
 
 static void launch(struct api_spawner *s, uint32_t region)
 {
-    struct task *task =
-        task_create(s->api, TASK_LAUNCH, s->api->config->autospawn_token, launch_ended);
+    struct task *task = task_create_launch(s->api, s->api->config->autospawn_token, launch_ended);
     char code[EVENT_REGION_SIZE];
 
     (void)fly_copy_string(code, sizeof code, s->regions[region]);
@@ -134,16 +134,18 @@ static void destroy_ended(struct task *task)
     struct api_spawner *s = task->user;
     bool gone = task->status == FLY_OK || task->status == FLY_NOT_FOUND;
 
-    autospawn_destroyed(&s->machine, fly_clock_boot_ms(), task->vm, gone);
+    autospawn_destroyed(&s->machine, fly_clock_boot_ms(),
+                        ((const Fly__V1__DestroyRequest *)task->request)->vm, gone);
     task_destroy(task);
 }
 
 static void destroy(struct api_spawner *s, const char *vm)
 {
-    struct task *task =
-        task_create(s->api, TASK_DESTROY, s->api->config->autospawn_token, destroy_ended);
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
 
-    (void)fly_copy_string(task->vm, sizeof task->vm, vm);
+    request.vm = (char *)(uintptr_t)vm;
+    struct task *task = task_create(s->api, s->api->config->autospawn_token, &rpc_edge_destroy,
+                                    &request.base, destroy_ended);
     task->user = s;
     if (!task_submit(task)) {
         autospawn_destroyed(&s->machine, fly_clock_boot_ms(), vm, false);
@@ -167,7 +169,7 @@ static void adopt_ended(struct task *task)
         for (size_t i = 0; i < page->n_vms; i++) {
             autospawn_adopt(&s->machine, fly_clock_boot_ms(), page->vms[i]->id);
         }
-        next = page->next > task->after ? page->next : 0;
+        next = page->next > ((const Fly__V1__ListRequest *)task->request)->after ? page->next : 0;
     }
     if (next != 0 && !task->stopped) {
         adopt_from(s, next);
@@ -188,11 +190,13 @@ static void adopt_from(struct api_spawner *s, uint64_t after)
         FLY_OK) {
         return;
     }
-    struct task *task = task_create(s->api, TASK_LIST, token, adopt_ended);
-    (void)fly_copy_string(task->name, sizeof task->name, NAME_PREFIX);
-    (void)fly_copy_string(task->subject, sizeof task->subject, who.subject);
-    task->after = after;
-    task->limit = API_PAGE_MAX;
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    char prefix[] = NAME_PREFIX;
+    request.name_prefix = prefix;
+    request.subject = who.subject;
+    request.after = after;
+    request.limit = API_PAGE_MAX;
+    struct task *task = task_create(s->api, token, &rpc_edge_list, &request.base, adopt_ended);
     task->user = s;
     s->adopting = true;
     if (!task_submit(task)) {

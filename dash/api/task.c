@@ -57,66 +57,24 @@ static void run_launch(struct task *task, struct session *session)
     }
 }
 
+static bool has_filters(const struct task *task)
+{
+    const Fly__V1__ListRequest *list = (const Fly__V1__ListRequest *)task->request;
+
+    return task->method == &rpc_edge_list &&
+           (list->machine[0] != '\0' || list->name_prefix[0] != '\0' || list->subject[0] != '\0');
+}
+
 static void run_call(struct task *task, struct session *session)
 {
     int64_t left_ms = task->until_ms - fly_clock_boot_ms();
-    Fly__V1__ListRequest list = FLY__V1__LIST_REQUEST__INIT;
-    Fly__V1__StatusRequest one = FLY__V1__STATUS_REQUEST__INIT;
-    Fly__V1__DestroyRequest destroy = FLY__V1__DESTROY_REQUEST__INIT;
-    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
-    Fly__V1__StatsRequest stats = FLY__V1__STATS_REQUEST__INIT;
-    Fly__V1__DeleteLogRequest log = FLY__V1__DELETE_LOG_REQUEST__INIT;
-    Fly__V1__HistoryRequest history = FLY__V1__HISTORY_REQUEST__INIT;
-    const struct rpc_method *method = &rpc_edge_list;
-    const ProtobufCMessage *request = &list.base;
 
-    if (task->kind == TASK_STATUS) {
-        one.vm = task->vm;
-        method = &rpc_edge_status;
-        request = &one.base;
-    } else if (task->kind == TASK_DESTROY) {
-        destroy.vm = task->vm;
-        method = &rpc_edge_destroy;
-        request = &destroy.base;
-    } else if (task->kind == TASK_WANT) {
-        want.vm = task->vm;
-        want.want = task->want;
-        method = &rpc_edge_want;
-        request = &want.base;
-    } else if (task->kind == TASK_STATS) {
-        stats.vm = task->vm;
-        method = &rpc_edge_stats;
-        request = &stats.base;
-    } else if (task->kind == TASK_DELETE_LOG) {
-        log.vm = task->vm;
-        method = &rpc_edge_delete_log;
-        request = &log.base;
-    } else if (task->kind == TASK_HISTORY) {
-        history.vm = task->vm;
-        history.region = task->region;
-        history.limit = task->limit;
-        history.types = task->types;
-        history.n_types = task->type_count;
-        history.before = task->before != NULL ? task->before : history.before;
-        method = &rpc_edge_history;
-        request = &history.base;
-    } else {
-        list.region = task->region;
-        list.machine = task->machine;
-        list.name_prefix = task->name;
-        list.subject = task->subject;
-        if (task->machine[0] != '\0' || task->name[0] != '\0' || task->subject[0] != '\0') {
-            task->status = session_need(session, FILTERS_MINOR, left_ms, &task->failure);
-            if (task->status != FLY_OK) {
-                return;
-            }
-        }
-        list.state = (Fly__V1__VmState)task->state;
-        list.after = task->after;
-        list.limit = task->limit;
-    }
     task->status =
-        session_call_again(session, method, request, left_ms, &task->reply, &task->failure);
+        has_filters(task) ? session_need(session, FILTERS_MINOR, left_ms, &task->failure) : FLY_OK;
+    if (task->status == FLY_OK) {
+        task->status = session_call_again(session, task->method, task->request, left_ms,
+                                          &task->reply, &task->failure);
+    }
 }
 
 static void on_run(struct action *action, struct session *session, struct failure *failure)
@@ -128,7 +86,7 @@ static void on_run(struct action *action, struct session *session, struct failur
         task->failure = *failure;
         *failure = (struct failure){0};
         task->status = task->failure.status != FLY_OK ? task->failure.status : FLY_UNAVAILABLE;
-    } else if (task->kind == TASK_LAUNCH) {
+    } else if (task->method == NULL) {
         run_launch(task, session);
     } else {
         run_call(task, session);
@@ -150,20 +108,34 @@ static void on_done(struct action *action, bool stopped)
     task->ended(task);
 }
 
-struct task *task_create(struct api *api, enum task_kind kind, const char *token,
-                         void (*ended)(struct task *task))
+struct task *task_create_launch(struct api *api, const char *token,
+                                void (*ended)(struct task *task))
 {
     struct task *task = calloc(1, sizeof *task);
 
     FLY_CHECK(task != NULL);
     task->api = api;
-    task->kind = kind;
     task->ended = ended;
     task->until_ms = fly_clock_boot_ms() + API_TIMEOUT_MS;
     (void)fly_copy_string(task->token, sizeof task->token, token);
     task->action = (struct action){
         .run = on_run, .done = on_done, .token = task->token, .until_ms = task->until_ms};
     fly_list_init(&task->action.link);
+    return task;
+}
+
+struct task *task_create(struct api *api, const char *token, const struct rpc_method *method,
+                         const ProtobufCMessage *request, void (*ended)(struct task *task))
+{
+    struct task *task = task_create_launch(api, token, ended);
+    uint8_t *packed = malloc(protobuf_c_message_get_packed_size(request) + 1);
+
+    FLY_CHECK(packed != NULL);
+    const size_t size = protobuf_c_message_pack(request, packed);
+    task->method = method;
+    task->request = protobuf_c_message_unpack(request->descriptor, NULL, size, packed);
+    FLY_CHECK(task->request != NULL);
+    free(packed);
     return task;
 }
 
@@ -174,7 +146,7 @@ void task_destroy(struct task *task)
     }
     rpc_reply_fini(&task->reply);
     failure_fini(&task->failure);
-    free(task->before);
+    protobuf_c_message_free_unpacked(task->request, NULL);
     explicit_bzero(task->token, sizeof task->token);
     free(task);
 }

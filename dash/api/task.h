@@ -8,26 +8,14 @@
 #define FLY_DASH_TASK_H
 
 #include "client/lib/launching.h"
+#include "client/lib/output/shape_reply.h"
 #include "dash/api/api_internal.h"
-#include "dash/api/sse.h"
 #include "proto/auth/token.h"
 #include "proto/model/region_list.h"
-
-enum task_kind {
-    TASK_LIST,
-    TASK_STATUS,
-    TASK_LAUNCH,
-    TASK_DESTROY,
-    TASK_WANT,
-    TASK_STATS,
-    TASK_DELETE_LOG,
-    TASK_HISTORY,
-};
 
 struct task {
     struct action action;
     struct api *api;
-    enum task_kind kind;
     void (*ended)(struct task *task);
     void *user;
     uint64_t call; /* of http_defer; 0: nobody waits */
@@ -35,17 +23,14 @@ struct task {
 
     /* what is asked for */
     char token[TOKEN_TEXT_MAX + 1];
-    char region[REGION_LIST_SIZE]; /* LAUNCH: maybe several */
-    char machine[EVENT_NAME_SIZE]; /* LIST, and so is the next one */
-    char subject[EVENT_NAME_SIZE];
-    char vm[API_VM_SIZE];
-    Fly__V1__VmWant want;
-    uint32_t state;
-    uint64_t after;
-    uint32_t limit;
-    Fly__V1__EventType types[SSE_TYPES_MAX]; /* HISTORY */
-    size_t type_count;
-    char *before; /* HISTORY; freed with the task; NULL: none */
+    const struct rpc_method *method; /* NULL: a launch */
+    ProtobufCMessage *request;       /* owned */
+    shape_reply *to_json;            /* for api_forward */
+    bool changes;                    /* for api_forward */
+    uint32_t limit;                  /* for an `ended` that shortens the reply */
+
+    /* a launch, which takes several calls */
+    char region[REGION_LIST_SIZE]; /* maybe several */
     char name[EVENT_NAME_SIZE];
     uint32_t cores;
     uint64_t memory_bytes;
@@ -66,12 +51,19 @@ struct task {
 };
 
 /* Never NULL; the token is copied (cut tokens mean nothing: an edge says so). */
-struct task *task_create(struct api *api, enum task_kind kind, const char *token,
-                         void (*ended)(struct task *task));
+struct task *task_create_launch(struct api *api, const char *token,
+                                void (*ended)(struct task *task));
+/* The same for any unary method. The request is copied. */
+struct task *task_create(struct api *api, const char *token, const struct rpc_method *method,
+                         const ProtobufCMessage *request, void (*ended)(struct task *task));
 void task_destroy(struct task *task);
 /* False: too many wait; nothing will come, the task is still the caller's. */
 bool task_submit(struct task *task);
 /* The call is answered when the task ends; at once, with 503, if too many wait. */
 void api_submit(struct http_call *call, struct task *task);
+/* Sends a copy of the request to an edge with the caller's token, and answers with the reply as
+ * JSON or with the edge's error. Every HTTP method but GET counts as a change. */
+void api_forward(struct api *api, struct http_call *call, const struct rpc_method *method,
+                 const ProtobufCMessage *request, shape_reply *to_json);
 
 #endif

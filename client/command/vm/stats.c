@@ -8,6 +8,7 @@
 #include "client/cli/vm_word.h"
 #include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -35,19 +36,12 @@ static double cores_of(const Fly__V1__StatsReply *stats)
 
 static json_t *to_json(const Fly__V1__Vm *vm, const Fly__V1__StatsReply *stats)
 {
-    char started[FLY_TIME_TEXT_SIZE] = "";
+    json_t *object =
+        json_pack("{s:o, s:o, s:i, s:I}", "id", shape_text(vm->id), "name", shape_text(vm->name),
+                  "cores", (int)vm->cores, "memory_bytes", (json_int_t)vm->memory_bytes);
 
-    fly_time_format(stats->started_at_ms, started);
-    return json_pack(
-        "{s:o, s:o, s:f, s:i, s:I, s:I, s:i, s:o, s:o, s:b, s:o}", "id", shape_text(vm->id), "name",
-        shape_text(vm->name), "cores_used", cores_of(stats), "cores", (int)vm->cores,
-        "memory_used_bytes", (json_int_t)stats->memory_bytes, "memory_bytes",
-        (json_int_t)vm->memory_bytes, "processes", (int)stats->processes, "disk_bytes",
-        stats->disk_bytes != 0 ? json_integer((json_int_t)stats->disk_bytes) : json_null(),
-        "disk_max_bytes",
-        stats->disk_max_bytes != 0 ? json_integer((json_int_t)stats->disk_max_bytes) : json_null(),
-        "disk_full", (int)stats->disk_full, "started_at",
-        stats->started_at_ms != 0 ? json_string(started) : json_null());
+    FLY_CHECK(json_object_update_new(object, shape_stats(&stats->base)) == 0);
+    return object;
 }
 
 static void add_row(const struct input *input, struct table *table, const Fly__V1__Vm *vm,

@@ -9,13 +9,13 @@
 
 /* The server's own; it answers them before the api is asked. */
 static const struct api_route server_routes[] = {
-    {HTTP_GET, "/v1/session", 0, "getSession"},
-    {HTTP_POST, "/v1/session", 0, "signIn"},
-    {HTTP_DELETE, "/v1/session", 0, "signOut"},
-    {HTTP_POST, "/v1/login", 0, "useInvite"},
-    {HTTP_GET, "/v1/fleet", TOKEN_SCOPE_READ, "getFleet"},
-    {HTTP_GET, "/v1/live", TOKEN_SCOPE_READ, "getLive"},
-    {HTTP_OTHER, NULL, 0, NULL},
+    {HTTP_GET, "/v1/session", 0, "getSession", NULL},
+    {HTTP_POST, "/v1/session", 0, "signIn", NULL},
+    {HTTP_DELETE, "/v1/session", 0, "signOut", NULL},
+    {HTTP_POST, "/v1/login", 0, "useInvite", NULL},
+    {HTTP_GET, "/v1/fleet", TOKEN_SCOPE_READ, "getFleet", NULL},
+    {HTTP_GET, "/v1/live", TOKEN_SCOPE_READ, "getLive", NULL},
+    {HTTP_OTHER, NULL, 0, NULL, NULL},
 };
 
 static json_t *load(void)

@@ -1,0 +1,75 @@
+#include "client/lib/output/shape_reply.h"
+
+#include "client/lib/output/shape.h"
+#include "fly/v1/council.pb-c.h"
+#include "proto/base/time.h"
+
+static json_t *number(uint64_t value)
+{
+    return json_integer(value <= INT64_MAX ? (json_int_t)value : INT64_MAX);
+}
+
+static json_t *number_or_null(uint64_t value)
+{
+    return value != 0 ? number(value) : json_null();
+}
+
+/* Takes the value over. A failure makes the array NULL. */
+static void append(json_t **array, json_t *value)
+{
+    if (json_array_append_new(*array, value) != 0) {
+        json_decref(*array);
+        *array = NULL;
+    }
+}
+
+json_t *shape_deleted_log(const ProtobufCMessage *message)
+{
+    return json_pack("{s:o}", "next", number(((const Fly__V1__LogsReply *)message)->next));
+}
+
+json_t *shape_history(const ProtobufCMessage *message)
+{
+    const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)message;
+    json_t *changes = json_array();
+
+    for (size_t i = 0; i < page->n_events; i++) {
+        append(&changes, shape_event(page->events[i], NULL));
+    }
+    return json_pack("{s:o,s:o}", "changes", changes, "next",
+                     page->next[0] != '\0' ? shape_text(page->next) : json_null());
+}
+
+json_t *shape_stats(const ProtobufCMessage *message)
+{
+    const Fly__V1__StatsReply *stats = (const Fly__V1__StatsReply *)message;
+    const double cores =
+        stats->n_samples > 0 ? stats->samples[stats->n_samples - 1]->millicores / 1000.0 : 0;
+    char started[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(stats->started_at_ms, started);
+    return json_pack("{s:f,s:o,s:o,s:o,s:o,s:b,s:o}", "cores_used", cores, "memory_used_bytes",
+                     number(stats->memory_bytes), "processes", number(stats->processes),
+                     "disk_bytes", number_or_null(stats->disk_bytes), "disk_max_bytes",
+                     number_or_null(stats->disk_max_bytes), "disk_full", (int)stats->disk_full,
+                     "started_at", stats->started_at_ms > 0 ? json_string(started) : json_null());
+}
+
+json_t *shape_store(const ProtobufCMessage *message)
+{
+    const Fly__V1__ReplicasReply *reply = (const Fly__V1__ReplicasReply *)message;
+    json_t *members = json_array();
+    json_t *slices = json_array();
+
+    for (size_t i = 0; i < reply->n_replicas; i++) {
+        const Fly__V1__Replica *r = reply->replicas[i];
+        append(&members, json_pack("{s:o,s:b}", "node", shape_text(r->node), "up", r->up));
+    }
+    for (size_t i = 0; i < reply->n_slices; i++) {
+        const Fly__V1__SharedSlice *s = reply->slices[i];
+        append(&slices, json_pack("{s:o,s:o,s:b}", "slice", shape_text(s->slice), "node",
+                                  shape_text(s->node), "together", s->together));
+    }
+    return json_pack("{s:o,s:o,s:o}", "replicas", members, "slices", slices, "summary",
+                     shape_text(reply->summary));
+}

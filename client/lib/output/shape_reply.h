@@ -1,0 +1,19 @@
+/*
+ * shape_reply - RPC replies as JSON, for both `flyrpc --json` and the HTTP API. Field names are
+ * published: add fields, never rename them.
+ */
+#ifndef FLY_CLIENT_SHAPE_REPLY_H
+#define FLY_CLIENT_SHAPE_REPLY_H
+
+#include <jansson.h>
+#include <protobuf-c/protobuf-c.h>
+
+/* The caller owns the result. NULL: out of memory, or the reply is incomplete. */
+typedef json_t *shape_reply(const ProtobufCMessage *message);
+
+shape_reply shape_deleted_log; /* LogsReply */
+shape_reply shape_history;     /* HistoryReply */
+shape_reply shape_stats;       /* StatsReply, without its samples */
+shape_reply shape_store;       /* ReplicasReply */
+
+#endif

@@ -1,0 +1,126 @@
+/* routes - the table of HTTP routes, and the handlers that only forward one request to an edge. */
+#include "dash/api/task.h"
+#include "fly/v1/edge.rpc.h"
+
+enum {
+    CHANGES_APPS = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY,
+};
+
+static json_t *status_json(const ProtobufCMessage *message)
+{
+    const Fly__V1__StatusReply *reply = (const Fly__V1__StatusReply *)message;
+
+    return reply->vm != NULL ? api_vm(reply->vm) : NULL;
+}
+
+static json_t *destroy_json(const ProtobufCMessage *message)
+{
+    const Fly__V1__DestroyReply *reply = (const Fly__V1__DestroyReply *)message;
+
+    return reply->vm != NULL
+               ? json_pack("{s:o,s:b}", "vm", api_vm(reply->vm), "already", (int)reply->already)
+               : NULL;
+}
+
+static void get_vm(struct api *api, struct http_call *call, const char *id)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    char vm[API_VM_SIZE];
+
+    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm)) {
+        request.vm = vm;
+        api_forward(api, call, &rpc_edge_status, &request.base, status_json);
+    }
+}
+
+static void destroy_vm(struct api *api, struct http_call *call, const char *id)
+{
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    char vm[API_VM_SIZE];
+
+    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm)) {
+        request.vm = vm;
+        api_forward(api, call, &rpc_edge_destroy, &request.base, destroy_json);
+    }
+}
+
+static void delete_log(struct api *api, struct http_call *call, const char *id)
+{
+    Fly__V1__DeleteLogRequest request = FLY__V1__DELETE_LOG_REQUEST__INIT;
+    char vm[API_VM_SIZE];
+
+    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm)) {
+        request.vm = vm;
+        api_forward(api, call, &rpc_edge_delete_log, &request.base, shape_deleted_log);
+    }
+}
+
+static void want(struct api *api, struct http_call *call, const char *id, Fly__V1__VmWant what)
+{
+    Fly__V1__WantRequest request = FLY__V1__WANT_REQUEST__INIT;
+    char vm[API_VM_SIZE];
+
+    if (api_params(call, NULL, 0) && api_take_vm(call, id, vm)) {
+        request.vm = vm;
+        request.want = what;
+        api_forward(api, call, &rpc_edge_want, &request.base, status_json);
+    }
+}
+
+static void start_vm(struct api *api, struct http_call *call, const char *id)
+{
+    want(api, call, id, FLY__V1__VM_WANT__VM_WANT_RUN);
+}
+
+static void stop_vm(struct api *api, struct http_call *call, const char *id)
+{
+    want(api, call, id, FLY__V1__VM_WANT__VM_WANT_STOP);
+}
+
+static void restart_vm(struct api *api, struct http_call *call, const char *id)
+{
+    want(api, call, id, FLY__V1__VM_WANT__VM_WANT_RESTART);
+}
+
+const struct api_route api_routes[] = {
+    {HTTP_GET, "/v1/regions", TOKEN_SCOPE_REGIONS, "listRegions", api_get_regions},
+    {HTTP_GET, "/v1/machines", TOKEN_SCOPE_READ, "listMachines", api_get_machines},
+    {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},
+    {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},
+    {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},
+    {HTTP_DELETE, "/v1/vms/{id}", TOKEN_SCOPE_DESTROY, "destroyVm", destroy_vm},
+    {HTTP_POST, "/v1/vms/{id}/start", TOKEN_SCOPE_RUN, "startVm", start_vm},
+    {HTTP_POST, "/v1/vms/{id}/stop", TOKEN_SCOPE_RUN, "stopVm", stop_vm},
+    {HTTP_POST, "/v1/vms/{id}/restart", TOKEN_SCOPE_RUN, "restartVm", restart_vm},
+    {HTTP_GET, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "getLogs", api_get_logs},
+    {HTTP_DELETE, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "deleteLog", delete_log},
+    {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_READ, "getStats", api_get_stats},
+    {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps", api_list_apps},
+    {HTTP_POST, "/v1/apps", CHANGES_APPS | TOKEN_SCOPE_EXEC, "deployApp", api_deploy_app},
+    {HTTP_POST, "/v1/apps/plan", CHANGES_APPS | TOKEN_SCOPE_EXEC, "planApp", api_plan_app},
+    {HTTP_GET, "/v1/apps/{name}/releases", TOKEN_SCOPE_READ, "listReleases", api_list_releases},
+    {HTTP_POST, "/v1/apps/{name}/rollback", CHANGES_APPS, "rollbackApp", api_rollback_app},
+    {HTTP_POST, "/v1/apps/{name}/scale", CHANGES_APPS, "scaleApp", api_scale_app},
+    {HTTP_POST, "/v1/apps/{name}/restart", TOKEN_SCOPE_RUN, "restartApp", api_restart_app},
+    {HTTP_DELETE, "/v1/apps/{name}", TOKEN_SCOPE_DESTROY, "destroyApp", api_destroy_app},
+    {HTTP_GET, "/v1/changes/{id}", TOKEN_SCOPE_READ, "getChange", api_get_change},
+    {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents", api_watch},
+    {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory", api_get_history},
+    {HTTP_GET, "/v1/members", TOKEN_SCOPE_READ, "listMembers", api_get_members},
+    {HTTP_GET, "/v1/limits", 0, "getLimits", api_get_limits},
+    {HTTP_GET, "/v1/work", TOKEN_SCOPE_READ, "listQueues", api_list_queues},
+    {HTTP_GET, "/v1/jobs", TOKEN_SCOPE_READ, "listJobs", api_list_jobs},
+    {HTTP_GET, "/v1/workers", TOKEN_SCOPE_READ, "listWorkers", api_list_workers},
+    {HTTP_POST, "/v1/work/{queue}", TOKEN_SCOPE_RUN, "putJob", api_put_job},
+    {HTTP_POST, "/v1/work/{queue}/lease", TOKEN_SCOPE_RUN, "leaseJob", api_lease_job},
+    {HTTP_PUT, "/v1/work/{id}/lease", TOKEN_SCOPE_RUN, "extendLease", api_extend_lease},
+    {HTTP_PUT, "/v1/work/{id}/result", TOKEN_SCOPE_RUN, "putResult", api_put_result},
+    {HTTP_GET, "/v1/work/{id}", TOKEN_SCOPE_READ, "getJob", api_get_job},
+    {HTTP_GET, "/v1/work/{id}/result", TOKEN_SCOPE_READ, "getResult", api_get_result},
+    {HTTP_POST, "/v1/work/{id}/retry", TOKEN_SCOPE_RUN, "retryJob", api_retry_job},
+    {HTTP_DELETE, "/v1/work/{id}", TOKEN_SCOPE_RUN, "cancelJob", api_cancel_job},
+    {HTTP_POST, "/api/v1/work", TOKEN_SCOPE_RUN, "oldPut", api_old_put},
+    {HTTP_GET, "/api/v1/work", TOKEN_SCOPE_READ, "oldGetNothing", api_old_get},
+    {HTTP_GET, "/api/v1/work/{id}", TOKEN_SCOPE_READ, "oldGet", api_old_get},
+    {HTTP_OTHER, NULL, 0, NULL, NULL},
+};
