@@ -234,7 +234,7 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
     }
     if (s == NULL || s->member == NULL || member_seat(s->member) == 0 || member_fails(s->member)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "`flyrpc replicas` shows who has one: say its address with --addr",
+                    "`flyrpc store` shows who has one: say its address with --addr",
                     "this node has no copy");
     } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,

@@ -1,4 +1,4 @@
-/* flyrpc replicas - which nodes keep copies of slices, and what may die. */
+/* flyrpc store (also: replicas) - the etcd members, and which nodes may fail. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,6 +7,7 @@
 #include "client/cli/print.h"
 #include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
@@ -38,35 +39,14 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
     (void)puts(reply->summary);
 }
 
-static void put_json(const Fly__V1__ReplicasReply *reply)
-{
-    json_t *members = json_array();
-    json_t *slices = json_array();
-
-    for (size_t i = 0; i < reply->n_replicas; i++) {
-        const Fly__V1__Replica *r = reply->replicas[i];
-        FLY_CHECK(json_array_append_new(members, json_pack("{s:o, s:b}", "node",
-                                                           shape_text(r->node), "up", r->up)) == 0);
-    }
-    for (size_t i = 0; i < reply->n_slices; i++) {
-        const Fly__V1__SharedSlice *s = reply->slices[i];
-        FLY_CHECK(json_array_append_new(
-                      slices, json_pack("{s:o, s:o, s:b}", "slice", shape_text(s->slice), "node",
-                                        shape_text(s->node), "together", s->together)) == 0);
-    }
-    command_put_json(json_pack("{s:o, s:o, s:o}", "replicas", members, "slices", slices, "summary",
-                               shape_text(reply->summary)));
-}
-
 static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
-        .name = "flyrpc replicas",
-        .doc =
-            "Shows which nodes keep copies of all slices, and what may die.\v"
-            "'flyrpc replicas local' takes each slice back to its own node alone, and 'together' "
-            "undoes that. 'rescue' goes on from one copy when most are lost. Needs a token with "
-            "scope read.",
+        .name = "flyrpc store",
+        .doc = "Shows which nodes run an etcd member, and which nodes may fail.\v"
+               "'flyrpc store local' moves each slice back to its own node, and 'together' undoes "
+               "that. 'rescue' continues from one member when the quorum is lost. 'flyrpc "
+               "replicas' is another name for this command. Needs a token with scope read.",
     };
     Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -78,7 +58,7 @@ static int list(int argc, char **argv)
         FLY_OK) {
         const Fly__V1__ReplicasReply *message = (const Fly__V1__ReplicasReply *)reply.message;
         if (command.json) {
-            put_json(message);
+            command_put_json(shape_store(reply.message));
         } else {
             put_table(message);
         }
@@ -90,7 +70,7 @@ static int list(int argc, char **argv)
 static int settle(int argc, char **argv, bool home)
 {
     const struct command_spec spec = {
-        .name = home ? "flyrpc replicas local" : "flyrpc replicas together",
+        .name = home ? "flyrpc store local" : "flyrpc store together",
         .doc = home ? "Takes each slice back to its own node, whatever the number of nodes.\v"
                       "Launches go on meanwhile. Needs a token with scope admin."
                     : "Has three nodes or more keep copies for each other again.\v"
@@ -143,7 +123,7 @@ static int rescue(int argc, char **argv)
     };
     bool yes = false;
     const struct command_spec spec = {
-        .name = "flyrpc replicas rescue",
+        .name = "flyrpc store rescue",
         .doc = "Goes on from one copy when most of them are lost for good.\v"
                "--addr names the node that has it. Needs a token with scope admin.",
         .options = options,
