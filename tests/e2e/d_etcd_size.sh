@@ -4,12 +4,14 @@
 . "$root/tests/e2e/etcd_load.sh"
 
 start_store
+expect_exit 0 flyrpc store --json
+expect_json '(.replicas | length) == 3'
 
-step "150 MB of jobs do not stay in etcd's heap"
-put_jobs 150 1000000
+step "80 MB of jobs do not stay in etcd's heap"
+load put 5000 16000
 echo "heap $(memory_mb RssAnon) MB, resident $(memory_mb VmRSS) MB, file $(file_mb) MB"
-[ "$(memory_mb RssAnon)" -le 200 ] || fail "a member has a heap of $(memory_mb RssAnon) MB"
-[ "$(file_mb)" -ge 150 ] || fail "the jobs are not in etcd"
+[ "$(memory_mb RssAnon)" -le 180 ] || fail "a member has a heap of $(memory_mb RssAnon) MB"
+[ "$(file_mb)" -ge 80 ] || fail "the jobs are not in etcd"
 
 step "a long log is rotated while etcd runs"
 log=$tmp/p2/state/etcd/log
@@ -19,10 +21,10 @@ wait_for 60 "the log to be rotated" rotated
 grep -qx 1000000 "$log.1" || fail "the end of the log is lost"
 
 step "every member's file shrinks after the queue is empty, and no write fails meanwhile"
-drain_jobs
+load drain 5000 16000
 shrunk() {
     launch --timeout 60s >>"$tmp/launched" || fail "a launch failed"
-    [ "$(file_mb)" -le 80 ] && [ "$(grep -l member.defragmented "$tmp"/p?/log | wc -l)" -eq 3 ]
+    [ "$(file_mb)" -le 60 ] && [ "$(grep -l member.defragmented "$tmp"/p?/log | wc -l)" -eq 3 ]
 }
 wait_for 300 "all members to defragment" shrunk
 grep -h member.defragmented "$tmp"/p?/log

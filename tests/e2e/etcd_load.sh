@@ -6,27 +6,17 @@
 start_store() {
     own_etcd
     three_peers
+    free_port
+    http_port=$port
+    stop_node p1
+    peer_arguments=(--roles "peer,edge,dash" --http "127.0.0.1:$http_port")
+    peer start_member 1
     wait_for 180 "the logs to move to etcd" shared 3
     expect_exit 0 flyrpc work set load --results 1s
 }
 
-# put_jobs COUNT BYTES - every job holds $tmp/job
-put_jobs() {
-    head -c "$2" /dev/urandom >"$tmp/job"
-    # shellcheck disable=SC2016
-    seq "$1" | xargs -P 4 -I{} sh -c 'exec flyrpc work put load --timeout 60s <"$0"' "$tmp/job" >"$tmp/ids" ||
-        fail "a job was refused"
-}
-
-jobs_done() { [ "$(wc -l <"$tmp/intact")" -ge "$(wc -l <"$tmp/ids")" ]; }
-drain_jobs() {
-    : >"$tmp/intact"
-    # shellcheck disable=SC2016
-    flyrpc work run load -j 4 -- sh -c 'cmp - "$0/job" && echo >>"$0/intact"' "$tmp" >"$tmp/worker" 2>&1 &
-    wait_for 600 "a worker to receive every job intact" jobs_done
-    kill $!
-    wait $! || true
-}
+# load put|drain COUNT BYTES - only jobs of up to 16 KiB are stored in etcd
+load() { python3 "$root/tests/e2e/etcd_load.py" "$1" "$http_port" "$2" "$3" || fail "could not $1 the jobs"; }
 
 # memory_mb FIELD - that field of /proc/PID/status, for the largest member
 memory_mb() {
