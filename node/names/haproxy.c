@@ -55,7 +55,8 @@ struct haproxy {
     int64_t start_ms;                 /* not before */
     int64_t pause_ms;
     bool full;        /* that was told */
-    int64_t count_ms; /* when connections are counted next */
+    int64_t count_ms; /* when refused connections are counted next */
+    uint64_t refused; /* the last count */
 };
 
 /* --- the thread --- */
@@ -243,10 +244,12 @@ static void warn_at_connection_limit(struct haproxy *h, int64_t now_ms)
         return;
     }
     h->count_ms = now_ms + COUNT_EVERY_MS;
-    if (haproxy_connections(h->dir) >= haproxy_connections_max()) {
+    const uint64_t refused = haproxy_refused(h->dir);
+    if (refused > h->refused) {
         fly_log_warn("names.connection_limit", F_U64("limit", haproxy_connections_max()),
-                     F_STR("effect", "the proxy refuses further connections"));
+                     F_U64("refused", refused - h->refused));
     }
+    h->refused = refused;
 }
 
 /* What is due now, and when to go on; -1: after news. */

@@ -40,8 +40,8 @@ void haproxy_server(const struct plan_copy *copy, char out[static HAPROXY_SERVER
 pid_t haproxy_find(int dir);
 /* A frontend refuses connections beyond this number. */
 uint32_t haproxy_connections_max(void);
-/* How many connections are open now; 0: no answer. */
-uint32_t haproxy_connections(int dir);
+/* How many connections the process has refused so far; 0 if it does not answer. */
+uint64_t haproxy_refused(int dir);
 /* False: it has not done it. */
 bool haproxy_tell(int dir, const struct plan_step *step);
 

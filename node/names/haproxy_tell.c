@@ -12,7 +12,8 @@
 
 #include "node/names/haproxy_parts.h"
 
-enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = 1024 };
+enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = 8192 };
+enum { DENIED_COLUMN = 81 }; /* "dcon" in the statistics (management.txt 9.1) */
 
 static const char runtime[] = "edge.sock";
 
@@ -82,13 +83,23 @@ bool haproxy_is_ready(int dir, const char *socket)
            renameat(dir, socket, dir, runtime) == 0;
 }
 
-uint32_t haproxy_connections(int dir)
+uint64_t haproxy_refused(int dir)
 {
-    static const char key[] = "\nCurrConns: ";
     char answer[ANSWER_SIZE];
-    const char *line = ask(dir, runtime, "show info\n", answer) ? strstr(answer, key) : NULL;
+    uint64_t refused = 0;
+    int column = 0;
 
-    return line != NULL ? (uint32_t)strtoul(line + strlen(key), NULL, 10) : 0;
+    if (!ask(dir, runtime, "show stat -1 1 -1\n", answer)) { /* CSV, one line per frontend */
+        return 0;
+    }
+    for (const char *at = answer; *at != '\0'; at++) {
+        if (*at == '\n') {
+            column = 0;
+        } else if (*at == ',' && ++column == DENIED_COLUMN) {
+            refused += strtoull(at + 1, NULL, 10);
+        }
+    }
+    return refused;
 }
 
 /* Connections are used again, and HAProxy looks whether the host is there: the host itself looks

@@ -72,4 +72,13 @@ done
 tell far "show stat" >"$out"
 awk -F, '$1 == "here" && $8 > 0 { used = 1 } END { exit !used }' "$out" || fail "the other host's proxy was not used"
 stop_node far
+
+step "the proxy refuses and logs visitors beyond its limit"
+stop_node near
+ulimit -n 1024
+start_member near --host --host-reserve 0/0 --host-cores 8 --names "$at"
+wait_for 60 "the new proxy" eval '[ "$(grep -c names.serving "$tmp/near/log")" -eq 2 ]'
+replica SIN
+expect_exit 0 python3 "$tmp/app/traffic.py" hold 127.0.0.1 "$names" 600
+wait_for 60 "the warning" grep -q "names.connection_limit.*448" "$tmp/near/log"
 stop_node near
