@@ -164,7 +164,7 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
     return code;
 }
 
-int deploy_side_app(struct command *command, const struct launch_input *like, char *const *program,
+int deploy_side_run(struct command *command, const struct launch_input *like, char *const *program,
                     size_t count, int *ended, char machine[static FLY_NAME_SIZE])
 {
     const Fly__V1__Workload *w = &like->program.workload;
@@ -180,4 +180,16 @@ int deploy_side_app(struct command *command, const struct launch_input *like, ch
         words[at++] = program[i];
     }
     return deploy_side(command, like, words, -1, ended, machine);
+}
+
+int deploy_side_app(struct command *command, const struct launch_input *like, char *const *program,
+                    size_t count, int *ended, char machine[static FLY_NAME_SIZE])
+{
+    char *words[DEPLOY_SIDE_WORDS_MAX] = {"sh", "-c", "export RELEASE_COMMAND=1; exec \"$@\"",
+                                          "sh"};
+    const size_t before = 4;
+
+    FLY_CHECK(before + count <= DEPLOY_SIDE_WORDS_MAX);
+    memcpy(words + before, program, count * sizeof words[0]);
+    return deploy_side_run(command, like, words, before + count, ended, machine);
 }

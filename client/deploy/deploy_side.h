@@ -19,6 +19,9 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
                        const char *folder, int *ended, char *machine);
 /* The same of an app that was deployed: the program finds its files, packages and variables as the
  * app's own does. */
+int deploy_side_run(struct command *command, const struct launch_input *like, char *const *program,
+                    size_t count, int *ended, char machine[static FLY_NAME_SIZE]);
+/* The same for the app's release command, which gets RELEASE_COMMAND=1. */
 int deploy_side_app(struct command *command, const struct launch_input *like, char *const *program,
                     size_t count, int *ended, char machine[static FLY_NAME_SIZE]);
 

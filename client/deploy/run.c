@@ -17,7 +17,7 @@ static int run_as_job(struct command *command, const struct launch_input *input)
 
     run_job_begin(&job, command, input->name, command->program[0]);
     const int code =
-        deploy_side_app(command, input, command->program, command->program_count, &ended, machine);
+        deploy_side_run(command, input, command->program, command->program_count, &ended, machine);
     if (code == EXIT_DONE) {
         (void)snprintf(words, sizeof words, "exit code %d, on %s", ended, machine);
     }
