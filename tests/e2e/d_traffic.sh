@@ -1,6 +1,7 @@
 #!/bin/bash
 # Traffic by proxy and by link, on one host and between two: callers' addresses, many open streams (STREAMS of
 # them), visitors who leave, and which requests are retried.
+# shellcheck disable=SC2016
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/names.sh"
