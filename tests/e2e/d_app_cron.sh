@@ -49,7 +49,7 @@ expect_exit 1 flyrpc work put "$queue" --data sad --wait --timeout 60s
 expect_text "$err" "exit code 3"
 expect_exit 1 flyrpc work put "$queue" --data 'say}; id #' --wait --timeout 60s
 expect_text "$err" "not the name of an entry"
-FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/one/state" --sub eve --scope run,read) \
+FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/one/state" --sub eve --scope run,read,admin) \
     expect_exit 1 flyrpc work put "$queue" --data say --wait --timeout 60s
 expect_text "$err" "only the app's own user"
 

@@ -110,7 +110,7 @@ peer start_member "$owner" "${owner#p}"
 expect_exit 0 flyrpc work run q9 --once -- cat
 expect_exit 0 flyrpc work put q9 --data more
 
-step "a slice comes: queues move there, and jobs of before are still done"
+step "a slice comes: queues stay where they are, and jobs of before are still done"
 for i in 0 1 2 3 4 5 6 7 8 9; do
     expect_exit 0 flyrpc work put "q$i" --data before
 done

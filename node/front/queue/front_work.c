@@ -1,6 +1,5 @@
 #include "node/front/queue/front_work.h"
 
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,8 +9,7 @@
 #include "proto/model/software.h"
 
 enum {
-    ANSWER_MS = 5000, /* beyond its wait, for another node */
-    LOOK_MS = 2000,   /* how often other slices are asked for jobs that are left there */
+    LOOK_MS = 2000, /* how often other slices are asked for jobs that are left there */
 };
 
 /* --- to another node --- */
@@ -23,6 +21,24 @@ static void refuse_unreachable(struct rpc_call *call, uint32_t slice)
                     "the node that has this queue cannot be asked: slice %06x", slice);
 }
 
+static work_located on_located;
+
+/* Older nodes route by hash alone, and all edges must agree. */
+static bool homes_enabled(const struct front_work *w)
+{
+    return front_older_than(w->front, SOFTWARE_QUEUE_HOMES) == NULL;
+}
+
+static void search_again(struct front_work *w, struct rpc_call *call)
+{
+    struct work_route *route = work_route_find(w, work_request_of(call)->queue);
+
+    if (route != NULL) {
+        route->slice = 0;
+    }
+    work_search(w, call, on_located);
+}
+
 /* What the node said is what its caller hears. */
 static void on_reply(void *user, uint64_t ticket, struct rpc_reply *reply)
 {
@@ -30,7 +46,10 @@ static void on_reply(void *user, uint64_t ticket, struct rpc_reply *reply)
     struct work_slot was;
     struct rpc_call *call = work_slot_give(w, ticket, &was);
 
-    if (call != NULL && reply->status == FLY_OK) {
+    if (call != NULL && reply->status == FLY_OK &&
+        ((const Fly__V1__WorkReply *)reply->message)->not_held) {
+        search_again(w, call);
+    } else if (call != NULL && reply->status == FLY_OK) {
         rpc_call_reply(call, reply->message);
     } else if (call != NULL && !reply->sent) {
         rpc_call_turn_away(call, reply->status, reply->text, reply->detail);
@@ -45,25 +64,32 @@ static bool ask_away(struct front_work *w, const struct rpc_call *call, uint32_t
                      const Fly__V1__WorkRequest *q, links_done *done, void *user, uint64_t context)
 {
     Fly__V1__WorkAtRequest at = FLY__V1__WORK_AT_REQUEST__INIT;
-    const struct rpc_call_options options = {.timeout_ms = (int64_t)q->wait_ms + ANSWER_MS,
-                                             .parent = call};
-    uint8_t hash[TOKEN_HASH_SIZE];
-    const struct gossip_member *owner =
-        front_show_token(w->front, call, directory_owner(w->front->config.directory, slice), hash);
+    const struct remote_call remote = {
+        .to = directory_owner(w->front->config.directory, slice),
+        .method = &rpc_work_at,
+        .request = &at.base,
+        .parent = call,
+        .timeout_ms = (q->wait_ms < WORK_WAIT_MAX_MS ? (int64_t)q->wait_ms : WORK_WAIT_MAX_MS) +
+                      WORK_ANSWER_MS,
+        .as_user = true};
 
     at.slice = slice;
-    at.token_hash = (ProtobufCBinaryData){sizeof hash, hash};
     at.request = (Fly__V1__WorkRequest *)(uintptr_t)q;
-    return owner != NULL &&
-           links_call(w->front->config.links, &owner->credential.id, &rpc_work_at, &at.base,
-                      &options, host_now().boot_ms, done, user, context) == FLY_OK;
+    at.only_if_held = w->routes_used && work_routed_by_name(q);
+    return front_send(w->front, &remote, done, user, context);
 }
 
 static void go_to(struct front_work *w, struct rpc_call *call, uint32_t slice,
                   const Fly__V1__WorkRequest *q, struct owner_now now)
 {
-    if (router_owner(w->front->config.router, slice) != NULL) {
-        work_serve(w, call, slice, front_user(call)->subject, q, NULL, now);
+    struct owner *owner = router_owner(w->front->config.router, slice);
+
+    if (owner != NULL) {
+        if (w->routes_used && work_routed_by_name(q) && !work_holds(w, owner, q, now)) {
+            search_again(w, call);
+        } else {
+            work_serve(w, call, slice, front_user(call), q, NULL, now);
+        }
         return;
     }
     const uint64_t ticket = work_slot_take(w, call, 0, q->kind);
@@ -74,7 +100,7 @@ static void go_to(struct front_work *w, struct rpc_call *call, uint32_t slice,
     }
 }
 
-/* --- jobs that another slice has --- */
+/* --- leases while a member is older than SOFTWARE_QUEUE_HOMES --- */
 
 /* A queue is at home elsewhere once a slice has come, and jobs of before wait on where they are. So
  * now and then a worker is sent to all other slices first; home only if nothing waits there. */
@@ -121,10 +147,10 @@ static void on_look(void *user, uint64_t context, struct rpc_reply *reply)
 static void look_on(struct look *l)
 {
     struct front_work *w = l->work;
-    struct rpc_call *call = w->slots[(uint32_t)l->ticket].call;
+    struct rpc_call *call = work_slot_call(w, l->ticket);
     struct work_slot was;
 
-    if (w->slots[(uint32_t)l->ticket].generation != l->ticket >> 32 || call == NULL) {
+    if (call == NULL) {
         free(l); /* the node is stopping */
         return;
     }
@@ -169,95 +195,89 @@ static void lease(struct front_work *w, struct rpc_call *call, const Fly__V1__Wo
     }
 }
 
-/* --- all of them --- */
+/* --- to the queue's home --- */
 
-struct work_round {
-    struct front_work *work;
-    uint64_t ticket;
-    uint32_t left;   /* that did not answer yet, and one more while they are being asked */
-    uint8_t *packed; /* answers: one behind the other they are one */
-    size_t size;
-};
-
-static void round_add(void *user, const ProtobufCMessage *answer)
+static uint32_t holders_of(const struct home_search *search,
+                           uint32_t slices[static HOME_SLICES_MAX])
 {
-    struct work_round *r = user;
-    const size_t size = protobuf_c_message_get_packed_size(answer);
+    uint32_t count = 0;
 
-    r->packed = realloc(r->packed, r->size + size + 1);
-    FLY_CHECK(r->packed != NULL);
-    r->size += protobuf_c_message_pack(answer, r->packed + r->size);
-}
-
-static void round_miss(struct work_round *r, uint32_t slice)
-{
-    Fly__V1__WorkReply silent = FLY__V1__WORK_REPLY__INIT;
-    char text[SLICE_TEXT_SIZE];
-    char *name = text;
-
-    slice_format(slice, text);
-    silent.unreachable = &name;
-    silent.n_unreachable = 1;
-    round_add(r, &silent.base);
-}
-
-static void round_release(struct work_round *r)
-{
-    struct work_slot was;
-
-    if (--r->left > 0) {
-        return;
-    }
-    struct rpc_call *call = work_slot_give(r->work, r->ticket, &was);
-    Fly__V1__WorkReply *all = fly__v1__work_reply__unpack(NULL, r->size, r->packed);
-    if (call != NULL && all != NULL) {
-        work_join_workers(all);
-        rpc_call_reply(call, &all->base);
-    } else if (call != NULL) {
-        rpc_call_fail(call, FLY_INTERNAL, "the answers do not fit together",
-                      (struct fly_bytes){.size = 0});
-    }
-    fly__v1__work_reply__free_unpacked(all, NULL);
-    free(r->packed);
-    free(r);
-}
-
-static void on_round(void *user, uint64_t slice, struct rpc_reply *reply)
-{
-    struct work_round *r = user;
-
-    if (reply->status == FLY_OK) {
-        round_add(r, reply->message);
-    } else if (reply->status != FLY_UNIMPLEMENTED) {
-        round_miss(r, (uint32_t)slice);
-    }
-    rpc_reply_fini(reply);
-    round_release(r);
-}
-
-static void ask_all(struct front_work *w, struct rpc_call *call, const Fly__V1__WorkRequest *q)
-{
-    uint32_t slices[WORK_SLICES_MAX];
-    const uint32_t count = work_slices(w, slices);
-    const uint64_t ticket = work_slot_take(w, call, 0, q->kind);
-
-    if (ticket == 0) {
-        return;
-    }
-    struct work_round *r = calloc(1, sizeof *r);
-    FLY_CHECK(r != NULL);
-    *r = (struct work_round){.work = w, .ticket = ticket, .left = 1};
-    for (uint32_t i = 0; i < count; i++) {
-        struct owner *owner = router_owner(w->front->config.router, slices[i]);
-        if (owner != NULL) {
-            work_look(w, slices[i], owner, q, host_now(), round_add, r);
-        } else if (ask_away(w, call, slices[i], q, on_round, r, slices[i])) {
-            r->left++;
-        } else {
-            round_miss(r, slices[i]);
+    for (uint32_t i = 0; i < search->count; i++) {
+        if (search->slices[i].report.holds) {
+            slices[count++] = search->slices[i].tag;
         }
     }
-    round_release(r);
+    return count;
+}
+
+static void on_located(struct front_work *w, struct rpc_call *call, enum home_outcome outcome,
+                       const struct home_search *search)
+{
+    Fly__V1__WorkRequest q = *work_request_of(call);
+    Fly__V1__WorkSettings settings = FLY__V1__WORK_SETTINGS__INIT;
+    uint32_t slices[HOME_SLICES_MAX];
+    const uint32_t holders = holders_of(search, slices);
+
+    if (outcome == HOME_UNREACHABLE) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "start its node; if the node is gone for good, use `flyrpc slice forget`",
+                        "slice %06x may hold this queue and cannot be asked", search->silent);
+    } else if (outcome == HOME_CONFLICT) {
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again in a moment", "no slice can take this new queue yet");
+    } else if (outcome == HOME_FULL) {
+        work_refuse(call, WORK_QUEUE_FULL, 0);
+    } else if (search->intent == HOME_LIST && search->parts != 1) {
+        work_list_slices(w, call, slices, holders);
+    } else {
+        if (q.kind == FLY__V1__WORK_KIND__WORK_KIND_SET) {
+            /* The home of a split queue must stay configured, or another part's settings return. */
+            settings = q.settings != NULL ? *q.settings : settings;
+            settings.attempts =
+                settings.attempts == 0 && holders > 1 ? work_defaults.attempts : settings.attempts;
+            q.settings = &settings;
+        }
+        if (search->parts > 1 && q.wait_ms > LOOK_MS) {
+            q.wait_ms = LOOK_MS; /* a job may become ready in another part */
+        }
+        go_to(w, call, search->target, &q, host_now());
+    }
+}
+
+static void route_by_name(struct front_work *w, struct rpc_call *call,
+                          const Fly__V1__WorkRequest *q, struct owner_now now)
+{
+    const bool enabled = homes_enabled(w);
+    uint32_t slices[WORK_SLICES_MAX];
+
+    if (w->routes_used && !enabled) { /* an older edge may split any queue */
+        memset(w->routes, 0, WORK_ROUTES_MAX * sizeof *w->routes);
+    }
+    w->routes_used = enabled;
+    const struct work_route *route = work_route_find(w, q->queue);
+    if (!enabled && q->kind == FLY__V1__WORK_KIND__WORK_KIND_LEASE) {
+        lease(w, call, q, now);
+    } else if (!enabled) {
+        go_to(w, call, work_home(q->queue, slices, work_slices(w, slices)), q, now);
+    } else if (route != NULL && route->parts == 1 && q->kind != FLY__V1__WORK_KIND__WORK_KIND_SET &&
+               now.boot_ms < route->until_ms && work_slice_live(w, route->slice) &&
+               !work_slice_forgotten(w, route->slice)) {
+        go_to(w, call, route->slice, q, now);
+    } else {
+        work_search(w, call, on_located);
+    }
+}
+
+static void route_by_id(struct front_work *w, struct rpc_call *call, uint32_t slice,
+                        struct owner_now now)
+{
+    Fly__V1__WorkRequest q = *work_request_of(call);
+    const struct work_route *route = q.next ? work_route_find(w, q.queue) : NULL;
+
+    if (route != NULL && (route->parts > 1 || route->slice != slice)) {
+        q.wait_ms = 0; /* the worker's next job may arrive in another slice */
+    }
+    go_to(w, call, slice, &q, now);
 }
 
 /* --- calls --- */
@@ -280,10 +300,10 @@ static bool names_queue(struct rpc_call *call, const char *queue)
     return false;
 }
 
-static void take(struct front_work *w, struct rpc_call *call, const Fly__V1__WorkRequest *q,
-                 struct owner_now now)
+static void take(struct front_work *w, const struct front_request *in, bool changes)
 {
-    const bool changes = rpc_call_method(call) == &rpc_work_change;
+    struct rpc_call *call = in->call;
+    const Fly__V1__WorkRequest *q = in->message;
     uint32_t slices[WORK_SLICES_MAX];
     uint64_t id = 0;
 
@@ -297,20 +317,14 @@ static void take(struct front_work *w, struct rpc_call *call, const Fly__V1__Wor
     } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_QUEUES ||
                q->kind == FLY__V1__WORK_KIND__WORK_KIND_WORKERS ||
                (q->kind == FLY__V1__WORK_KIND__WORK_KIND_LIST && q->queue[0] == '\0')) {
-        ask_all(w, call, q);
-    } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_LEASE) {
-        if (names_queue(call, q->queue)) {
-            lease(w, call, q, now);
-        }
-    } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_PUT ||
-               q->kind == FLY__V1__WORK_KIND__WORK_KIND_SET ||
-               q->kind == FLY__V1__WORK_KIND__WORK_KIND_PLAN ||
-               q->kind == FLY__V1__WORK_KIND__WORK_KIND_LIST) {
-        if (names_queue(call, q->queue)) {
-            go_to(w, call, work_home(q->queue, slices, work_slices(w, slices)), q, now);
+        work_list_slices(w, call, slices, work_slices(w, slices));
+    } else if (work_routed_by_name(q)) {
+        if (names_queue(call, q->queue) &&
+            (!changes || work_may_use_queue(call, front_user(call), q->queue))) {
+            route_by_name(w, call, q, in->now);
         }
     } else if (vmid_parse(q->id, &id)) {
-        go_to(w, call, vmid_tag(id), q, now);
+        route_by_id(w, call, vmid_tag(id), in->now);
     } else {
         front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                         "`flyrpc work put` prints the id", "'%.32s' is no job's id", q->id);
@@ -318,10 +332,11 @@ static void take(struct front_work *w, struct rpc_call *call, const Fly__V1__Wor
 }
 
 /* Another node asks for its user. */
-static void serve_node(struct front_work *w, struct rpc_call *call, struct owner_now now)
+static void serve_node(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__WorkAtRequest *at = (const Fly__V1__WorkAtRequest *)rpc_call_request(call);
-    const Fly__V1__WorkRequest *q = at->request;
+    struct rpc_call *call = in->call;
+    const Fly__V1__WorkAtRequest *at = in->message;
+    const Fly__V1__WorkRequest *q = at->probe != NULL ? at->probe->request : at->request;
     char nearest[WORK_NAME_SIZE];
 
     if (q == NULL || (q->queue[0] != '\0' && !work_name_ok(q->queue, nearest))) {
@@ -329,43 +344,53 @@ static void serve_node(struct front_work *w, struct rpc_call *call, struct owner
                            (struct fly_bytes){.size = 0});
         return;
     }
-    const bool reads = q->kind >= FLY__V1__WORK_KIND__WORK_KIND_GET;
-    if (front_leader(w->front, call, at->slice) == NULL) {
+    const bool reads = q->kind >= FLY__V1__WORK_KIND__WORK_KIND_GET &&
+                       (at->probe == NULL || at->probe->step == HOME_FIND);
+    struct owner *owner = front_leader(f, call, at->slice);
+    if (owner == NULL) {
         return;
     }
     const struct gate_peer *user = front_presented(
-        w->front, call, reads ? TOKEN_SCOPE_READ : TOKEN_SCOPE_RUN, at->token_hash, now);
-    if (user != NULL) {
-        work_serve(w, call, at->slice, user->subject, q, NULL, now);
+        f, call, reads ? TOKEN_SCOPE_READ : TOKEN_SCOPE_RUN, at->token_hash, in->now);
+    if (user == NULL) {
+        return;
     }
-}
-
-bool front_work_call(struct front_work *w, struct rpc_call *call, struct owner_now now)
-{
-    const struct rpc_method *method = rpc_call_method(call);
-
-    if (method == &rpc_work_at) {
-        serve_node(w, call, now);
-        return true;
-    }
-    if (method == &rpc_work_cron) {
-        work_cron_serve(w, call);
-        return true;
-    }
-    if (method == &rpc_work_keep) {
-        work_keep(w, call, now);
-        return true;
-    }
-    if ((method != &rpc_work_change && method != &rpc_work_read) ||
-        (w->front->config.roles & NODE_ROLE_EDGE) == 0) {
-        return false;
-    }
-    if (w->front->open) {
-        take(w, call, (const Fly__V1__WorkRequest *)rpc_call_request(call), now);
+    if (at->probe != NULL) {
+        work_probe_serve(f->work, call, owner, user->subject, at->probe);
+    } else if (at->only_if_held && !work_holds(f->work, owner, q, in->now)) {
+        Fly__V1__WorkReply reply = FLY__V1__WORK_REPLY__INIT;
+        reply.not_held = true;
+        rpc_call_reply(call, &reply.base);
     } else {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again in a moment, or at another edge",
-                        "this node has just started and does not know the cluster yet");
+        work_serve(f->work, call, at->slice, user, q, NULL, in->now);
     }
-    return true;
 }
+
+static void serve_change(struct front *f, const struct front_request *in)
+{
+    take(f->work, in, true);
+}
+
+static void serve_read(struct front *f, const struct front_request *in)
+{
+    take(f->work, in, false);
+}
+
+static void serve_cron(struct front *f, const struct front_request *in)
+{
+    work_cron_serve(f->work, in->call);
+}
+
+static void serve_keep(struct front *f, const struct front_request *in)
+{
+    work_keep(f->work, in->call, in->now);
+}
+
+const struct front_method queue_methods[] = {
+    {&rpc_work_change, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE, .handle = serve_change},
+    {&rpc_work_read, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = serve_read},
+    {&rpc_work_at, .roles = NODE_ROLE_EDGE, .handle = serve_node},
+    {&rpc_work_cron, .roles = NODE_ROLE_PEER, .handle = serve_cron},
+    {&rpc_work_keep, .roles = NODE_ROLE_PEER, .handle = serve_keep},
+    {.method = NULL},
+};

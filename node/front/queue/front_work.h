@@ -1,7 +1,7 @@
 /*
  * front_work - the service Work: queues of jobs (docs/guides/WORK.md).
  *
- * A queue is at home in one slice, which follows from its name and the slices that there are; a
+ * A queue is at home in one slice, where it stays (node/slice/queue/home.h); a
  * job's id names its slice. An edge hands a call to the node that leads it (Work.At), or serves it
  * here. Who waits, for a job or for its end, waits at the slice's desk (node/slice/queue/desk.h).
  */
@@ -20,8 +20,6 @@ struct front_work;
 struct front_work *front_work_create(struct front *f);
 /* NULL is fine. */
 void front_work_destroy(struct front_work *w);
-/* Takes a call of the service; false: it is of another one. */
-bool front_work_call(struct front_work *w, struct rpc_call *call, struct owner_now now);
 /* Answers what the log has decided. */
 void front_work_turn(struct front_work *w, struct owner_now now);
 /* When it wants a turn; INT64_MAX: the slices' owners say it. */

@@ -13,7 +13,8 @@ struct big {
     struct work_copy copy;
     struct rpc_call *call;
     work_serve_it *serve;
-    char user[WORK_NAME_SIZE]; /* PUT, DONE …: it goes on as if it had brought the ref */
+    bool held;             /* the slice held the queue when the request arrived */
+    struct gate_peer user; /* PUT, DONE …: it goes on as if it had brought the ref */
     /* LEASE, GET: the answer, which has everything but the bytes */
     struct work_job_message job;
     bool replayed;
@@ -52,6 +53,15 @@ static void ask_store(struct front_work *w, struct big *big, struct store_task *
     }
 }
 
+static bool queue_held(const struct big *big)
+{
+    struct front_work *w = big->copy.work;
+    struct owner *owner = router_owner(w->front->config.router, big->copy.slice);
+    const Fly__V1__WorkRequest *q = work_request_of(big->call);
+
+    return owner != NULL && work_routed_by_name(q) && work_holds(w, owner, q, host_now());
+}
+
 /* There are two copies, or there is no other node: now a job may refer to it. */
 static void on_copied(struct work_copy *c, bool good, struct fly_bytes got)
 {
@@ -63,7 +73,11 @@ static void on_copied(struct work_copy *c, bool good, struct fly_bytes got)
         refuse(big, "the node is stopping");
         return;
     }
-    big->serve(c->work, big->call, c->slice, big->user, work_request_of(big->call), c->ref,
+    if (big->held && !queue_held(big)) {
+        refuse(big, "the queue left its slice while the job's data was being stored");
+        return;
+    }
+    big->serve(c->work, big->call, c->slice, &big->user, work_request_of(big->call), c->ref,
                host_now());
     big_free(big);
 }
@@ -83,8 +97,9 @@ static void on_written(struct front_work *w, struct work_wait *wait, struct stor
     work_copy_begin(&big->copy);
 }
 
-void work_big_take(struct front_work *w, struct rpc_call *call, uint32_t slice, const char *user,
-                   const Fly__V1__WorkRequest *q, work_serve_it *serve)
+void work_big_take(struct front_work *w, struct rpc_call *call, uint32_t slice,
+                   const struct gate_peer *user, const Fly__V1__WorkRequest *q,
+                   work_serve_it *serve)
 {
     if (w->copying >= WORK_STORE_MAX) { /* other nodes are slower than this disk */
         front_refuse_overloaded(call, "large jobs");
@@ -93,7 +108,8 @@ void work_big_take(struct front_work *w, struct rpc_call *call, uint32_t slice, 
     struct big *big = big_create(w, call, slice);
     struct store_task *task = work_store_task(STORE_WRITE, slice);
 
-    (void)fly_copy_string(big->user, sizeof big->user, user);
+    big->user = *user;
+    big->held = queue_held(big);
     big->serve = serve;
     big->wait.then = on_written;
     task->size = q->data.len;

@@ -45,7 +45,6 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 static void ask_next(struct work_copy *c)
 {
     struct front_work *w = c->work;
-    const struct rpc_call_options options = {.timeout_ms = COPY_MS};
     Fly__V1__WorkKeepRequest q = FLY__V1__WORK_KEEP_REQUEST__INIT;
     const struct gossip_member *m = NULL;
 
@@ -53,14 +52,13 @@ static void ask_next(struct work_copy *c)
     q.data = (ProtobufCBinaryData){c->data.size, (uint8_t *)(uintptr_t)c->data.data};
     q.ref = (ProtobufCBinaryData){c->data.size > 0 ? 0 : WORK_REF_SIZE, c->ref};
     while (!w->front->stopping && (m = work_keeper(w, c->slice, &c->asked)) != NULL) {
-        const enum fly_status status =
-            links_call(w->front->config.links, &m->credential.id, &rpc_work_keep, &q.base, &options,
-                       host_now().boot_ms, on_reply, c, 0);
-        if (status == FLY_OK) {
+        const struct remote_call remote = {
+            .to = m, .method = &rpc_work_keep, .request = &q.base, .timeout_ms = COPY_MS};
+        if (front_send(w->front, &remote, on_reply, c, 0)) {
             w->copying++;
             return;
         }
-        c->closed = c->closed || status == FLY_UNAVAILABLE;
+        c->closed = true;
     }
     if (c->closed && !w->front->stopping && host_now().boot_ms < c->until_ms) {
         w->copying++;

@@ -119,7 +119,6 @@ static uint64_t copy_of(const struct front *f, const char *queue, char subject[F
 static bool begin(struct cron_job *j, char *entry)
 {
     const struct front_config *config = &j->work->front->config;
-    const struct rpc_call_options options = {.timeout_ms = 0};
     Fly__V1__WorkCronRequest q = FLY__V1__WORK_CRON_REQUEST__INIT;
 
     if (vmid_tag(j->vm) == config->tag) {
@@ -127,9 +126,10 @@ static bool begin(struct cron_job *j, char *entry)
     }
     q.vm = j->vm;
     q.entry = entry;
-    return links_call(
-               config->links, &directory_host(config->directory, vmid_tag(j->vm))->credential.id,
-               &rpc_work_cron, &q.base, &options, host_now().boot_ms, on_reply, j, 0) == FLY_OK;
+    const struct remote_call remote = {.to = directory_host(config->directory, vmid_tag(j->vm)),
+                                       .method = &rpc_work_cron,
+                                       .request = &q.base};
+    return front_send(j->work->front, &remote, on_reply, j, 0);
 }
 
 /* --- the queue's side --- */

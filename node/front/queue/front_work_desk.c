@@ -2,7 +2,6 @@
  * front_work_desk - calls about queues at the slice that has them: to its desk, and what comes
  * back.
  */
-#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,21 +34,6 @@ refuse_request(struct rpc_call *call, const char *hint, const char *format, ...)
     va_end(args);
     front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
                     "%s", text);
-}
-
-/* What it is called, and for which data. */
-static void make_key(const char *user, const Fly__V1__WorkRequest *q, uint8_t out[WORK_KEY_SIZE])
-{
-    crypto_generichash_state state;
-    uint8_t data[crypto_generichash_BYTES];
-
-    (void)crypto_generichash_init(&state, NULL, 0, WORK_KEY_SIZE);
-    (void)crypto_generichash_update(&state, (const uint8_t *)user, strlen(user) + 1);
-    (void)crypto_generichash_update(&state, (const uint8_t *)q->queue, strlen(q->queue) + 1);
-    (void)crypto_generichash_update(&state, (const uint8_t *)q->key, strlen(q->key));
-    (void)crypto_generichash_final(&state, out, WORK_KEY_SIZE);
-    (void)crypto_generichash(data, sizeof data, q->data.data, q->data.len, NULL, 0);
-    memcpy(out + WORK_KEY_NAME_SIZE, data, WORK_KEY_SIZE - WORK_KEY_NAME_SIZE);
 }
 
 /* Longer after each attempt, and never the same for all. */
@@ -104,7 +88,7 @@ static bool read_put(struct rpc_call *call, const char *user, const Fly__V1__Wor
     c->attempts = (uint8_t)q->attempts;
     (void)fly_copy_string(c->who, sizeof c->who, user);
     if (q->key[0] != '\0') {
-        make_key(user, q, c->key);
+        work_make_key(user, q, c->key);
     }
     return true;
 }
@@ -129,7 +113,7 @@ static bool read_plan(struct rpc_call *call, const Fly__V1__WorkRequest *q, stru
     }
     (void)fly_copy_string(c->plan, sizeof c->plan, q->plan);
     named.key = q->plan;
-    make_key("\1", &named, c->key);
+    work_make_key(WORK_PLAN_USER, &named, c->key);
     return true;
 }
 
@@ -273,6 +257,7 @@ static void ask_desk(struct front_work *w, struct rpc_call *call, uint32_t slice
     }
     if (c.ticket != 0) {
         d->waiting++;
+        memcpy(w->slots[(uint32_t)c.ticket].who, c.command.who, WORK_NAME_SIZE);
         w->slots[(uint32_t)c.ticket].lease = q->lease;
         w->slots[(uint32_t)c.ticket].next = asked->next;
         desk_call(owner_desk(owner), &c, now.boot_ms);
@@ -300,12 +285,13 @@ static void reply_to(void *user, const ProtobufCMessage *reply)
     rpc_call_reply(user, reply);
 }
 
-void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice, const char *user,
-                const Fly__V1__WorkRequest *q, const uint8_t *ref, struct owner_now now)
+void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice,
+                const struct gate_peer *user, const Fly__V1__WorkRequest *q, const uint8_t *ref,
+                struct owner_now now)
 {
     struct owner *owner = front_leader(w->front, call, slice);
     struct asked asked = {.call = {.wait_ms = wait_of(call, q->wait_ms, now)},
-                          .then = lease_of(q, user)};
+                          .then = lease_of(q, user->subject)};
     const struct work_command *c = &asked.call.command;
 
     if (owner == NULL) {
@@ -319,7 +305,8 @@ void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice, con
     const struct work *work = slice_work(owner_state(owner));
     if (q->kind > FLY__V1__WORK_KIND__WORK_KIND_GET) {
         work_look(w, slice, owner, q, now, reply_to, call);
-    } else if (!read_request(w, call, work, user, q, ref, &asked.call.command)) {
+    } else if (!read_request(w, call, work, user->subject, q, ref, &asked.call.command) ||
+               !work_authorize(w, call, work, user, &asked.call.command)) {
         return;
     } else if (ref == NULL && c->data.size > WORK_INLINE_MAX) {
         work_big_take(w, call, slice, user, q, work_serve);
@@ -328,7 +315,7 @@ void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice, con
         asked.next =
             q->next && q->queue[0] != '\0' && c->type >= WORK_DONE && c->type <= WORK_NEVER;
         if (c->type == WORK_LEASE || asked.next) {
-            work_worker_asks(w, asked.then.who, q->queue, user, now.wall_ms);
+            work_worker_asks(w, asked.then.who, q->queue, user->subject, now.wall_ms);
         }
         ask_desk(w, call, slice, owner, q, &asked, now);
     }
@@ -470,6 +457,7 @@ void front_work_turn(struct front_work *w, struct owner_now now)
 {
     work_store_turn(w);
     work_copies_turn(w, now);
+    work_searches_turn(w, now);
     work_sweep_turn(w, now);
     if (now.boot_ms >= w->cron_ms && !w->front->stopping) {
         look_for_crons(w, now);

@@ -9,9 +9,11 @@
 #define FLY_NODE_FRONT_WORK_PARTS_H
 
 #include "fly/v1/work.pb-c.h"
+#include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/queue/front_work.h"
 #include "node/front/queue/work_store.h"
+#include "node/slice/queue/home.h"
 
 enum {
     WORK_CALLS_MAX = 8192,
@@ -21,6 +23,8 @@ enum {
     WORK_LIST_DEFAULT = 100,
     WORK_WAIT_MAX_MS = 60000,
     WORK_LOOKS = 256,
+    WORK_ANSWER_MS = 5000, /* for another node, in addition to the request's wait */
+    WORK_ROUTES_MAX = 4096,
     WORK_UNUSED_S = 3600, /* how old a file is that may go: its job may be on its way */
 };
 
@@ -31,8 +35,17 @@ struct work_slot {
     uint32_t next_free; /* + 1 */
     uint32_t slice;     /* 0: it is another node's to answer */
     Fly__V1__WorkKind kind;
-    uint64_t lease; /* that was answered */
-    bool next;      /* once that is taken, the next job is the answer */
+    uint64_t lease;           /* that was answered */
+    bool next;                /* once that is taken, the next job is the answer */
+    char who[WORK_NAME_SIZE]; /* PLAN: the schedule's owner */
+};
+
+/* Where this edge last found a queue. The slice checks every request, so a stale route is safe. */
+struct work_route {
+    char queue[WORK_NAME_SIZE];
+    uint32_t slice; /* 0: free */
+    uint32_t parts; /* more than 1: the queue is split, and every request needs a search */
+    int64_t until_ms;
 };
 
 /* A slice here whose desk was asked: what it forgot is known by its turn. */
@@ -65,7 +78,7 @@ struct work_lack {
 struct work_sweep {
     int64_t due_ms;
     bool again;       /* soon: not all was told, or done */
-    uint32_t serving; /* members, when it was last looked */
+    uint32_t serving; /* a hash of the members that served last time */
     uint32_t at;      /* of work_slices */
     uint32_t slice;
     uint32_t slot;
@@ -96,6 +109,11 @@ struct front_work {
     struct fly_list copies;   /* that wait for a link to open */
     int64_t copies_ms;        /* when they try again */
     struct work_sweep sweep;
+    struct home_claims *claims;
+    struct work_route *routes;
+    bool routes_used;
+    struct fly_list searches; /* paused until `searches_ms` */
+    int64_t searches_ms;
     struct fly_list crons; /* jobs of apps that run now */
     uint32_t cron_count;
     int64_t cron_ms;               /* when their queues are looked at again */
@@ -110,6 +128,8 @@ uint64_t work_slot_take(struct front_work *w, struct rpc_call *call, uint32_t sl
                         Fly__V1__WorkKind kind);
 /* NULL: it was answered. Then the slot is free. */
 struct rpc_call *work_slot_give(struct front_work *w, uint64_t ticket, struct work_slot *was);
+/* NULL: the call was answered. */
+struct rpc_call *work_slot_call(const struct front_work *w, uint64_t ticket);
 
 /* What waits for the store. `then` gets the task, whose memory it may take, and ends what this
  * begins. */
@@ -124,17 +144,59 @@ void work_store_turn(struct front_work *w);
 /* front_work_where.c. All slices that there are, but those that were declared lost. */
 enum { WORK_SLICES_MAX = 64 };
 uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES_MAX]);
-/* Of these, the one that has the queue. */
+/* The same plus the slices that only gossip has announced so far. */
+uint32_t work_known_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX]);
+bool work_slice_forgotten(const struct front_work *w, uint32_t slice);
+/* Whether the slice has a leader that has neither died nor left. */
+bool work_slice_live(const struct front_work *w, uint32_t slice);
+/* The slice to which nodes older than SOFTWARE_QUEUE_HOMES send the queue's requests. */
 uint32_t work_home(const char *queue, const uint32_t *slices, uint32_t count);
 /* The next other node that may keep data of the slice, the best first; NULL: there is none.
  * `weight` is that of the last one, at first UINT64_MAX. */
 const struct gossip_member *work_keeper(const struct front_work *w, uint32_t slice,
                                         uint64_t *weight);
 
+/* front_work_search.c. Finds or assigns the home of the call's queue. `done` may run at once. */
+typedef void work_located(struct front_work *w, struct rpc_call *call, enum home_outcome outcome,
+                          const struct home_search *search);
+void work_search(struct front_work *w, struct rpc_call *call, work_located *done);
+void work_searches_turn(struct front_work *w, struct owner_now now);
+/* NULL: no route is cached. */
+struct work_route *work_route_find(const struct front_work *w, const char *queue);
+
+/* front_work_probe.c. The keys of all schedules have this user, so users share their names. */
+#define WORK_PLAN_USER "\1"
+/* Hashes the user, queue and key, followed by a hash of the data. */
+void work_make_key(const char *user, const Fly__V1__WorkRequest *q, uint8_t out[WORK_KEY_SIZE]);
+/* The slot of the job with the request's key or schedule name; UINT32_MAX: none. */
+uint32_t work_find_keyed(const struct work *work, const char *user, const Fly__V1__WorkRequest *q);
+bool work_routed_by_name(const Fly__V1__WorkRequest *q);
+/* Whether the slice stores the request's queue or may create it. */
+bool work_holds(struct front_work *w, struct owner *owner, const Fly__V1__WorkRequest *q,
+                struct owner_now now);
+/* False: the slice cannot answer now. */
+bool work_probe(struct front_work *w, struct owner *owner, const char *user,
+                const Fly__V1__WorkProbe *probe, struct home_report *report);
+void work_probe_serve(struct front_work *w, struct rpc_call *call, struct owner *owner,
+                      const char *user, const Fly__V1__WorkProbe *probe);
+
+/* front_work_access.c. False: the queue belongs to no app, and `owner` is unchanged. */
+bool work_app_owner(const char *queue, char owner[static WORK_NAME_SIZE]);
+/* False: refused here. */
+bool work_may_use_queue(struct rpc_call *call, const struct gate_peer *user, const char *queue);
+/* False: refused here. Sets `c->who` of a schedule, which keeps its owner if an admin edits it. */
+bool work_authorize(const struct front_work *w, struct rpc_call *call, const struct work *work,
+                    const struct gate_peer *user, struct work_command *c);
+
+/* front_work_lists.c. Answers LIST, QUEUES or WORKERS with the merged replies of these slices. */
+void work_list_slices(struct front_work *w, struct rpc_call *call, const uint32_t *slices,
+                      uint32_t count);
+
 /* front_work_desk.c. Serves the request of this user at the slice here, which the node leads. */
 /* `ref` NULL: its data is in the request; else that lies in a file. */
-void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice, const char *user,
-                const Fly__V1__WorkRequest *q, const uint8_t *ref, struct owner_now now);
+void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice,
+                const struct gate_peer *user, const Fly__V1__WorkRequest *q, const uint8_t *ref,
+                struct owner_now now);
 
 /* LIST, QUEUES and WORKERS of the slice here. */
 void work_look(struct front_work *w, uint32_t slice, struct owner *owner,
@@ -164,10 +226,11 @@ void work_refuse(struct rpc_call *call, enum work_code code, uint64_t job);
 
 /* front_work_big.c. Stores the request's data, and goes on with `serve`, which is work_serve. */
 typedef void work_serve_it(struct front_work *w, struct rpc_call *call, uint32_t slice,
-                           const char *user, const Fly__V1__WorkRequest *q, const uint8_t *ref,
-                           struct owner_now now);
-void work_big_take(struct front_work *w, struct rpc_call *call, uint32_t slice, const char *user,
-                   const Fly__V1__WorkRequest *q, work_serve_it *serve);
+                           const struct gate_peer *user, const Fly__V1__WorkRequest *q,
+                           const uint8_t *ref, struct owner_now now);
+void work_big_take(struct front_work *w, struct rpc_call *call, uint32_t slice,
+                   const struct gate_peer *user, const Fly__V1__WorkRequest *q,
+                   work_serve_it *serve);
 /* Answers with the job, once its data was read. */
 void work_big_tell(struct front_work *w, struct rpc_call *call, struct owner *owner,
                    const struct desk_answer *a, struct owner_now now);

@@ -173,6 +173,7 @@ static void fill_queue(struct queue_message *m, const struct work_queue *q, char
     m->pb.settings = &m->settings;
     m->pb.name = (char *)(uintptr_t)q->name;
     m->pb.slice = slice;
+    m->pb.configured = work_configured(q);
     m->pb.pending = work_ready(q);
     m->pb.accepted = q->lists[WORK_DELAYED].count;
     m->pb.working = q->lists[WORK_WORKING].count;

@@ -23,6 +23,11 @@ struct front_work *front_work_create(struct front *f)
     FLY_CHECK(w->slots != NULL && w->workers != NULL);
     randombytes_buf(&seed, sizeof seed);
     fly_rng_seed(&w->rng, seed);
+    fly_list_init(&w->searches);
+    w->claims = calloc(1, sizeof *w->claims);
+    w->routes = calloc(WORK_ROUTES_MAX, sizeof *w->routes);
+    FLY_CHECK(w->claims != NULL && w->routes != NULL);
+    w->claims->last_reservation = seed / 2;
     if (f->config.identity != NULL && work_store_there(f->config.identity->folder.dir)) {
         w->store = work_store_create(f->config.identity->folder.dir);
     }
@@ -35,6 +40,8 @@ void front_work_destroy(struct front_work *w)
         work_store_destroy(w->store);
         free(w->sweep.used);
         free(w->sweep.lacks);
+        free(w->claims);
+        free(w->routes);
         free(w->slots);
         free(w->workers);
         free(w);
@@ -43,7 +50,8 @@ void front_work_destroy(struct front_work *w)
 
 bool front_work_idle(const struct front_work *w)
 {
-    return w->count == 0 && w->copying == 0 && (w->store == NULL || work_store_busy(w->store) == 0);
+    return w->count == 0 && fly_list_empty(&w->searches) && w->copying == 0 &&
+           (w->store == NULL || work_store_busy(w->store) == 0);
 }
 
 const Fly__V1__WorkRequest *work_request_of(const struct rpc_call *call)
@@ -77,11 +85,18 @@ uint64_t work_slot_take(struct front_work *w, struct rpc_call *call, uint32_t sl
     return (uint64_t)slot->generation << 32 | at;
 }
 
+struct rpc_call *work_slot_call(const struct front_work *w, uint64_t ticket)
+{
+    const struct work_slot *slot = &w->slots[(uint32_t)ticket];
+
+    return slot->generation == ticket >> 32 ? slot->call : NULL;
+}
+
 struct rpc_call *work_slot_give(struct front_work *w, uint64_t ticket, struct work_slot *was)
 {
     struct work_slot *slot = &w->slots[(uint32_t)ticket];
 
-    if (slot->call == NULL || slot->generation != ticket >> 32) {
+    if (work_slot_call(w, ticket) == NULL) {
         return NULL;
     }
     *was = *slot;
@@ -146,5 +161,6 @@ int64_t front_work_deadline(const struct front_work *w)
     if (w->store != NULL && work_store_busy(w->store) > 0) {
         return host_now().boot_ms + 1;
     }
-    return fly_list_empty(&w->copies) ? INT64_MAX : w->copies_ms;
+    const int64_t due_ms = fly_list_empty(&w->copies) ? INT64_MAX : w->copies_ms;
+    return fly_list_empty(&w->searches) || due_ms < w->searches_ms ? due_ms : w->searches_ms;
 }

@@ -152,14 +152,14 @@ static void on_told(void *user, uint64_t context, struct rpc_reply *reply)
 
 static void tell_others(struct front_work *w, const Fly__V1__WorkKeepRequest *q)
 {
-    const struct rpc_call_options options = {.timeout_ms = TELL_MS};
     uint64_t weight = UINT64_MAX;
     uint64_t context = q->slice;
     const struct gossip_member *m = NULL;
 
     while ((m = work_keeper(w, q->slice, &weight)) != NULL) {
-        if (links_call(w->front->config.links, &m->credential.id, &rpc_work_keep, &q->base,
-                       &options, host_now().boot_ms, on_told, w, context) == FLY_OK) {
+        const struct remote_call remote = {
+            .to = m, .method = &rpc_work_keep, .request = &q->base, .timeout_ms = TELL_MS};
+        if (front_send(w->front, &remote, on_told, w, context)) {
             w->copying++;
         } else {
             w->sweep.again = true;
@@ -258,7 +258,9 @@ static void look_at_members(struct work_sweep *s, const struct directory *d, int
     uint32_t serving = 0;
 
     for (uint32_t i = 0; i < d->member_count; i++) {
-        serving += directory_serves(&d->members[i]);
+        if (directory_serves(&d->members[i])) {
+            serving += (uint32_t)work_weight(d->members[i].credential.name, 0);
+        }
     }
     if (serving != s->serving) {
         s->serving = serving;

@@ -1,6 +1,5 @@
 /*
- * front_work_where - in which slice a queue is at home, and which nodes keep its data: both follow
- * from the names alone, so that all nodes find the same.
+ * front_work_where - the slices that may hold queues, and the nodes that keep large payloads.
  */
 #include "node/front/queue/front_work_parts.h"
 #include "proto/model/software.h"
@@ -16,6 +15,39 @@ uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES
         const struct seen_slice *s = seen_at(w->front->config.seen, i);
         if (s->tag != w->front->config.tag && !s->forgotten && s->logs[0].incarnation != 0) {
             out[count++] = s->tag;
+        }
+    }
+    return count;
+}
+
+bool work_slice_forgotten(const struct front_work *w, uint32_t slice)
+{
+    bool forgotten = false;
+
+    return seen_find(w->front->config.seen, slice, NULL, NULL, &forgotten) && forgotten;
+}
+
+bool work_slice_live(const struct front_work *w, uint32_t slice)
+{
+    if (router_owner(w->front->config.router, slice) != NULL) {
+        return true;
+    }
+    const struct gossip_member *leader = directory_owner(w->front->config.directory, slice);
+    return leader != NULL && leader->state != GOSSIP_DEAD && leader->state != GOSSIP_LEFT;
+}
+
+uint32_t work_known_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX])
+{
+    const struct directory *d = w->front->config.directory;
+    uint32_t count = work_slices(w, out);
+
+    for (uint32_t i = 0; i < d->slice_count && count < HOME_SLICES_MAX; i++) {
+        uint32_t at = 0;
+        while (at < count && out[at] != d->slices[i].tag) {
+            at++;
+        }
+        if (at == count && !work_slice_forgotten(w, d->slices[i].tag)) {
+            out[count++] = d->slices[i].tag;
         }
     }
     return count;

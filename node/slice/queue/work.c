@@ -284,11 +284,11 @@ uint32_t work_queue_make(struct work *w, const char *name)
     return slot;
 }
 
-static bool told_nothing(const struct work_queue *q)
+bool work_configured(const struct work_queue *q)
 {
     static const struct work_settings nothing;
 
-    return memcmp(&q->set, &nothing, sizeof nothing) == 0;
+    return memcmp(&q->set, &nothing, sizeof nothing) != 0;
 }
 
 static void list_drop(struct work *w, uint32_t slot)
@@ -382,7 +382,7 @@ void work_job_drop(struct work *w, uint32_t slot)
     for (unsigned i = 0; i < WORK_PLACES; i++) {
         left += q->lists[i].count;
     }
-    if (left == 0 && told_nothing(q)) {
+    if (left == 0 && !work_configured(q)) {
         *work_queue_write(w, job.queue) = (struct work_queue){.put = 0};
         w->core.totals.queues--;
     }

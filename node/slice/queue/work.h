@@ -183,6 +183,10 @@ const struct work_effects *work_effects(const struct work *w);
 /* UINT32_MAX: there is none. */
 uint32_t work_find(const struct work *w, uint64_t number);
 uint32_t work_queue_find(const struct work *w, const char *name);
+/* The job with this key whose data is whatever it is; UINT32_MAX: none. */
+uint32_t work_key_find(const struct work *w, const uint8_t key[static WORK_KEY_SIZE]);
+/* Whether the queue has settings of its own. */
+bool work_configured(const struct work_queue *q);
 /* Slots of jobs and queues in use end before these. */
 uint32_t work_job_slots(const struct work *w);
 uint32_t work_queue_slots(const struct work *w);
@@ -199,9 +203,7 @@ uint32_t work_read_who(const struct work *w, uint32_t blocks, uint32_t size,
 /* Those bytes; out has room for them. */
 void work_read(const struct work *w, uint32_t blocks, uint32_t size, uint8_t *out);
 
-/* How much a queue is at home in a slice: it is in the one with the highest weight of all that
- * there are, so that a slice that comes or goes moves no other queue (rendezvous hashing, Thaler
- * 1998). */
+/* A new queue goes to the slice with the highest weight (rendezvous hashing, Thaler 1998). */
 uint64_t work_weight(const char *queue, uint32_t slice);
 
 /* "A name of 1 to 63 letters, digits, '.', '_' and '-' that does not begin with '-' or '.'"; false:

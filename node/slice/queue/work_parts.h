@@ -67,8 +67,6 @@ struct work_queue *work_queue_write(struct work *w, uint32_t slot);
 uint32_t work_queue_make(struct work *w, const char *name);
 /* A free slot, which counts from now on; indexed by number and key. */
 uint32_t work_job_add(struct work *w, const struct work_job *job);
-/* The job with this key whose data is whatever it is; UINT32_MAX: none. */
-uint32_t work_key_find(const struct work *w, const uint8_t key[static WORK_KEY_SIZE]);
 /* Out of its list, and into another one of its queue. */
 void work_move(struct work *w, uint32_t slot, enum work_place place, bool first);
 /* Forgets a job, and its queue if that has no other and was told nothing. */

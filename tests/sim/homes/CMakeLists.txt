@@ -1,0 +1,35 @@
+# The simulator of queue homes, and planted bugs that it must find.
+
+add_library(sim_homes_world OBJECT main.c)
+target_link_libraries(sim_homes_world PUBLIC fly_slice fly_options fly_sanitize)
+add_executable(sim_homes)
+target_link_libraries(sim_homes PRIVATE sim_homes_world)
+add_test(NAME sim.homes COMMAND sim_homes)
+set_tests_properties(sim.homes PROPERTIES LABELS sim)
+
+set(core ${CMAKE_SOURCE_DIR}/node/slice/queue/home.c)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${core})
+
+# If `right` is no longer in the core, the mutant has no bug and its test fails.
+function(homes_mutant name right wrong)
+    file(READ ${core} source)
+    string(REPLACE "${right}" "${wrong}" source "${source}")
+    file(GENERATE OUTPUT ${name}.c CONTENT "${source}")
+    add_executable(sim_homes_${name} ${CMAKE_CURRENT_BINARY_DIR}/${name}.c)
+    target_link_libraries(sim_homes_${name} PRIVATE sim_homes_world)
+    target_compile_options(sim_homes_${name} PRIVATE -w)
+    add_test(NAME sim.homes_${name} COMMAND sim_homes_${name} 50000)
+    set_tests_properties(sim.homes_${name} PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION violation)
+endfunction()
+
+if(NOT FLY_SANITIZE)
+    homes_mutant(no_revoke "step == HOME_REVOKE && c != NULL" "false")
+    homes_mutant(any_reservation "c->reservation == reservation" "true")
+    homes_mutant(unconfirmed "c == NULL || !c->confirmed" "c == NULL")
+    homes_mutant(unknown_candidate "slice->known_by >= answers" "true")
+    homes_mutant(silent_slice "!s->optimistic" "false")
+    homes_mutant(silent_part "s->parts < s->known_parts" "false")
+    homes_mutant(split_schedule "part->report.has_key &&" "part->report.has_key && s->intent == HOME_PUT &&")
+    homes_mutant(split_limit "open_jobs += part->report.open_jobs" "")
+    homes_mutant(split_settings "a_configured != b_configured" "false")
+endif()
