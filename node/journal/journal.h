@@ -1,5 +1,6 @@
 /*
- * journal - the durable log of one slice: libraft with its libuv disk backend, one voter for now.
+ * journal - the durable log of one slice: libraft with its libuv disk backend and a single
+ * voter. A replicated slice keeps its log in etcd instead (decision 20).
  *
  * Every entry is acknowledged (apply) only after libraft wrote it with O_DSYNC. Before libraft sees
  * the folder, our own reader (segment.h) walks every byte of it: a torn tail is reported, kept

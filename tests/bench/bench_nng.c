@@ -6,6 +6,7 @@
  * 64 echoes of 64 bytes in flight from one REQ socket, to the one and the other in turn; the bare
  * socket lives in a process of its own and does nothing but send back. Prints JSON lines; the
  * summary has the ratio of their rates, and the CPU that a call costs this process.
+ * Target (not enforced): a ratio of 0.7.
  */
 #include <argp.h>
 #include <nng/nng.h>

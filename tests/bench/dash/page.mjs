@@ -4,7 +4,7 @@
  *   node tests/bench/dash/page.mjs [--rows 1,2,3,5,6,8] [--seconds 60] [--soak-seconds 600] [--tries 1]
  *        [--feed build/release/bin/fly_dash_feed] [--ui DIR]... [--url URL --token T]
  *
- * Rows are those of docs/reference/BENCH.md ("The dashboard"). One JSON line a row, on stdout: of several tries
+ * Rows are the browser cases of docs/reference/BENCH.md. One JSON line a row, on stdout: of several tries
  * the one in the middle. With several --ui (built pages; "": those in the program) there is a line for
  * each, and their tries alternate, so that a busy machine is as busy for all. With --url a dash that
  * runs already is measured (row 3 on a real cluster). Packages come from dash/web.

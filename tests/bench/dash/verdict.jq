@@ -1,4 +1,4 @@
-# verdict.jq - what the figures of a run say about the bars of docs/reference/BENCH.md. Input: the array of all figures.
+# verdict.jq - the performance targets, and whether the results of a run meet them. Input: the array of all figures.
 
 def of($row; $figure): [.[] | select(.row == $row and .figure == $figure)] | last;
 def ran($row): any(.[]; .row == $row);

@@ -1,4 +1,4 @@
-# verdict.jq - what the figures of a run say about the bars of docs/reference/BENCH.md.
+# verdict.jq - the performance targets, and whether the results of a run meet them.
 #
 # Input: the array of all figures. A ratio is taken within each round, between the best variants of
 # that round by that very measure (a thread that waits, a completion queue, callbacks; gRPC has three
