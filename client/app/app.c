@@ -87,6 +87,46 @@ void app_start(struct app *app, const char *why, const char *format, ...)
     }
 }
 
+enum fly_status app_set_release(const struct app_file *file, unsigned line, const char *command)
+{
+    struct app *app = file->app;
+
+    if (command[0] == '\0') {
+        return FLY_OK;
+    }
+    if (strlen(command) >= sizeof app->release) {
+        return app_refuse(file, line,
+                          "the release command has over %zu bytes: put it into a script",
+                          sizeof app->release - 1);
+    }
+    if (app->release[0] != '\0' && strcmp(app->release, command) != 0) {
+        return app_refuse(
+            file, line,
+            "the app already has the release command '%.60s': remove one, or join them with &&",
+            app->release);
+    }
+    (void)snprintf(app->release, sizeof app->release, "%s", command);
+    return FLY_OK;
+}
+
+bool app_has_command(const struct app *app, const char *command)
+{
+    return app->command != NULL && command != NULL && strcmp(app->command, command) == 0;
+}
+
+const char *app_script_command(const char *script)
+{
+    static const char marker[] = "|| exec \"$@\"; ";
+    static const char exec[] = "exec env ";
+    const char *at = strstr(script, marker);
+
+    if (at == NULL) {
+        return NULL;
+    }
+    at += strlen(marker);
+    return strncmp(at, exec, strlen(exec)) == 0 ? at + strlen(exec) : at;
+}
+
 json_t *app_take(json_t *table, const char *key)
 {
     json_t *value = json_incref(json_object_get(table, key));
@@ -100,7 +140,7 @@ static bool put_text(const json_t *value, char *out, size_t max)
     const int size =
         json_is_string(value)    ? snprintf(out, max, "%s", json_string_value(value))
         : json_is_integer(value) ? snprintf(out, max, "%lld", json_integer_value(value))
-        : json_is_real(value)    ? snprintf(out, max, "%.17g", json_real_value(value))
+        : json_is_real(value)    ? snprintf(out, max, "%.15g", json_real_value(value))
         : json_is_boolean(value) ? snprintf(out, max, "%s", json_is_true(value) ? "true" : "false")
                                  : -1;
 

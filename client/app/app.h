@@ -15,6 +15,7 @@
 #include "proto/model/placement.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
+enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 
 enum app_kind {
     APP_UNKNOWN,
@@ -43,11 +44,15 @@ struct app {
     uint32_t cores;
     uint64_t memory_bytes;
     uint32_t count;
-    bool worker;    /* it answers no requests */
-    json_t *env;    /* texts by name */
-    json_t *cron;   /* by name: "TIMES\nCOMMAND" */
-    json_t *mounts; /* of volumes: "NAME:/PATH:SIZE" */
-    json_t *notes;  /* "fly.toml:12: …": what is not as the files want it */
+    char kill_timeout[32]; /* as fly.toml has them */
+    char kill_signal[32];
+    const char *command;         /* input: the command after --, as shell text; NULL: none */
+    char process[FLY_NAME_SIZE]; /* a declared process with that command, other than the web one */
+    bool worker;                 /* it answers no requests */
+    json_t *env;                 /* texts by name */
+    json_t *cron;                /* by name: "TIMES\nCOMMAND" */
+    json_t *mounts;              /* of volumes: "NAME:/PATH:SIZE" */
+    json_t *notes;               /* "fly.toml:12: …": what is not as the files want it */
 };
 
 void app_init(struct app *app);
@@ -63,6 +68,8 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
  * they are in it, and becomes the program, or another one that is told behind the script. */
 enum { APP_SCRIPT_SIZE = 4 * APP_TEXT_SIZE };
 void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE]);
+/* The start command in a script of this or an earlier version; NULL: it is no such script. */
+const char *app_script_command(const char *script);
 /* What stands before a command that runs beside the program, in a VM where that does. */
 void app_script_beside(char out[static APP_SCRIPT_SIZE]);
 /* The middle of it: " && npm ci …". Without `packages` only what is made of them. */

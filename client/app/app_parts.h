@@ -35,8 +35,15 @@ void app_take_name(const struct app_file *file, json_t *table, const char *key);
 /* Variables of the program. `table`: of the file, taken out of it, or NULL. */
 void app_take_variables(const struct app_file *file, json_t *table);
 
+/* Sets the release command. Refuses one that is too long, or a second one that differs. */
+enum fly_status app_set_release(const struct app_file *file, unsigned line, const char *command);
+/* Whether a declared process has app->command. */
+bool app_has_command(const struct app *app, const char *command);
+
 /* fly.toml, and flylight.toml, which has the same words. */
 enum fly_status fly_toml_read(struct app_file *file);
+/* Takes its release_command. Refuses one that would not run. */
+enum fly_status fly_toml_take_release(const struct app_file *file);
 /* shipwreck.toml of Kraken. `lang`: python3, node, static, or what is not known. */
 enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_WORD_SIZE]);
 /* `web: COMMAND`, and other processes, of which one is started if there is no web. */

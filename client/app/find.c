@@ -21,15 +21,41 @@ static enum fly_status read_toml(struct app_file *file, const char *folder, cons
     return status;
 }
 
+static bool has_release_command(const struct app_file *file)
+{
+    return json_object_get(json_object_get(file->toml.root, "deploy"), "release_command") != NULL;
+}
+
+/* flylight.toml takes the place of fly.toml, whose release command must not be lost unnoticed. */
+static enum fly_status check_hidden_release(const char *folder, struct fly_error *error)
+{
+    struct fly_error ignored = {0};
+    struct app_file file = {.error = &ignored};
+
+    if (read_toml(&file, folder, "fly.toml") != FLY_OK) {
+        return FLY_OK;
+    }
+    const bool hidden = has_release_command(&file);
+    toml_fini(&file.toml);
+    return hidden ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                  "fly.toml has a release_command, but only flylight.toml is read: "
+                                  "copy it to [deploy] there, or set it to \"\" there")
+                  : FLY_OK;
+}
+
 static enum fly_status find_fly(struct app *app, const char *folder, struct fly_error *error)
 {
     struct app_file file = {.app = app, .error = error};
     enum fly_status status = read_toml(&file, folder, "flylight.toml");
+    const bool may_hide = status == FLY_OK && !has_release_command(&file);
 
     status = status == FLY_NOT_FOUND ? read_toml(&file, folder, "fly.toml") : status;
     if (status == FLY_OK) {
         status = fly_toml_read(&file);
         toml_fini(&file.toml);
+    }
+    if (status == FLY_OK && may_hide && app->release[0] == '\0') {
+        status = check_hidden_release(folder, error);
     }
     if (status == FLY_OK && app->kind == APP_PROGRAM && app_has(folder, "Dockerfile")) {
         app->kind = APP_BUILD; /* its processes run there */
@@ -124,11 +150,6 @@ static enum fly_status find_dockerfile(struct app *app, const char *folder)
     app->kind = APP_BUILD;
     (void)snprintf(app->why, sizeof app->why, "Dockerfile");
     (void)snprintf(app->build, sizeof app->build, "Dockerfile");
-    if (app_has(folder, "Procfile")) {
-        FLY_CHECK(json_array_append_new(app->notes,
-                                        json_string("Procfile: it is not read beside a Dockerfile; "
-                                                    "release_command of a fly.toml is")) == 0);
-    }
     return FLY_OK;
 }
 
@@ -161,11 +182,11 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
     if (status == FLY_OK && app->kind == APP_UNKNOWN) {
         status = find_dockerfile(app, folder);
     }
-    if (status == FLY_NOT_FOUND) {
+    if (status == FLY_OK || status == FLY_NOT_FOUND) { /* its release command always counts */
         status = find_procfile(app, folder, error);
+        status = status == FLY_NOT_FOUND ? FLY_OK : status;
     }
-    if ((status == FLY_OK || status == FLY_NOT_FOUND) && app->kind != APP_IMAGE &&
-        app->kind != APP_BUILD) {
+    if (status == FLY_OK && app->kind != APP_IMAGE && app->kind != APP_BUILD) {
         status = node_find(app, folder, error);
         status = status == FLY_OK ? python_find(app, folder, error) : status;
     }

@@ -55,8 +55,8 @@ static const struct {
 } others[] = {
     {"force_https", "a name answers by http, and by https too where the edge has --names-tls"},
     {"auto_stop_machines", "copies run on while nobody asks for them"},
-    {"kill_signal", "programs get SIGTERM"},
-    {"kill_timeout", "programs have 10 s to end"},
+    {"kill_signal", "it counts only above the first table"},
+    {"kill_timeout", "it counts only above the first table"},
     {"swap_size_mb", "VMs have no swap"},
     {"concurrency", "a copy gets as many requests as come"},
     {"statics", "the program serves these files itself"},
@@ -76,8 +76,7 @@ static bool is_needless(const char *key, const json_t *value)
         }
     }
     const char *text = json_string_value(value);
-    return json_is_false(value) || (text != NULL && strcmp(text, "off") == 0) ||
-           (text != NULL && strcmp(text, "SIGTERM") == 0);
+    return json_is_false(value) || (text != NULL && strcmp(text, "off") == 0);
 }
 
 static void note_rest(const struct app_file *file, json_t *table)
@@ -110,24 +109,63 @@ static json_t *first(json_t *value)
     return json_is_array(value) ? json_array_get(value, 0) : value;
 }
 
+/* Whether a table's `processes` allow it for the process that is started ("": the only one). */
+static bool applies(const json_t *table, const char *process)
+{
+    const json_t *names = json_object_get(table, "processes");
+    const json_t *name = NULL;
+    size_t i = 0;
+
+    json_array_foreach(names, i, name)
+    {
+        if (json_is_string(name) && strcmp(json_string_value(name), process) == 0) {
+            return true;
+        }
+    }
+    return process[0] == '\0' || json_array_size(names) == 0;
+}
+
+/* The first of one or several tables that applies to the process; NULL: none. */
+static json_t *first_for(json_t *tables, const char *process)
+{
+    json_t *table = first(tables);
+
+    for (size_t i = 1; table != NULL && !applies(table, process); i++) {
+        table = json_array_get(tables, i);
+    }
+    return table;
+}
+
 static void take_port(const struct app_file *file, json_t *table)
 {
     const unsigned line = toml_line(&file->toml, table, "internal_port");
+    const uint32_t port = app_take_number(table, "internal_port", PORT_MAX);
 
-    file->app->port = app_take_number(table, "internal_port", PORT_MAX);
-    if (file->app->port == 0 && line != 0) {
+    if (port == 0 && line != 0) {
         app_note(file, line, "internal_port is no port, 1 to %d, and does not count", PORT_MAX);
+    } else if (file->app->port == 0) {
+        file->app->port = port;
+    } else if (port != 0 && port != file->app->port) {
+        app_note(file, line, "only port %u of [http_service] is reached from outside",
+                 file->app->port);
     }
 }
 
-/* A check by http: only its path counts. */
+/* Only the path of the first HTTP check counts. */
 static void take_checks(const struct app_file *file, json_t *table, const char *key)
 {
+    struct app *app = file->app;
     json_t *checks = app_take(table, key);
     json_t *check = first(checks);
+    char path[sizeof app->health];
 
-    if (check != NULL) {
-        (void)app_take_text(check, "path", file->app->health, sizeof file->app->health);
+    for (size_t i = 1; check != NULL; check = json_array_get(checks, i++)) {
+        const unsigned line = toml_line(&file->toml, check, "path");
+        if (app_take_text(check, "path", path, sizeof path) && app->health[0] == '\0') {
+            (void)snprintf(app->health, sizeof app->health, "%s", path);
+        } else if (path[0] != '\0' && strcmp(path, app->health) != 0) {
+            app_note(file, line, "only the health check of %.64s is used", app->health);
+        }
         note_rest(file, check);
     }
     json_decref(checks);
@@ -156,7 +194,8 @@ static void take_service(const struct app_file *file, const char *key)
             note_rest(file, port);
         }
         json_decref(ports);
-        file->app->count = app_take_number(service, "min_machines_running", COUNT_MAX);
+        const uint32_t count = app_take_number(service, "min_machines_running", COUNT_MAX);
+        file->app->count = file->app->count != 0 ? file->app->count : count;
         note_rest(file, service);
     }
     json_decref(services);
@@ -178,11 +217,11 @@ static uint64_t memory_of(json_t *vm, const char *key)
     return fly_size_parse(text, &bytes) ? bytes : 0;
 }
 
-static void take_vm(const struct app_file *file)
+static void take_vm(const struct app_file *file, const char *process)
 {
     struct app *app = file->app;
     json_t *vms = app_take(file->toml.root, "vm");
-    json_t *vm = first(vms);
+    json_t *vm = first_for(vms, process);
     char size[64];
 
     if (json_is_object(vm)) {
@@ -202,12 +241,17 @@ static void take_vm(const struct app_file *file)
 }
 
 /* A table, or several: fly.io's volumes have names with "_". */
-static void take_mount(const struct app_file *file, json_t *mount)
+static void take_mount(const struct app_file *file, json_t *mount, const char *process)
 {
     char source[FLY_NAME_SIZE];
     char path[APP_WORD_SIZE];
     char size[32];
 
+    if (!applies(mount, process)) {
+        app_note(file, toml_line(&file->toml, mount, "processes"),
+                 "this volume is not for the process %s", process);
+        return;
+    }
     if (!app_take_text(mount, "source", source, sizeof source) ||
         !app_take_text(mount, "destination", path, sizeof path) || path[0] != '/') {
         app_note(file, toml_line(&file->toml, file->toml.root, "mounts"),
@@ -225,7 +269,7 @@ static void take_mount(const struct app_file *file, json_t *mount)
     note_rest(file, mount);
 }
 
-static void take_mounts(const struct app_file *file)
+static void take_mounts(const struct app_file *file, const char *process)
 {
     json_t *mounts = app_take(file->toml.root, "mounts");
     json_t *mount = NULL;
@@ -233,10 +277,10 @@ static void take_mounts(const struct app_file *file)
 
     json_array_foreach(mounts, i, mount)
     {
-        take_mount(file, mount);
+        take_mount(file, mount, process);
     }
     if (json_is_object(mounts)) {
-        take_mount(file, mounts);
+        take_mount(file, mounts, process);
     }
     json_decref(mounts);
 }
@@ -252,7 +296,7 @@ static const char *served(const struct app_file *file, const json_t *processes)
 }
 
 /* The one with requests; another only if it is alone. */
-static void take_processes(const struct app_file *file)
+static void take_processes(const struct app_file *file, char process[static FLY_NAME_SIZE])
 {
     struct app *app = file->app;
     json_t *processes = app_take(file->toml.root, "processes");
@@ -266,7 +310,11 @@ static void take_processes(const struct app_file *file)
     json_object_foreach(processes, name, command)
     {
         chosen = chosen == NULL ? name : chosen;
-        if (strcmp(name, chosen) != 0) {
+        if (strcmp(name, chosen) != 0 && app->command != NULL) {
+            if (app_has_command(app, json_string_value(command))) {
+                (void)snprintf(app->process, sizeof app->process, "%s", name);
+            }
+        } else if (strcmp(name, chosen) != 0) {
             app_note(
                 file, toml_line(&file->toml, processes, name),
                 "only %.32s is started: deploy %.32s under a name of its own, with its command "
@@ -279,6 +327,8 @@ static void take_processes(const struct app_file *file)
             app->kind = APP_PROGRAM;
         }
     }
+    (void)snprintf(process, FLY_NAME_SIZE, "%s",
+                   app->process[0] != '\0' || chosen == NULL ? app->process : chosen);
     json_decref(processes);
 }
 
@@ -351,9 +401,32 @@ static enum fly_status take_cron(const struct app_file *file)
     return status;
 }
 
+static enum fly_status take_stop(const struct app_file *file, const char *key, char *out,
+                                 size_t max)
+{
+    const unsigned line = toml_line(&file->toml, file->toml.root, key);
+
+    return line == 0 || (app_take_text(file->toml.root, key, out, max) && out[0] != '\0')
+               ? FLY_OK
+               : app_refuse(
+                     file, line,
+                     "%s is invalid: write kill_timeout = \"30s\" or kill_signal = \"SIGINT\"",
+                     key);
+}
+
 enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
+    struct app *app = file->app;
+    char process[FLY_NAME_SIZE];
+    enum fly_status status = fly_toml_take_release(file);
+
+    status = status == FLY_OK
+                 ? take_stop(file, "kill_timeout", app->kill_timeout, sizeof app->kill_timeout)
+                 : status;
+    status = status == FLY_OK
+                 ? take_stop(file, "kill_signal", app->kill_signal, sizeof app->kill_signal)
+                 : status;
     /* fly.io sends no requests to an app without a service */
     file->app->worker = strcmp(file->name, "fly.toml") == 0 &&
                         json_object_get(root, "services") == NULL &&
@@ -361,23 +434,19 @@ enum fly_status fly_toml_read(struct app_file *file)
     app_take_name(file, file->toml.root, "app");
     (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     app_take_variables(file, app_take(root, "env"));
-    take_processes(file);
+    take_processes(file, process);
     take_build(file);
-    take_vm(file);
-    take_service(file, "services");
+    take_vm(file, process);
     take_service(file, "http_service");
+    take_service(file, "services");
     take_checks(file, root, "checks");
-    take_mounts(file);
-    for (size_t i = 0; i < 2; i++) { /* tables of which single keys count */
+    take_mounts(file, process);
+    for (size_t i = 0; i < 2; i++) {
         json_t *table = app_take(root, i == 0 ? "deploy" : "experimental");
-        if (table != NULL) {
-            (void)app_take_text(table, "release_command", file->app->release,
-                                sizeof file->app->release);
-            note_rest(file, table);
-        }
+        note_rest(file, first(table));
         json_decref(table);
     }
-    const enum fly_status status = take_cron(file);
+    status = status == FLY_OK ? take_cron(file) : status;
     note_rest(file, root);
     return status;
 }

@@ -1,6 +1,7 @@
 /* procfile - Heroku's list of processes: a line for each, NAME: COMMAND. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/app/app_parts.h"
 
@@ -11,32 +12,49 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
                                  char chosen[static APP_WORD_SIZE])
 {
     struct app *app = file->app;
-    const size_t size = strspn(line, letters);
-    const char *command = line + size + 1;
+    const bool starts = app->kind == APP_UNKNOWN; /* else another file has the start command */
 
-    if (line[0] == '#' || line[strspn(line, " \t\r")] == '\0') {
+    line += strspn(line, " \t");
+    line[strcspn(line, "\r")] = '\0';
+    const size_t size = strspn(line, letters);
+    const char *command = line + size + strspn(line + size, " \t");
+    if (line[0] == '#' || line[0] == '\0') {
         return FLY_OK;
     }
-    if (size == 0 || size >= 64 || line[size] != ':') {
-        return app_refuse(file, number, "a line is NAME: COMMAND, such as web: node server.js");
+    if (size == 0 || size >= 64 || *command != ':') {
+        return starts || strncasecmp(line, "release", 7) == 0
+                   ? app_refuse(file, number,
+                                "a line is NAME: COMMAND, such as web: node server.js")
+                   : FLY_OK;
     }
-    command += strspn(command, " \t");
-    if (strncmp(line, "release:", 8) == 0) {
-        (void)snprintf(app->release, sizeof app->release, "%.*s", (int)strcspn(command, "\r"),
-                       command);
+    command += 1 + strspn(command + 1, " \t");
+    line[size] = '\0';
+    if (strcasecmp(line, "release") == 0) {
+        return app_set_release(file, number, command);
+    }
+    const bool web = strcmp(line, "web") == 0;
+    if (!web && app_has_command(app, command)) {
+        (void)snprintf(app->process, sizeof app->process, "%.*s", (int)size, line);
+    }
+    if (!starts) {
+        if (app->command == NULL) {
+            app_note(file, number, "%s is not started: the command comes from %s", line, app->why);
+        }
         return FLY_OK;
     }
     if (command[strspn(command, " \t\r")] == '\0' || strlen(command) >= sizeof app->start) {
         return app_refuse(file, number, "%.*s has no command, or one of over %zu bytes", (int)size,
                           line, sizeof app->start - 1);
     }
-    const bool web = strncmp(line, "web:", 4) == 0;
     if (chosen[0] == '\0' || web) {
-        if (chosen[0] != '\0') {
+        if (chosen[0] != '\0' && app->command == NULL) {
             app_note(file, number, "only web is started, and %s is not", chosen);
         }
         (void)snprintf(chosen, APP_WORD_SIZE, "%.*s", (int)size, line);
         (void)snprintf(app->start, sizeof app->start, "%.*s", (int)strcspn(command, "\r"), command);
+        return FLY_OK;
+    }
+    if (app->command != NULL) {
         return FLY_OK;
     }
     app_note(file, number,

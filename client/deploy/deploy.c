@@ -10,118 +10,24 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/cli/arguments.h"
 #include "client/deploy/commands.h"
 #include "client/deploy/deploy_follow.h"
+#include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
-#include "client/deploy/deploy_plan.h"
-#include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
+#include "client/redeploy/record.h"
+#include "fly/v1/admin.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
-#include "proto/base/time.h"
-#include "proto/model/failover.h"
+#include "proto/model/software.h"
 
-enum {
-    KEY_PLAN = 0x200,
-    KEY_SECRET,
-    KEY_BRANCH,
-    KEY_FOLLOW,
-    KEY_ISOLATED,
-    KEY_DETACH,
-    KEY_FAILOVER,
-    ARGUMENTS_MAX = 600,
-    WHOLE_MS = 3600000,
-    WHOLE_BYTES = 1 << 30,
-};
-
-static const char doc[] =
-    "Starts a folder as an app, or puts its new release in place of the old one.\v"
-    "Without an argument it takes the folder where you are. How the program starts is found in its "
-    "files, unless it stands behind --. The old release ends when the new one answers; if that "
-    "fails, nothing has changed.";
-
-/* Options of launch that a release can have. */
-static const char *const taken[] = {"name",   "region", "memory", "cores", "count",
-                                    "spread", "port",   "health", "env",   "env-file",
-                                    "disk",   "link",   "open",   "arch",  "volume"};
-
-struct deploy {
-    struct deploy_plan plan;
-    bool only_plan;
-    bool follows;
-    bool detaches;
-    bool failover_given;
-    const char *secrets[WORKLOAD_VARIABLES_MAX];
-    size_t secret_count;
-    struct command command;
-    struct deploy_rollout rollout;
-};
-
-static uint32_t failover_of(const char *value)
-{
-    int64_t ms = 0;
-
-    if (strcasecmp(value, "off") == 0) {
-        return 0;
-    }
-    if (!fly_duration_parse(value, &ms) || ms < FAILOVER_MIN_S * 1000 ||
-        ms > FAILOVER_MAX_S * 1000) {
-        command_usage("--failover '%.40s': a time from 10s to 1h, such as 60s; or off", value);
-    }
-    return (uint32_t)(ms / 1000);
-}
-
-static void take(int key, const char *value, void *user)
-{
-    struct deploy *d = user;
-
-    if (key == KEY_PLAN) {
-        d->only_plan = true;
-    } else if (key == KEY_DETACH) {
-        d->detaches = true;
-    } else if (key == KEY_FAILOVER) {
-        d->failover_given = true;
-        d->rollout.failover_s = failover_of(value);
-    } else if (key == KEY_ISOLATED) {
-        d->plan.isolated = true;
-    } else if (key == KEY_BRANCH || key == KEY_FOLLOW) {
-        d->plan.branch = command_plain(value);
-        d->follows = d->follows || key == KEY_FOLLOW;
-    } else if (key == KEY_SECRET && d->secret_count < FLY_ARRAY_COUNT(d->secrets)) {
-        d->secrets[d->secret_count++] = value;
-    } else if (key == KEY_SECRET) {
-        command_usage("a program may have %d variables", WORKLOAD_VARIABLES_MAX);
-    } else {
-        launch_take(key, value, &d->plan.input);
-    }
-}
-
-static const struct argp_option *options(void)
-{
-    static const struct argp_option own[] = {
-        {"plan", KEY_PLAN, NULL, 0, "Only show what would be started, and why", 0},
-        {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "A variable that later releases have too", 0},
-        {"detach", KEY_DETACH, NULL, 0, "Leave it to the background once it is known what starts",
-         0},
-        {"failover", KEY_FAILOVER, "TIME|off", 0,
-         "Start copies on another host when theirs is gone for so long, such as 60s", 0},
-        {"branch", KEY_BRANCH, "NAME", 0, "Of the git repository", 0},
-        {"follow", KEY_FOLLOW, "BRANCH", 0, "Deploy it again whenever it has changed, for ever", 0},
-        {"isolated", KEY_ISOLATED, NULL, 0,
-         "Clone it in a VM and build nothing here: for addresses that others gave", 0},
-        {0},
-    };
-    static struct argp_option list[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];
-
-    launch_options_take(taken, FLY_ARRAY_COUNT(taken), list);
-    memcpy(list + FLY_ARRAY_COUNT(taken), own, sizeof own);
-    return list;
-}
+enum { ARGUMENTS_MAX = 600 };
 
 /* Where the files want the app, if the cluster has that; else anywhere. */
 static void prefer_region(struct deploy *d)
@@ -142,59 +48,74 @@ static void prefer_region(struct deploy *d)
 static void keep_size(struct deploy *d)
 {
     const struct deploy_copies *copies = &d->rollout.copies;
+    const struct deploy_release *current = d->rollout.current;
     struct launch_input *input = &d->plan.input;
 
     if (copies->latest.number != 0) {
         input->count = d->plan.any_count ? (uint32_t)copies->latest_count : input->count;
         input->cores = d->plan.any_cores ? copies->cores : input->cores;
         input->memory_bytes = deploy_plan_memory(&d->plan, copies->memory_bytes);
+    } else if (current != NULL && current->cores != 0) {
+        input->cores = d->plan.any_cores ? current->cores : input->cores;
+        input->memory_bytes = deploy_plan_memory(&d->plan, current->memory_bytes);
     }
 }
 
-/* Secrets are the app's, not a release's: the new one has those of the latest. */
-static int take_secrets(struct deploy *d)
-{
-    const struct deploy_rollout *r = &d->rollout;
-    const uint32_t latest = r->copies.latest.number;
-
-    if (latest != 0 && deploy_releases_at(&r->releases, latest) == NULL &&
-        r->releases.missing[0] != '\0') {
-        command_say(&d->command, "%s may have secrets of the app, and does not answer",
-                    r->releases.missing);
-        return EXIT_TRY_AGAIN;
-    }
-    return r->releases.count == 0
-               ? EXIT_DONE
-               : deploy_release_read(&d->plan.input.program, &d->command, d->plan.input.name,
-                                     r->releases.list[0].number, DEPLOY_READ_SECRETS);
-}
-
-/* What is done once for all copies: their packages, and what the app wants done before it changes,
- * such as a migration of its database. */
-static int prepare(void *user)
+static int build(void *user)
 {
     struct deploy *d = user;
-    const struct app *app = &d->plan.app;
-    char *shell[] = {"sh", "-c", (char *)(uintptr_t)app->release, NULL};
+
+    return deploy_packages(&d->plan, &d->command, &d->rollout.installs);
+}
+
+static int migrate(void *user)
+{
+    struct deploy *d = user;
+    char *shell[] = {"sh", "-c", d->plan.app.release, NULL};
     char machine[FLY_NAME_SIZE];
     int ended = 0;
-    int code = deploy_packages_may(&d->plan, &d->command)
-                   ? deploy_packages(&d->plan, &d->command, &d->rollout.installs)
-                   : EXIT_DONE;
+    int code = deploy_side_app(&d->command, &d->plan.input, shell, 3, &ended, machine);
 
-    if (code != EXIT_DONE || app->release[0] == '\0') {
-        return code;
-    }
-    if ((deploy_scopes(&d->command) & TOKEN_SCOPE_EXEC) == 0) {
-        command_say(&d->command, "'%s' is left to you: your token has no scope exec", app->release);
-        return EXIT_DONE;
-    }
-    code = deploy_side_app(&d->command, &d->plan.input, shell, 3, &ended, machine);
     if (code == EXIT_DONE && ended != 0) {
-        command_say(&d->command, "'%s' ended with exit code %d", app->release, ended);
+        command_say(&d->command, "'%s' ended with exit code %d", d->plan.app.release, ended);
         code = EXIT_ERROR;
     }
     return code;
+}
+
+static bool lacks_stop(const char *version)
+{
+    return strncmp(version, "0.", 2) == 0 &&
+           strtoul(version + 2, NULL, 10) < SOFTWARE_GRACEFUL_STOP >> 8;
+}
+
+/* Most fly.toml files have stop settings, and must still deploy while a node is too old for them.
+ * The edge refuses the options instead. */
+static void omit_unsupported_stop(struct deploy *d)
+{
+    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
+    Fly__V1__Workload *w = &d->plan.input.program.workload;
+    struct rpc_reply reply = {0};
+
+    if ((w->stop_timeout_ms == 0 && w->stop_signal == 0) ||
+        json_object_get(d->plan.options, "stop-timeout") != NULL ||
+        json_object_get(d->plan.options, "stop-signal") != NULL) {
+        return;
+    }
+    bool old = lacks_stop(d->command.session.hello->version);
+    if (command_try(&d->command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__MembersReply *told = (const Fly__V1__MembersReply *)reply.message;
+        for (size_t i = 0; i < told->n_members; i++) {
+            old = old || (told->members[i]->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT &&
+                          lacks_stop(told->members[i]->version_text));
+        }
+    }
+    rpc_reply_fini(&reply);
+    if (old) {
+        command_say(&d->command, "kill_timeout and kill_signal have no effect until all nodes run "
+                                 "Flylight 0.13.0: deploy again then");
+        w->stop_timeout_ms = w->stop_signal = 0;
+    }
 }
 
 /* Nobody stands in for a node whose slice has no copies. */
@@ -217,79 +138,169 @@ static void doubt_failover(struct command *command)
     rpc_reply_fini(&reply);
 }
 
+/* Completes the plan with what the app keeps. */
+static void inherit(struct deploy *d)
+{
+    deploy_inherit_settings(&d->inherit);
+    deploy_plan_finish(&d->plan, &d->command, d->rollout.current == NULL);
+    prefer_region(d);
+    keep_size(d);
+}
+
+/* It works without a cluster too. */
+static void show_plan(struct deploy *d)
+{
+    const bool json = d->command.json;
+    struct failure failure = {0};
+
+    d->command.json = false; /* a failed look is not the result */
+    if (session_connect(&d->command.session, d->command.timeout_ms, &failure) != FLY_OK ||
+        deploy_rollout_look(&d->rollout) != EXIT_DONE) {
+        command_say(&d->command, "the app cannot be looked up, so this plan lacks what it keeps");
+        d->rollout.current = NULL;
+    }
+    failure_fini(&failure);
+    d->command.json = json;
+    inherit(d);
+    deploy_inherit_variables(&d->inherit);
+    deploy_plan_put(&d->plan, &d->command);
+}
+
+/* Hashes the program without its secrets, and without what `roll_out` adds. */
+static void hash_program(struct deploy *d)
+{
+    static struct program open;
+
+    open.workload = d->plan.input.program.workload;
+    open.variables = variables_open(&d->plan.input.program.variables);
+    open.workload.port = 1;
+    open.workload.health = (char *)(uintptr_t) "";
+    const struct fly_bytes bytes = program_bytes(&open);
+    (void)crypto_generichash(d->program_hash, sizeof d->program_hash, bytes.data, bytes.size, NULL,
+                             0);
+}
+
+static int roll_out(struct deploy *d)
+{
+    struct deploy_plan *plan = &d->plan;
+    Fly__V1__Workload *w = &plan->input.program.workload;
+
+    if (json_object_get(plan->options, "worker") != NULL) { /* whatever its image exposes */
+        w->port = 0;
+        w->health = (char *)(uintptr_t) "";
+    }
+    /* a new origin needs a new release only if the name depends on the origin */
+    json_t *rest = json_pack("[O,i,s,s]", plan->options, (int)w->port, w->health,
+                             plan->renamed || plan->app.name[0] != '\0' ? "" : plan->source.origin);
+    char *text = json_dumps(rest, JSON_SORT_KEYS);
+    FLY_CHECK(text != NULL);
+    memcpy(d->rollout.of.made_of, d->program_hash, sizeof d->program_hash);
+    deploy_release_mix(&d->rollout.of, text);
+    deploy_release_mix(&d->rollout.of, plan->app.release);
+    free(text);
+    json_decref(rest);
+    record_write(&plan->input.program.variables, plan->options, plan->source.origin);
+    return deploy_rollout_run(&d->rollout);
+}
+
+/* Refusals that come before anything is built. */
+static int check(struct deploy *d)
+{
+    for (size_t i = 0; i < d->secret_count; i++) {
+        variables_take_secret(&d->plan.input.program.variables, d->secrets[i]);
+    }
+    int code = deploy_rollout_look(&d->rollout);
+    if (code == EXIT_DONE && d->plan.app.release[0] != '\0') {
+        code = deploy_need_scope(&d->command, TOKEN_SCOPE_EXEC, "exec", "run the release command");
+    }
+    if (code == EXIT_DONE) {
+        inherit(d);
+        omit_unsupported_stop(d);
+    }
+    return code;
+}
+
 static int deploy(struct deploy *d)
 {
     struct deploy_rollout *r = &d->rollout;
-    const struct fly_bytes workload = deploy_plan_pack(&d->plan, &d->command);
-    const char *wish = d->plan.input.arch;
 
-    (void)crypto_generichash(r->of.made_of, sizeof r->of.made_of, workload.data, workload.size,
-                             (const uint8_t *)wish,
-                             wish != NULL ? strnlen(wish, FLY_ARCH_SIZE) : 0);
+    (void)deploy_plan_pack(&d->plan, &d->command);
+    deploy_inherit_image_command(&d->inherit);
+    for (size_t i = 0; i < json_array_size(d->plan.kept); i++) {
+        command_say(&d->command, "keeping %s", json_string_value(json_array_get(d->plan.kept, i)));
+    }
     deploy_source_tell(&d->plan.source, r->of.source);
     if (d->command.word_count > 0 && deploy_source_is_open(d->command.words[0])) {
         const char *branch = d->plan.branch != NULL ? d->plan.branch : "";
         (void)fly_copy_string(r->of.address, sizeof r->of.address, d->command.words[0]);
         (void)fly_copy_string(r->of.branch, sizeof r->of.branch, branch);
     }
-    for (size_t i = 0; i < d->secret_count; i++) {
-        variables_take_secret(&d->plan.input.program.variables, d->secrets[i]);
-    }
-    session_limit(&d->command.session, WHOLE_MS, WHOLE_BYTES);
-    int code = deploy_rollout_look(r);
-    code = code == EXIT_DONE ? take_secrets(d) : code;
-    if (code != EXIT_DONE) {
-        return code;
-    }
-    prefer_region(d);
-    keep_size(d);
+    deploy_inherit_variables(&d->inherit);
+    hash_program(d);
     r->failover_s = d->failover_given ? r->failover_s : r->copies.failover_s;
     if (r->failover_s != 0) {
         doubt_failover(&d->command);
     }
-    r->installs = (d->plan.app.npm[0] != '\0' || d->plan.app.pip[0] != '\0') &&
-                  !deploy_packages_may(&d->plan, &d->command);
-    r->prepare = prepare;
+    r->build = deploy_packages_may(&d->plan, &d->command) ? build : NULL;
+    r->installs = (d->plan.app.npm[0] != '\0' || d->plan.app.pip[0] != '\0') && r->build == NULL;
+    r->migrate = d->plan.app.release[0] != '\0' ? migrate : NULL;
     r->user = d;
-    return deploy_rollout_run(r);
+    r->worker_after_ms = d->plan.worker_after_ms;
+    if (r->worker_after_ms != 0) {
+        command_say(&d->command, "waiting to see whether the program listens on a port; --worker "
+                                 "or --port says so at once");
+    }
+    const int code = roll_out(d);
+    if (!r->is_worker || code == EXIT_INTERRUPTED) {
+        return code;
+    }
+    command_say(&d->command, "the program does not answer on a port, so it is deployed as a "
+                             "worker; if it is a web app, deploy it again with --port");
+    record_set(d->plan.options, "worker", NULL);
+    r->build = r->migrate = NULL; /* they have run */
+    r->worker_after_ms = 0;
+    r->is_worker = false;
+    return roll_out(d);
 }
 
-/* Nobody waits for it: whether it went well is for `flyrpc ps` to say. */
+/* The child makes the first checks in the foreground, because a connection does not survive a fork.
+ * Whether the rest went well is for `flyrpc ps` to say. */
 static int detach(struct deploy *d)
 {
-    const pid_t child = fork();
+    int checked[2];
+    int status = 0;
+    char byte = 0;
 
-    if (child != 0) {
-        command_say(&d->command,
-                    child > 0 ? "it goes on in the background: 'flyrpc ps %s' shows it"
-                              : "%s cannot be deployed in the background",
-                    d->plan.input.name);
-        if (child > 0) {
-            deploy_source_leave();
+    FLY_CHECK(pipe2(checked, O_CLOEXEC) == 0);
+    const pid_t child = fork();
+    if (child < 0) {
+        return command_fail_text(&d->command, "cannot start a background process");
+    }
+    (void)close(checked[child > 0]);
+    if (child > 0) {
+        deploy_source_leave();
+        if (read(checked[0], &byte, 1) != 1) {
+            return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status)
+                                                                            : EXIT_ERROR;
         }
-        return child > 0 ? EXIT_DONE : EXIT_ERROR;
+        command_say(&d->command, "it goes on in the background: 'flyrpc ps %s' shows it",
+                    d->plan.input.name);
+        return EXIT_DONE;
+    }
+    const int code = check(d);
+    if (code != EXIT_DONE) {
+        return code;
     }
     const int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
     FLY_CHECK(setsid() > 0 && nowhere >= 0 && dup2(nowhere, STDIN_FILENO) == STDIN_FILENO &&
               dup2(nowhere, STDOUT_FILENO) == STDOUT_FILENO &&
               dup2(nowhere, STDERR_FILENO) == STDERR_FILENO);
-    return deploy(d);
+    return write(checked[1], &byte, 1) == 1 ? deploy(d) : EXIT_INTERRUPTED;
 }
 
 int command_deploy(int argc, char **argv)
 {
     static struct deploy d;
-    const struct command_spec spec = {
-        .name = "flyrpc deploy",
-        .args_doc = "[FOLDER|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
-        .doc = doc,
-        .usual = " plan name memory count port secret ",
-        .words_max = 1,
-        .options = options(),
-        .take = take,
-        .user = &d,
-        .program = true,
-    };
     static char *given[ARGUMENTS_MAX]; /* values of variables get covered */
     int code = EXIT_DONE;
 
@@ -297,29 +308,23 @@ int command_deploy(int argc, char **argv)
         given[i] = strdup(argv[i]);
         FLY_CHECK(given[i] != NULL);
     }
-    program_init(&d.plan.input.program);
-    command_begin(&d.command, &spec, argc, argv);
+    deploy_options_parse(&d, argc, argv);
     d.rollout.command = &d.command;
     d.rollout.input = &d.plan.input;
     d.rollout.since_ms = fly_clock_boot_ms();
-    if (d.follows && d.command.word_count == 1) {
+    if (d.follows) {
         return command_end(&d.command,
                            deploy_follow(&d.command, d.plan.branch,
                                          argc < ARGUMENTS_MAX ? argc : ARGUMENTS_MAX, given));
     }
-    if (d.follows) {
-        command_usage("--follow is for a git repository: flyrpc deploy --follow main https://…");
-    }
-    if (d.detaches && d.plan.isolated) {
-        command_usage(
-            "--detach begins when it is known what starts, for which --isolated has a VM: "
-            "leave one of them out");
-    }
     deploy_plan_make(&d.plan, &d.command);
-    if (d.only_plan) {
-        deploy_plan_put(&d.plan, &d.command);
+    if (d.inherit.only_plan) {
+        show_plan(&d);
+    } else if (d.detaches) {
+        code = detach(&d);
     } else {
-        code = d.detaches ? detach(&d) : deploy(&d);
+        code = check(&d);
+        code = code == EXIT_DONE ? deploy(&d) : code;
     }
     app_fini(&d.plan.app);
     return command_end(&d.command, code);

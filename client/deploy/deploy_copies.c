@@ -1,5 +1,6 @@
 #include "client/deploy/deploy_copies.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,14 +11,11 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/auth/token_chain.h"
-#include "proto/base/clock.h"
 #include "proto/model/failover.h"
 
 enum {
     PAGE_SIZE = 1000,
     RESTARTS_MAX = 3, /* without ever being well */
-    LINGER_MS = 5000, /* for the edge to hear that copies have ended */
-    LINGER_PAUSE_MS = 5,
 };
 
 enum rollout_state deploy_state(const Fly__V1__Vm *vm)
@@ -40,14 +38,25 @@ static bool take_copy(void *user, const Fly__V1__Vm *vm)
     if (strcmp(vm->name, found->app) != 0) {
         return true;
     }
-    if (!release_of(vm->labels, &release) ||
-        (found->subject[0] != '\0' && strcmp(vm->subject, found->subject) != 0)) {
+    const bool deployed = release_of(vm->labels, &release);
+    if (found->subject[0] != '\0' && strcmp(vm->subject, found->subject) != 0) {
+        if (deployed || !found->other_deployed) {
+            found->several_others =
+                found->several_others ||
+                (found->other_deployed && strcmp(found->other, vm->subject) != 0);
+            found->other_deployed = deployed;
+            (void)fly_copy_string(found->other, sizeof found->other, vm->subject);
+        }
+        return true;
+    }
+    if (!deployed) {
         (void)snprintf(found->foreign, sizeof found->foreign, "%s", vm->id);
         return true;
     }
     if (found->count == DEPLOY_COPIES_MAX) {
         return false;
     }
+    found->unobserved += vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST;
     struct rollout_copy *copy = &found->copies[found->count++];
     *copy = (struct rollout_copy){.release = release, .state = deploy_state(vm)};
     (void)snprintf(copy->id, sizeof copy->id, "%s", vm->id);
@@ -116,26 +125,50 @@ uint32_t deploy_scopes(const struct command *command)
     return read_token(command).scopes;
 }
 
-int deploy_copies_find(struct deploy_copies *found, struct command *command, const char *app,
-                       bool mine)
+int deploy_refuse(const struct command *command, enum fly_status status, Fly__V1__Reason reason,
+                  const char *format, ...)
 {
+    struct failure failure = {.status = status, .reason = reason, .connected = true};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(failure.message, sizeof failure.message, format, arguments);
+    va_end(arguments);
+    return command_fail(command, &failure);
+}
+
+int deploy_need_scope(const struct command *command, uint32_t scope, const char *name,
+                      const char *purpose)
+{
+    const uint32_t scopes = deploy_scopes(command); /* 0: the edge explains what is wrong */
+
+    return scopes == 0 || (scopes & scope) != 0
+               ? EXIT_DONE
+               : deploy_refuse(
+                     command, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                     "your token needs the scope %s to %s; nothing was changed", name, purpose);
+}
+
+int deploy_copies_find(struct deploy_copies *found, struct command *command, const char *app,
+                       const char *owner)
+{
+    const struct token_claims claims = read_token(command);
+
     found->app = app;
-    found->subject[0] = '\0';
-    if (mine) {
-        (void)fly_copy_string(found->subject, sizeof found->subject, read_token(command).subject);
-    }
-    found->count = 0;
+    (void)fly_copy_string(found->subject, sizeof found->subject,
+                          owner != NULL ? owner : claims.subject);
+    found->count = found->unobserved = 0;
     found->failover_s = 0;
     found->latest = (struct release){.number = 0};
-    found->foreign[0] = '\0';
+    found->latest_count = 0;
+    found->foreign[0] = found->other[0] = '\0';
+    found->other_deployed = found->several_others = false;
     const int code = deploy_each_vm(command, app, take_copy, found, found->missing);
     qsort(found->copies, found->count, sizeof found->copies[0], by_id);
     return code;
 }
 
-/* The VM lies in `reply`. NULL: the edge did not tell of it. */
-static const Fly__V1__Vm *ask_status(struct command *command, const char *id,
-                                     struct rpc_reply *reply)
+const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply)
 {
     Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
 
@@ -147,7 +180,7 @@ static const Fly__V1__Vm *ask_status(struct command *command, const char *id,
 void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE])
 {
     struct rpc_reply reply = {0};
-    const Fly__V1__Vm *vm = ask_status(command, id, &reply);
+    const Fly__V1__Vm *vm = deploy_status(command, id, &reply);
     const char *place = vm != NULL ? command_place(command, vm) : NULL;
     char url[RUNNING_URL_SIZE] = "";
 
@@ -172,39 +205,5 @@ int deploy_copies_end_one(struct command *command, const char *id)
     }
     rpc_reply_fini(&reply);
     failure_fini(&failure);
-    return code;
-}
-
-/* The edge still sends requests to this copy. */
-static bool lingers(struct command *command, const char *id)
-{
-    struct rpc_reply reply = {0};
-    const Fly__V1__Vm *vm = ask_status(command, id, &reply);
-    const bool does = vm != NULL && vm->url_lingers;
-    rpc_reply_fini(&reply);
-    return does;
-}
-
-int deploy_copies_end(struct deploy_copies *found, struct command *command)
-{
-    int code = EXIT_DONE;
-
-    for (size_t i = 0; i < found->count; i++) {
-        if (found->copies[i].ends) {
-            const int ended = deploy_copies_end_one(command, found->copies[i].id);
-            code = ended != EXIT_DONE ? ended : code;
-        }
-    }
-    const int64_t until_ms = fly_clock_boot_ms() + LINGER_MS;
-    for (size_t i = 0; i < found->count && code == EXIT_DONE; i++) {
-        while (found->copies[i].ends && lingers(command, found->copies[i].id) &&
-               session_pause(LINGER_PAUSE_MS)) {
-            if (fly_clock_boot_ms() >= until_ms) {
-                command_say(command, "the edge may still send requests to the ended copy %s",
-                            found->copies[i].id);
-                return code;
-            }
-        }
-    }
     return code;
 }

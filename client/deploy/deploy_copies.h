@@ -18,7 +18,11 @@ struct deploy_copies {
     uint32_t cores; /* of its copies */
     uint64_t memory_bytes;
     uint32_t failover_s;
-    char foreign[VMID_TEXT_SIZE]; /* one with the app's name that deploy did not make; "": none */
+    char foreign[VMID_TEXT_SIZE];   /* one with the app's name that deploy did not make; "": none */
+    char other[TOKEN_SUBJECT_SIZE]; /* another user with a VM of this name; "": none */
+    bool other_deployed;            /* that VM is a replica of an app */
+    bool several_others;            /* more than one other user has such an app */
+    size_t unobserved;              /* replicas whose host is gone */
     char missing[DEPLOY_SLICE_SIZE]; /* a slice that did not answer; "": none */
 };
 
@@ -30,15 +34,23 @@ int deploy_each_vm(struct command *command, const char *prefix,
                    char missing[static DEPLOY_SLICE_SIZE]);
 /* Of the token (TOKEN_SCOPE_…). */
 uint32_t deploy_scopes(const struct command *command);
-/* All copies of an app; the same exit codes. `mine`: those of other users are foreign. */
+/* Shows a refusal as an edge's would be shown, and returns its exit code. */
+__attribute__((format(printf, 4, 5))) int deploy_refuse(const struct command *command,
+                                                        enum fly_status status,
+                                                        Fly__V1__Reason reason, const char *format,
+                                                        ...);
+/* EXIT_DONE, or the refusal of a token without this scope. */
+int deploy_need_scope(const struct command *command, uint32_t scope, const char *name,
+                      const char *purpose);
+/* All copies of an app; the same exit codes. `owner`: NULL for the token's subject. */
 int deploy_copies_find(struct deploy_copies *found, struct command *command, const char *app,
-                       bool mine);
+                       const char *owner);
 /* Where a browser finds what runs in a copy: by name if it can; "": nowhere. */
 enum { DEPLOY_ADDRESS_SIZE = 256 };
 void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE]);
-/* Ends those that are marked, and waits until the edge sends them no requests. EXIT_DONE, or the
- * last failure's code after it was shown. */
-int deploy_copies_end(struct deploy_copies *found, struct command *command);
+/* The VM lies in `reply`. NULL: the edge did not tell of it. */
+const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply);
+/* Destroys a VM without waiting for its program; deploy_stop.h waits. */
 int deploy_copies_end_one(struct command *command, const char *id);
 
 #endif

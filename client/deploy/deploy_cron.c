@@ -68,12 +68,13 @@ static int plan(struct command *command, char *queue, const Fly__V1__Variable *o
     return code;
 }
 
-int deploy_cron_plan(struct command *command, const char *app, const struct variables *v)
+int deploy_cron_plan(struct command *command, const char *owner, const char *app,
+                     const struct variables *v)
 {
     char queue[APP_QUEUE_SIZE];
     int code = EXIT_DONE;
 
-    if (!deploy_queue(command, APP_CRON_QUEUE, app, queue)) {
+    if (snprintf(queue, sizeof queue, APP_CRON_QUEUE "%s.%s", owner, app) >= APP_QUEUE_SIZE) {
         return code;
     }
     json_t *kept = json_object();

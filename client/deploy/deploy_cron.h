@@ -18,6 +18,7 @@ void deploy_cron_take(const struct command *command, const char *name, const str
                       struct variables *v);
 /* The app's plans become those of the release with these variables; NULL: the app is gone. The exit
  * code. */
-int deploy_cron_plan(struct command *command, const char *app, const struct variables *v);
+int deploy_cron_plan(struct command *command, const char *owner, const char *app,
+                     const struct variables *v);
 
 #endif

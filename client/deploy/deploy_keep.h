@@ -1,13 +1,17 @@
-/* deploy_keep - a second host has each release: when that of the copies is lost, the app can start
- * again without its files. */
+/*
+ * deploy_keep - stores a release on two hosts, so that the app and its secrets survive the loss of
+ * one.
+ */
 #ifndef FLY_CLIENT_DEPLOY_KEEP_H
 #define FLY_CLIENT_DEPLOY_KEEP_H
 
-#include "client/deploy/deploy_rollout.h"
+#include "client/deploy/deploy_check.h"
 
-/* Does nothing if two have it. `workload`: the packed release. Says why none can, unless the
- * cluster has one host only: the app runs all the same. */
-void deploy_keep(struct deploy_rollout *r, const struct release *release,
-                 struct fly_bytes workload);
+/* Before the release starts. `host` counts as one of the two if its slice is not 0. Refuses if the
+ * cluster has a second host that does not store the release. The exit code. */
+int deploy_keep_first(struct deploy_rollout *r, struct release *release,
+                      const struct deploy_host *host);
+/* After it has started. Only warns. */
+void deploy_keep(struct deploy_rollout *r, struct release *release);
 
 #endif

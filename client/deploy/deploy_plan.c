@@ -8,55 +8,86 @@
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
-#include "client/lib/output/text.h"
+#include "client/deploy/deploy_start.h"
 #include "client/lib/scratch.h"
+#include "client/redeploy/record.h"
+#include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 
-enum { PORT = 8080, WORDS_MAX = 128 };
+enum { WORDS_MAX = 128 };
 enum { SITE_MEMORY = 128000000, PROGRAM_MEMORY = 512000000, LARGE_MEMORY = 1000000000 };
 
-/* The words behind --, as a shell reads them. */
-static void take_words(struct deploy_plan *plan, const struct command *command)
-{
-    char *text = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&text, &size);
+enum { LIKELY_WORKER_MS = 10000 };
 
-    FLY_CHECK(out != NULL);
-    for (size_t i = 0; i < command->program_count; i++) {
-        (void)fputs(i > 0 ? " " : "", out);
-        text_put_shell_word(out, command->program[i]);
+/* The words after --, as a shell reads them. */
+static void take_words(struct deploy_plan *plan)
+{
+    struct app *app = &plan->app;
+
+    if (!fly_copy_string(app->start, sizeof app->start, app->command)) {
+        command_usage("the command behind -- has %zu bytes, and may have %zu", strlen(app->command),
+                      sizeof app->start - 1);
     }
-    FLY_CHECK(fclose(out) == 0);
-    if (size >= sizeof plan->app.start) {
-        command_usage("the command behind -- has %zu bytes, and may have %zu", size,
-                      sizeof plan->app.start - 1);
-    }
-    (void)fly_copy_string(plan->app.start, sizeof plan->app.start, text);
-    free(text);
-    plan->app.kind = APP_PROGRAM;
-    (void)fly_copy_string(plan->app.why, sizeof plan->app.why, "the command line");
+    app->kind = APP_PROGRAM;
+    (void)fly_copy_string(app->why, sizeof app->why, "the command line");
 }
 
-/* What the app is: its files know, unless the command line does. */
-static void find(struct deploy_plan *plan, const struct command *command)
+void deploy_plan_detect(struct deploy_plan *plan)
 {
-    struct fly_error error = {0};
+    const json_t *words = json_object_get(plan->options, "command");
 
+    free((char *)(uintptr_t)plan->app.command);
+    app_fini(&plan->app);
     app_init(&plan->app);
+    plan->app.command = words != NULL ? record_shell_text(words) : NULL;
     if (plan->source.kind == DEPLOY_IMAGE) {
         plan->app.kind = APP_IMAGE;
         (void)fly_copy_string(plan->app.image, sizeof plan->app.image, plan->source.path);
         (void)fly_copy_string(plan->app.why, sizeof plan->app.why, "the command line");
         return;
     }
-    enum fly_status status = app_find(&plan->app, plan->source.path, &error);
-    if (status != FLY_OK && (status != FLY_NOT_FOUND || command->program_count == 0)) {
-        command_usage("%s", error.text);
+    const enum fly_status status = app_find(&plan->app, plan->source.path, &plan->undetected);
+    if (status != FLY_OK && status != FLY_NOT_FOUND) {
+        command_usage("%s", plan->undetected.text);
     }
-    /* with an image they are in place of its CMD */
-    if (command->program_count > 0 && plan->app.kind != APP_IMAGE && plan->app.kind != APP_BUILD) {
-        take_words(plan, command);
+}
+
+/* A new app with a command and a name of its own may be another app's worker. Unless the files
+ * declare it as one, the rollout finds that out. */
+static void guess_worker(struct deploy_plan *plan)
+{
+    const struct app *app = &plan->app;
+
+    if (app->command == NULL || app->worker || json_object_get(plan->options, "worker") != NULL ||
+        json_object_get(plan->options, "port") != NULL ||
+        json_object_get(plan->options, "health") != NULL) {
+        return;
+    }
+    if (strstr(app->process, "worker") != NULL) {
+        record_set(plan->options, "worker", NULL);
+    } else if (app->process[0] != '\0' ||
+               (plan->renamed && strstr(plan->input.name, "worker") != NULL)) {
+        plan->worker_after_ms = LIKELY_WORKER_MS;
+    } else if (plan->renamed && app->kind != APP_UNKNOWN && strcmp(app->start, app->command) != 0) {
+        plan->worker_after_ms = DEPLOY_START_MS;
+    }
+}
+
+/* Options take precedence over fly.toml. */
+static void take_stop_settings(struct deploy_plan *plan)
+{
+    const struct app *app = &plan->app;
+    Fly__V1__Workload *workload = &plan->input.program.workload;
+
+    if (workload->stop_timeout_ms == 0 && app->kill_timeout[0] != '\0' &&
+        !vm_stop_parse_timeout(app->kill_timeout, &workload->stop_timeout_ms)) {
+        command_usage("kill_timeout: invalid time '%s': must be 0 to 24h, such as 30 or \"5m\"",
+                      app->kill_timeout);
+    }
+    if (workload->stop_signal == 0 && app->kill_signal[0] != '\0' &&
+        !vm_stop_parse_signal(app->kill_signal, &workload->stop_signal)) {
+        command_usage("kill_signal: unknown signal '%s': use a name such as \"SIGINT\"",
+                      app->kill_signal);
     }
 }
 
@@ -68,11 +99,6 @@ static void fill(struct deploy_plan *plan)
     Fly__V1__Workload *workload = &input->program.workload;
     const bool site = app->kind == APP_SITE;
 
-    if (input->name == NULL) {
-        (void)fly_copy_string(input->name_text, sizeof input->name_text,
-                              app->name[0] != '\0' ? app->name : plan->source.name);
-        input->name = input->name_text;
-    }
     if (input->region[0] == '\0') {
         char any[] = "any";
         command_region_list(any, input->region);
@@ -96,8 +122,8 @@ static void fill(struct deploy_plan *plan)
         workload->port = workload->port != 0 ? workload->port
                          : app->port != 0    ? app->port
                          : image             ? 0 /* it may say so itself */
-                                             : PORT;
-        plan->input.program.port_else = PORT;
+                                             : APP_PORT;
+        plan->input.program.port_else = APP_PORT;
     }
     if (workload->health[0] == '\0' && !app->worker) {
         /* where nobody said where it listens, that is found */
@@ -105,11 +131,6 @@ static void fill(struct deploy_plan *plan)
                            : !told && app->kind != APP_SITE ? (char *)(uintptr_t) "any"
                                                             : workload->health;
     }
-}
-
-static size_t count_volumes(const struct deploy_plan *plan)
-{
-    return json_array_size(plan->app.mounts) + plan->input.program.volumes.count;
 }
 
 static void put_plan_json(const struct deploy_plan *plan)
@@ -125,16 +146,17 @@ static void put_plan_json(const struct deploy_plan *plan)
         FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
     }
     command_put_json(json_pack(
-        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O}", "name",
+        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O}", "name",
         input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL, "site",
         app->kind == APP_SITE ? app->site : NULL, "image",
         app->kind == APP_IMAGE ? app->image : NULL, "build",
         app->kind == APP_BUILD ? app->build : NULL, "before",
-        app->release[0] != '\0' ? app->release : NULL, "volumes", (int)count_volumes(plan), "port",
-        (int)input->program.workload.port, "health",
+        app->release[0] != '\0' ? app->release : NULL, "volumes", (int)input->program.volumes.count,
+        "port", (int)input->program.workload.port, "health",
         input->program.workload.health[0] != '\0' ? input->program.workload.health : NULL, "region",
         input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
-        "count", (int)input->count, "variables", names, "notes", app->notes));
+        "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
+        "dropped_variables", plan->dropped));
 }
 
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command)
@@ -159,8 +181,8 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
                      : app->kind == APP_IMAGE ? app->image
                      : app->kind == APP_BUILD ? app->build
                                               : app->start);
-    if (app->kind != APP_PROGRAM && app->start[0] != '\0') {
-        command_put_line("starts", app->start);
+    if (app->kind != APP_PROGRAM && (app->command != NULL || app->start[0] != '\0')) {
+        command_put_line("starts", app->command != NULL ? app->command : app->start);
     }
     if (app->npm[0] != '\0' || app->pip[0] != '\0') {
         command_put_line("installs", app->npm[0] == '\0'   ? "packages of Python"
@@ -180,8 +202,11 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
         (void)snprintf(text, sizeof text, "%s, at %.*s", name, (int)strcspn(times, "\n"), times);
         command_put_line("cron", text);
     }
-    if (count_volumes(plan) > 0) {
+    if (plan->input.program.volumes.count > 0) {
         command_put_line("volumes", "the old copy ends before the new one starts");
+    }
+    for (size_t i = 0; i < json_array_size(plan->kept); i++) {
+        command_put_line("keeps", json_string_value(json_array_get(plan->kept, i)));
     }
     command_size_text(plan->input.cores, plan->input.memory_bytes, size);
     (void)snprintf(text, sizeof text, "%u with %s each, in region %.32s", plan->input.count, size,
@@ -243,7 +268,7 @@ static void split(struct command *command, char *start)
 }
 
 /* A user's apps may all call theirs "data": each has its own. */
-static void take_mounts(struct deploy_plan *plan)
+void deploy_plan_mount(struct deploy_plan *plan)
 {
     const json_t *mount = NULL;
     size_t i = 0;
@@ -266,7 +291,6 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
     const char *name = NULL;
     json_t *value = NULL;
 
-    take_mounts(plan);
     json_object_foreach(app->env, name, value)
     {
         struct fly_error error = {0};
@@ -324,10 +348,44 @@ void deploy_plan_make(struct deploy_plan *plan, struct command *command)
     } else {
         deploy_source_find(&plan->source, word, plan->branch);
     }
-    find(plan, command);
+    deploy_plan_detect(plan);
     if (plan->isolated) {
         check_isolated(plan);
     }
+    struct launch_input *input = &plan->input;
+    const char *name = plan->app.name[0] != '\0' ? plan->app.name : plan->source.name;
+    plan->named = input->name != NULL || plan->app.name[0] != '\0';
+    plan->renamed = input->name != NULL && strcmp(input->name, name) != 0;
+    if (input->name == NULL) {
+        (void)fly_copy_string(input->name_text, sizeof input->name_text, name);
+        input->name = input->name_text;
+    }
+}
+
+void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool first)
+{
+    struct app *app = &plan->app;
+    const bool image = app->kind == APP_IMAGE || app->kind == APP_BUILD;
+
+    if (first) {
+        guess_worker(plan);
+    }
+    if (app->command != NULL && !image) { /* with an image it replaces the CMD */
+        take_words(plan);
+    }
+    if (app->kind == APP_UNKNOWN) {
+        command_usage("%s", plan->undetected.text);
+    }
+    if (!image && plan->input.program.entrypoint != NULL) {
+        command_usage("--entrypoint is for an image; --unset entrypoint removes a kept one");
+    }
+    if (json_object_get(plan->options, "worker") != NULL) {
+        if (app->kind == APP_SITE) {
+            command_usage("a static site cannot be a worker: give a command after --");
+        }
+        app->worker = true;
+    }
+    take_stop_settings(plan);
     fill(plan);
     say_notes(plan, command);
 }

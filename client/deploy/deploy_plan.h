@@ -13,6 +13,13 @@ struct deploy_plan {
     struct launch_input input; /* begins with what the command line says */
     const char *branch;        /* of the repository; NULL: not told */
     bool isolated;             /* somebody else wrote what it is made of */
+    json_t *options;           /* given explicitly, now or earlier (client/redeploy/record.h) */
+    json_t *kept;              /* array: what the previous release contributes, for people */
+    json_t *dropped; /* array: the names of environment variables that the new release lacks */
+    bool named;      /* by --name or by a file, and not after its source */
+    bool renamed;    /* --name differs from the name that it would have had */
+    struct fly_error undetected; /* why the files give no way to start it */
+    int64_t worker_after_ms;     /* as in deploy_rollout.h */
     struct deploy_source source;
     struct app app;
     char script[APP_SCRIPT_SIZE];
@@ -22,8 +29,15 @@ struct deploy_plan {
     bool any_memory;
 };
 
-/* Fills the rest. Calls command_usage if there is nothing to start. */
+/* Fetches the source, reads its files, and names the app. */
 void deploy_plan_make(struct deploy_plan *plan, struct command *command);
+/* Reads the files again, after the command in `options` has changed. */
+void deploy_plan_detect(struct deploy_plan *plan);
+/* Adds the volumes of [mounts] to the program's. */
+void deploy_plan_mount(struct deploy_plan *plan);
+/* Fills the rest, once `options` is complete. `first`: the app has no release yet. Calls
+ * command_usage if there is nothing to start. */
+void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool first);
 /* Shows it on stdout. */
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command);
 /* The program as `launch` has it, for good: builds what is to be built. */

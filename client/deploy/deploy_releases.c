@@ -8,6 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
+#include "proto/model/software.h"
 
 static void take(struct deploy_releases *out, const Fly__V1__HostRelease *host)
 {
@@ -71,6 +72,15 @@ const struct deploy_release *deploy_releases_at(const struct deploy_releases *of
         }
     }
     return NULL;
+}
+
+void deploy_release_mix(struct deploy_release *release, const char *text)
+{
+    uint8_t key[sizeof release->made_of];
+
+    memcpy(key, release->made_of, sizeof key);
+    (void)crypto_generichash(release->made_of, sizeof key, (const uint8_t *)text, strlen(text), key,
+                             sizeof key);
 }
 
 /* --- all of one --- */
@@ -146,6 +156,7 @@ int deploy_release_read(struct program *program, struct command *command, const 
     FLY_CHECK(crypto_box_keypair(keys.own, keys.secret) == 0);
     request.app = (char *)(uintptr_t)app;
     request.number = number;
+    request.software = SOFTWARE_GRACEFUL_STOP;
     request.key = (ProtobufCBinaryData){sizeof keys.own, keys.own};
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
@@ -164,12 +175,14 @@ int deploy_release_read(struct program *program, struct command *command, const 
     return code;
 }
 
-void deploy_releases_drop(struct command *command, const char *app, uint32_t below, uint32_t number)
+void deploy_releases_drop(struct command *command, const struct deploy_copies *app, uint32_t below,
+                          uint32_t number)
 {
     Fly__V1__DropReleasesRequest request = FLY__V1__DROP_RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
-    request.app = (char *)(uintptr_t)app;
+    request.app = (char *)(uintptr_t)app->app;
+    request.subject = (char *)(uintptr_t)app->subject;
     request.below = below;
     request.number = number;
     (void)command_try(command, &rpc_edge_drop_releases, &request.base, &reply, NULL);

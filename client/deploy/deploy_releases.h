@@ -38,6 +38,8 @@ struct deploy_releases {
 int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *app);
 /* NULL: there is none of this number. */
 const struct deploy_release *deploy_releases_at(const struct deploy_releases *of, uint32_t number);
+/* Adds a text to `made_of`, so that a change of the text makes a new release. */
+void deploy_release_mix(struct deploy_release *release, const char *text);
 enum deploy_read {
     DEPLOY_READ_ALL,
     DEPLOY_READ_SECRETS, /* `program` stays what it is, and gets them */
@@ -49,7 +51,7 @@ int deploy_release_read(struct program *program, struct command *command, const 
                         uint32_t number, enum deploy_read what);
 /* Hosts need not keep those before `below`, 0: any; or, if that is not 0, `number` alone. Those
  * that do not hear it keep three at most. */
-void deploy_releases_drop(struct command *command, const char *app, uint32_t below,
+void deploy_releases_drop(struct command *command, const struct deploy_copies *app, uint32_t below,
                           uint32_t number);
 
 #endif

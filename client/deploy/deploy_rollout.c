@@ -6,33 +6,59 @@
 #include <string.h>
 
 #include "client/cli/print.h"
-#include "client/command/vm/launch_wait.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"
-#include "fly/v1/edge.rpc.h"
+#include "client/deploy/deploy_start.h"
+#include "client/deploy/deploy_stop.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
 
-enum {
-    WAIT_MS = 60000,
-    INSTALL_MS = 600000, /* with packages from the internet */
-    HASH_MEMORY = 8 << 20,
-};
+enum { HASH_MEMORY = 8 << 20 };
 
 int deploy_rollout_look(struct deploy_rollout *r)
 {
-    struct deploy_copies *copies = &r->copies;
+    const struct deploy_copies *copies = &r->copies;
+    const struct deploy_releases *releases = &r->releases;
     const char *name = r->input->name;
-    int code = deploy_copies_find(copies, r->command, name, true);
 
-    if (code == EXIT_DONE && copies->foreign[0] != '\0') {
-        command_usage("VM %s has the name %s, and your deploys did not make it: destroy it, or "
-                      "choose another --name",
-                      copies->foreign, name);
+    deploy_be_patient(r->command);
+    program_init(&r->previous);
+    int code = deploy_copies_find(&r->copies, r->command, name, NULL);
+    code = code == EXIT_DONE ? deploy_releases_find(&r->releases, r->command, name) : code;
+    if (code != EXIT_DONE) {
+        return code;
     }
-    return code == EXIT_DONE ? deploy_releases_find(&r->releases, r->command, name) : code;
+    r->current = deploy_releases_at(releases, copies->latest.number);
+    if (r->current == NULL && copies->count > 0 && releases->missing[0] != '\0') {
+        return deploy_refuse(r->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "%s may have the app's settings and secrets, and does not answer",
+                             releases->missing);
+    }
+    if (releases->count > 0 && (r->current == NULL || copies->missing[0] != '\0')) {
+        r->current = &releases->list[0]; /* its replicas are lost, or cannot be listed */
+    }
+    return r->current == NULL ? EXIT_DONE
+                              : deploy_release_read(&r->previous, r->command, name,
+                                                    r->current->number, DEPLOY_READ_ALL);
+}
+
+bool deploy_rollout_name_taken(const struct deploy_rollout *r, char why[static RPC_TEXT_SIZE])
+{
+    const struct deploy_copies *copies = &r->copies;
+
+    why[0] = '\0';
+    if (copies->other[0] != '\0' && copies->count == 0) {
+        (void)snprintf(why, RPC_TEXT_SIZE, "the name %s belongs to %s of the user %s", copies->app,
+                       copies->other_deployed ? "an app" : "a VM", copies->other);
+    } else if (copies->foreign[0] != '\0') {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "your VM %s has the name %s, and your deploys did not make it",
+                       copies->foreign, copies->app);
+    }
+    return why[0] != '\0';
 }
 
 void deploy_rollout_like(struct deploy_rollout *r, const struct deploy_release *release)
@@ -44,38 +70,52 @@ void deploy_rollout_like(struct deploy_rollout *r, const struct deploy_release *
     (void)snprintf(input->region, sizeof input->region, "%s", r->of.region);
 }
 
-int deploy_rollout_latest(struct deploy_rollout *r)
+/* Makes `input` and `of` the current release, with its size. */
+static void take_current(struct deploy_rollout *r)
 {
     struct launch_input *input = r->input;
     const struct deploy_copies *copies = &r->copies;
-    int code = deploy_rollout_look(r);
+    const bool lost = copies->count == 0;
+
+    variables_clear(&input->program.variables);
+    for (size_t i = 0; i < r->previous.variables.count; i++) {
+        variables_take_over(&input->program.variables, r->previous.variables.list[i]);
+    }
+    input->program.workload = r->previous.workload;
+    input->program.given = true;
+    deploy_rollout_like(r, r->current);
+    input->count = lost ? 1 : (uint32_t)copies->latest_count;
+    input->cores = lost ? r->current->cores : copies->cores;
+    input->memory = "";
+    input->memory_bytes = lost ? r->current->memory_bytes : copies->memory_bytes;
+    r->failover_s = copies->failover_s;
+}
+
+int deploy_rollout_latest(struct deploy_rollout *r)
+{
+    char why[RPC_TEXT_SIZE];
+    const int code = deploy_rollout_look(r);
 
     if (code != EXIT_DONE) {
         return code;
     }
-    const bool lost = copies->latest.number == 0 && r->releases.count > 0; /* all its copies */
-    if (copies->latest.number == 0 && !lost) {
-        return command_fail_text(r->command, "no such app runs: `flyrpc apps` lists them, and "
-                                             "`flyrpc deploy` starts one");
+    if (deploy_rollout_name_taken(r, why)) {
+        command_usage("%s", why);
     }
-    const struct deploy_release *latest =
-        lost ? &r->releases.list[0] : deploy_releases_at(&r->releases, copies->latest.number);
-    if (latest == NULL) {
-        if (r->releases.missing[0] != '\0') {
-            command_say(r->command, "%s has its release, and does not answer", r->releases.missing);
-            return EXIT_TRY_AGAIN;
-        }
-        return command_fail_text(r->command, "its hosts did not keep its release, which an older "
-                                             "flyrpc made: deploy it again");
+    if (r->current == NULL && r->releases.missing[0] != '\0') {
+        return deploy_refuse(r->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "no such app was found, but %s does not answer", r->releases.missing);
     }
-    deploy_rollout_like(r, latest);
-    input->count = lost ? 1 : (uint32_t)copies->latest_count;
-    input->cores = lost ? latest->cores : copies->cores;
-    r->failover_s = copies->failover_s;
-    input->memory = "";
-    input->memory_bytes = lost ? latest->memory_bytes : copies->memory_bytes;
-    return deploy_release_read(&input->program, r->command, input->name, latest->number,
-                               DEPLOY_READ_ALL);
+    if (r->current == NULL || r->current->number < r->copies.latest.number) {
+        return command_fail_text(
+            r->command,
+            r->copies.count == 0
+                ? "no such app runs: `flyrpc apps` lists them, and `flyrpc deploy` starts one"
+                : "its hosts did not keep its release, which an older flyrpc made: deploy it "
+                  "again");
+    }
+    take_current(r);
+    return EXIT_DONE;
 }
 
 /* In the order of their names, whatever order they came in. */
@@ -132,163 +172,161 @@ static void digest(const struct deploy_rollout *r, char out[static RELEASE_DIGES
     fly_hex_encode(slow, RELEASE_DIGEST_SIZE / 2, out);
 }
 
-/* What runs, with the release that it is: hosts keep that. */
-static struct fly_bytes pack(struct deploy_rollout *r, struct release *release)
-{
-    static Fly__V1__Release of;
-    struct launch_input *input = r->input;
-
-    fly__v1__release__init(&of);
-    of.app = (char *)(uintptr_t)input->name;
-    of.number = release->number;
-    of.digest = release->digest;
-    of.time_ms = session_wall_ms(&r->command->session);
-    of.source = r->of.source;
-    of.made_of = (ProtobufCBinaryData){sizeof r->of.made_of, r->of.made_of};
-    of.region = input->region;
-    of.arch = (char *)(uintptr_t)(input->program.arch != NULL ? input->program.arch : "");
-    of.address = r->of.address;
-    of.branch = r->of.branch;
-    of.cores = input->cores;
-    of.memory_bytes = input->memory_bytes;
-    input->program.workload.release = &of;
-    return program_bytes(&input->program);
-}
-
-static int fail(struct deploy_rollout *r, struct launching_result *result)
+/* Starts the release that was stopped for one that failed. */
+static void restore(struct deploy_rollout *r)
 {
     struct command *command = r->command;
-    struct failure *failure = &result->failure;
+    struct release before = {.number = r->current->number};
 
-    command_explain_old(command, failure);
-    if (failure->reason == FLY__V1__REASON__REASON_FOLDER_MISSING) {
-        (void)snprintf(failure->message, sizeof failure->message,
-                       "no host with room has the files of this release");
-        (void)snprintf(failure->hint, sizeof failure->hint, "deploy them again");
-    }
-    return result->end == OUTCOME_UNKNOWN ? command_fail_as(command, failure, EXIT_TRY_AGAIN)
-                                          : command_fail(command, failure);
+    command_say(command, "starting release %u again", before.number);
+    (void)fly_copy_string(before.digest, sizeof before.digest, r->current->digest);
+    r->failed_variables = r->input->program.variables;
+    r->input->program.variables.count = 0;
+    take_current(r);
+    command->timeout_given_ms = 0; /* --timeout was for the new release */
+    command->timeout_ms = DEPLOY_START_MS;
+    deploy_start_again(r, &before);
 }
 
-/* What came of the launches: one for each machine, and one for the rest. */
-struct begun {
-    struct launching_result *results;
-    size_t count;
-};
-
-static struct launching_result *add(struct begun *begun)
-{
-    begun->results = reallocarray(begun->results, begun->count + 1, sizeof begun->results[0]);
-    FLY_CHECK(begun->results != NULL);
-    return &begun->results[begun->count++];
-}
-
-/* Each on a machine of its own, as long as there are any with room. */
-static int launch(struct deploy_rollout *r, struct release *release, size_t missing,
-                  struct begun *begun)
-{
-    struct launch_input *input = r->input;
-    const struct fly_bytes workload = pack(r, release);
-    bool apart = missing > 1 || r->copies.latest_count > 0;
-    char label[RELEASE_LABEL_SIZE];
-
-    release_label(release, label);
-    (void)snprintf(input->labels, sizeof input->labels,
-                   r->failover_s != 0 ? "%s," FAILOVER_LABEL "%u" : "%s", label, r->failover_s);
-    while (missing > 0) {
-        struct launching_spec spec = launch_spec(input, r->command, workload);
-        spec.count = apart ? 1 : (uint32_t)missing;
-        spec.not_with = apart ? label : NULL;
-        struct launching_result *result = add(begun);
-        program_launch(&input->program, r->command, &spec, result);
-        if (apart && result->end == OUTCOME_NOT_DONE) { /* beside the others, or it says why */
-            launching_result_fini(result);
-            begun->count--;
-            apart = false;
-        } else if (result->end != OUTCOME_OK) {
-            return fail(r, result);
-        } else {
-            missing -= spec.count;
-        }
-    }
-    return EXIT_DONE;
-}
-
-/* Until it is well. */
-static int wait_for_copy(struct deploy_rollout *r, const Fly__V1__Vm *vm)
+/* Two replicas cannot hold one volume: the old one stops first, and returns if the new one fails.
+ */
+static int replace(struct deploy_rollout *r, struct release *release, const char *holder)
 {
     struct command *command = r->command;
-    const int64_t given_ms = command->timeout_given_ms;
-    struct launch_wait wait;
+    struct rollout_copy old = {.ends = false};
 
-    if (given_ms == 0) {
-        command->timeout_given_ms = r->installs ? INSTALL_MS : WAIT_MS;
+    for (size_t i = 0; i < r->copies.count; i++) {
+        old = strcmp(r->copies.copies[i].id, holder) == 0 ? r->copies.copies[i] : old;
     }
-    launch_wait_init(&wait, command, vm);
-    launch_wait(&wait, command, 0); /* whatever building and sending took */
-    if (wait.code == EXIT_TRY_AGAIN && wait.failure.status == FLY_OK) {
-        wait.code = EXIT_ERROR; /* it runs, and does not answer */
+    old.ends = true;
+    if (!deploy_stop(command, &old, 1, &r->previous.workload) || session_interrupted()) {
+        const int code = session_resume() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN;
+        deploy_stop_undo(command, &old, 1);
+        return code;
     }
-    command->timeout_given_ms = given_ms;
-    return launch_wait_end(&wait, command);
-}
-
-/* The new copies, which are to be well; else they go, and all is as before. */
-static int start(struct deploy_rollout *r, struct release *release, size_t missing)
-{
-    struct begun begun = {.count = 0};
-    int code = launch(r, release, missing, &begun);
-
-    for (int round = 0; round < 2; round++) { /* all are there before the first is waited for */
-        for (size_t i = 0; i < begun.count; i++) {
-            const struct launching_result *result = &begun.results[i];
-            const bool one = result->many == NULL;
-            const size_t count = result->end != OUTCOME_OK ? 0 : one ? 1 : result->many->n_vms;
-            for (size_t k = 0; k < count; k++) {
-                const Fly__V1__Vm *vm = one ? result->launched->vm : result->many->vms[k];
-                if (round == 0 && code == EXIT_DONE) {
-                    code = wait_for_copy(r, vm);
-                } else if (round == 1 && code != EXIT_DONE &&
-                           deploy_copies_end_one(r->command, vm->id) != EXIT_DONE) {
-                    command_say(r->command,
-                                "the new copy %s may run: the next deploy puts that right", vm->id);
-                }
-            }
-        }
+    int code = deploy_destroy(command, &old, 1);
+    code = code == EXIT_DONE ? deploy_start(r, release, 1) : code;
+    if (code == EXIT_DONE) {
+        return code;
     }
-    if (code != EXIT_DONE && deploy_releases_at(&r->releases, release->number) == NULL) {
-        /* nobody shall go back to it */
-        deploy_releases_drop(r->command, r->input->name, 0, release->number);
+    struct rpc_reply reply = {0};
+    (void)session_resume();
+    command->json = false; /* the first failure is the result */
+    const Fly__V1__Vm *vm = deploy_status(command, holder, &reply);
+    if (vm != NULL && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
+        deploy_stop_undo(command, &old, 1);
+    } else if (r->current != NULL) {
+        restore(r);
     }
-    for (size_t i = 0; i < begun.count; i++) {
-        launching_result_fini(&begun.results[i]);
-    }
-    free(begun.results);
+    rpc_reply_fini(&reply);
     return code;
 }
 
-/* Two copies cannot have one disk: the old one ends first, and comes back if the new one fails. */
-static int replace(struct deploy_rollout *r, struct release *release)
+/* After a failure: looks again, and says what runs. */
+static void report_state(struct deploy_rollout *r)
 {
     struct deploy_copies *copies = &r->copies;
-    const struct deploy_release *old = deploy_releases_at(&r->releases, copies->latest.number);
-    struct release before = copies->latest;
-    int code = EXIT_DONE;
+    struct command *command = r->command;
+    const struct release before = copies->latest;
+    const char *name = r->input->name;
 
-    for (size_t i = 0; i < copies->count; i++) {
-        copies->copies[i].ends = true;
+    command->json = false; /* the failure is the result */
+    command->session.patient = false;
+    const bool listed = deploy_copies_find(copies, command, name, NULL) == EXIT_DONE;
+    const size_t healthy =
+        copies->count - rollout_missing(copies->copies, copies->count, &before, copies->count);
+    if (!listed || copies->unobserved > 0 || (copies->count == 0 && copies->missing[0] != '\0')) {
+        command_say(
+            command,
+            "the state of %s is unknown, because a node does not answer: see `flyrpc ps %s`", name,
+            name);
+    } else if (healthy > 0) {
+        command_say(command, "what ran before runs on: release %u has %zu healthy replica%s",
+                    before.number, healthy, healthy == 1 ? "" : "s");
+    } else if (copies->count > 0) {
+        command_say(command, "no replica of the previous release is healthy: see `flyrpc ps %s`",
+                    name);
+    } else if (r->current != NULL) {
+        command_say(command, "%s is down: `flyrpc rollback %s %u` starts its last release", name,
+                    name, r->current->number);
+    } else {
+        command_say(command, "nothing was deployed");
     }
-    code = deploy_copies_end(copies, r->command);
-    code = code == EXIT_DONE ? start(r, release, 1) : code;
-    if (code != EXIT_DONE && old != NULL) {
-        variables_clear(&r->input->program.variables);
-        deploy_rollout_like(r, old);
-        if (deploy_release_read(&r->input->program, r->command, r->input->name, old->number,
-                                DEPLOY_READ_ALL) != EXIT_DONE ||
-            start(r, &before, 1) != EXIT_DONE) {
-            command_say(r->command, "release %u did not come back: 'flyrpc rollback' tries again",
-                        old->number);
-        }
+}
+
+/* A build may take minutes. Going on would undo what somebody changed meanwhile, such as a secret.
+ */
+static int check_not_superseded(struct deploy_rollout *r, const struct release *release)
+{
+    static struct deploy_copies now;
+    const int code = deploy_copies_find(&now, r->command, r->input->name, NULL);
+
+    return code == EXIT_DONE && release_compare(&now.latest, &r->copies.latest) > 0 &&
+                   release_compare(&now.latest, release) != 0
+               ? deploy_refuse(r->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                               "another command made release %u meanwhile: run this one again",
+                               now.latest.number)
+               : code;
+}
+
+/* Everything that can refuse the release while the app is still untouched. */
+static int prepare(struct deploy_rollout *r, struct release *release, size_t missing,
+                   struct deploy_host *host)
+{
+    const struct deploy_release *stored = deploy_releases_at(&r->releases, release->number);
+    int code = deploy_need_scope(r->command, TOKEN_SCOPE_RUN, "run", "start replicas");
+
+    if (code == EXIT_DONE && r->copies.count + missing > r->input->count) {
+        code = deploy_need_scope(r->command, TOKEN_SCOPE_DESTROY, "destroy",
+                                 "remove the old replicas");
+    }
+    (void)deploy_pack(r, release); /* refuses an invalid workload */
+    if (code == EXIT_DONE && missing > 0) {
+        code = deploy_check_volumes(r, host);
+    }
+    /* an unchanged release needs its files only if a second host may lack them */
+    const bool uploads = missing > 0 || (stored != NULL && stored->hosts < 2 &&
+                                         r->command->session.hello->n_tags > 1);
+    if (code == EXIT_DONE && r->build != NULL && uploads) {
+        code = r->build(r->user);
+    }
+    code = code == EXIT_DONE ? check_not_superseded(r, release) : code;
+    /* in other cases the first launch is the check */
+    if (code == EXIT_DONE && (host->holder[0] != '\0' || (r->migrate != NULL && missing > 1))) {
+        code = deploy_check_capacity(r, host, missing);
+    }
+    if (code == EXIT_DONE && r->secrets_change && !r->allow_single_host) {
+        code = deploy_keep_first(r, release, host);
+    }
+    return code == EXIT_DONE && host->slice != 0 ? deploy_check_host(r, host) : code;
+}
+
+/* Starts what is missing of the release, or leaves the app as it was. */
+static int bring_up(struct deploy_rollout *r, struct release *release, size_t missing)
+{
+    struct deploy_host host = {.slice = 0};
+    int code = prepare(r, release, missing, &host);
+
+    if (code == EXIT_DONE && missing > 0 && r->migrate != NULL) {
+        code = r->migrate(r->user);
+    }
+    code = code == EXIT_DONE && r->migrate != NULL ? check_not_superseded(r, release) : code;
+    if (code == EXIT_DONE && missing > 0) {
+        code = host.holder[0] != '\0' ? replace(r, release, host.holder)
+                                      : deploy_start(r, release, missing);
+        r->replaced = host.holder[0] != '\0';
+    }
+    if (code == EXIT_DONE) {
+        return code;
+    }
+    code = session_resume() ? EXIT_INTERRUPTED : code;
+    if (!r->is_worker) {
+        report_state(r);
+    }
+    /* No rollback shall find it. A concurrent deploy may have taken the same number. */
+    if (deploy_releases_at(&r->releases, release->number) == NULL &&
+        r->copies.latest.number != release->number) {
+        deploy_releases_drop(r->command, &r->copies, 0, release->number);
     }
     return code;
 }
@@ -330,7 +368,7 @@ static void drop_old(struct deploy_rollout *r, const struct release *release)
 
     if (others >= DEPLOY_KEPT) {
         const size_t last = DEPLOY_KEPT - 1 - (others == old->count);
-        deploy_releases_drop(r->command, r->input->name, old->list[last].number, 0);
+        deploy_releases_drop(r->command, &r->copies, old->list[last].number, 0);
     }
 }
 
@@ -355,30 +393,35 @@ int deploy_rollout_run(struct deploy_rollout *r)
         rollout_release(copies->copies, copies->count, text,
                         r->releases.count > 0 ? r->releases.list[0].number : 0);
     const size_t missing = rollout_missing(copies->copies, copies->count, &release, wanted);
+    code = bring_up(r, &release, missing);
+    if (code != EXIT_DONE) {
+        return code;
+    }
     if (missing > 0) {
-        code = r->prepare != NULL ? r->prepare(r->user) : EXIT_DONE;
-        if (code == EXIT_DONE) {
-            code = alone ? replace(r, &release) : start(r, &release, missing);
-        }
-        if (code != EXIT_DONE) {
-            command_say(r->command,
-                        copies->count > 0 ? "what ran before runs on" : "nothing was deployed");
-            return code;
-        }
-        code = deploy_copies_find(copies, r->command, r->input->name, true);
+        code = deploy_copies_find(copies, r->command, r->input->name, NULL);
     }
     const size_t ends = rollout_end(copies->copies, copies->count, &release, wanted);
-    code = code == EXIT_DONE ? deploy_copies_end(copies, r->command) : code;
+    if (code == EXIT_DONE && ends == 0 && copies->count > wanted &&
+        release_compare(&copies->latest, &release) == 0 &&
+        rollout_missing(copies->copies, copies->count, &release, wanted) > 0) {
+        return command_fail_text(r->command,
+                                 "the new replicas did not stay healthy, so the old ones were not "
+                                 "stopped: see `flyrpc ps`, and deploy again");
+    }
+    code = code == EXIT_DONE
+               ? deploy_retire(r->command, copies->copies, copies->count, &r->previous.workload)
+               : code;
     if (code == EXIT_DONE && release_compare(&copies->latest, &release) <= 0) { /* else another's */
-        code = deploy_cron_plan(r->command, r->input->name, &r->input->program.variables);
+        code = deploy_cron_plan(r->command, copies->subject, r->input->name,
+                                &r->input->program.variables);
         if (code != EXIT_DONE) {
             command_say(r->command, "it runs, but its [cron] is not as it says: deploy it again");
         }
     }
     if (code == EXIT_DONE) {
         drop_old(r, &release);
-        put_done(r, &release, missing, ends);
-        deploy_keep(r, &release, pack(r, &release));
+        deploy_keep(r, &release);
+        put_done(r, &release, missing, ends + r->replaced);
     }
     if (copies->missing[0] != '\0') {
         command_say(r->command, "slice %s does not answer: copies there go with the next deploy",

@@ -171,6 +171,13 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
 
     *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = word};
     make_name(real != NULL ? real : word, source->name);
+    if (real != NULL) {
+        origin_of_path(real, source->origin);
+    } else if (is_repository(word, NULL)) {
+        origin_of_repository(word, source->origin);
+    } else {
+        origin_of_image(word, source->origin);
+    }
     free(real);
     if (word[0] == '-') {
         command_usage("'%.80s' is no folder, git repository or image", word);
@@ -239,6 +246,7 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     }
     *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = scratch_path("clone/code")};
     make_name(word, source->name);
+    origin_of_repository(word, source->origin);
     program_init(&input.program);
     input.program.given = true;
     command_region_list(any, input.region);

@@ -6,6 +6,7 @@
 #define FLY_CLIENT_DEPLOY_SOURCE_H
 
 #include "client/cli/command.h"
+#include "client/redeploy/origin.h"
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
@@ -15,6 +16,7 @@ struct deploy_source {
     enum deploy_kind kind;
     const char *path;         /* of the folder or the image's file, or the image's name */
     char name[FLY_NAME_SIZE]; /* for the app, made from it */
+    char origin[ORIGIN_SIZE];
     char commit[WORKLOAD_SOURCE_MAX + 1]; /* the last one, as people call it; "": to be asked */
 };
 

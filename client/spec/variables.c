@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/command.h"
 #include "client/lib/input/envfile.h"
@@ -88,9 +89,56 @@ void variables_take(struct variables *v, const char *text)
     (void)take(v, "--env", text);
 }
 
+/* A single line loses its line ending, as in `echo password |`. Several lines stay as they are. */
+static char *read_secret(const char *name)
+{
+    static char value[ENV_BYTES_MAX + 1];
+
+    if (value[0] != '\0') {
+        command_usage("secret %.64s: only one value can be read from stdin", name);
+    }
+    if (isatty(STDIN_FILENO) == 1) {
+        (void)fprintf(stderr, "Enter the value of %s; end with Ctrl-D\n", name);
+    }
+    const size_t size = fread(value, 1, ENV_BYTES_MAX, stdin);
+    if (size == ENV_BYTES_MAX) {
+        command_usage("secret %.64s: the value must be smaller than %d bytes", name, ENV_BYTES_MAX);
+    }
+    if (strlen(value) != size || !validate_utf8((const uint8_t *)value, size)) {
+        command_usage("secret %.64s: stdin is not UTF-8 text: encode it, such as by base64", name);
+    }
+    char *end = value + strcspn(value, "\r\n");
+    if (strcmp(end, "\n") == 0 || strcmp(end, "\r\n") == 0) {
+        *end = '\0';
+    }
+    if (ferror(stdin) != 0 || value[0] == '\0') {
+        command_usage("secret %.64s: stdin is empty or unreadable; %.64s= sets an empty value",
+                      name, name);
+    }
+    return value;
+}
+
+bool variables_reads_stdin(const char *text)
+{
+    return strcmp(text + strcspn(text, "="), "=-") == 0;
+}
+
 void variables_take_secret(struct variables *v, const char *text)
 {
-    take(v, "secret", text)->secret = true;
+    const bool from_stdin = variables_reads_stdin(text);
+    Fly__V1__Variable *variable = take(v, "secret", text);
+
+    variable->secret = true;
+    if (from_stdin) {
+        variable->value = read_secret(variable->name);
+    }
+}
+
+const Fly__V1__Variable *variables_get(const struct variables *v, const char *name)
+{
+    const size_t at = find(v, name);
+
+    return at < v->count ? v->list[at] : NULL;
 }
 
 void variables_take_over(struct variables *v, const Fly__V1__Variable *one)

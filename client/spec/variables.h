@@ -25,8 +25,11 @@ void variables_take_file(struct variables *v, const char *path);
 /* NAME=VALUE of an image, where nobody said otherwise. False: a program cannot have it, and `error`
  * says why. Those that Flylight sets itself go without a word. */
 bool variables_take_image(struct variables *v, const char *text, struct fly_error *error);
-/* NAME=VALUE or NAME, as variables_take, of an app's secret. */
+/* NAME=VALUE or NAME, as variables_take, of an app's secret. NAME=- reads stdin. */
 void variables_take_secret(struct variables *v, const char *text);
+bool variables_reads_stdin(const char *text);
+/* NULL: there is none of this name. */
+const Fly__V1__Variable *variables_get(const struct variables *v, const char *name);
 /* One of an earlier release. A secret stands over what files say of it, and any other under all. */
 void variables_take_over(struct variables *v, const Fly__V1__Variable *one);
 /* False: there was none of the name. */

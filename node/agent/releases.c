@@ -18,6 +18,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
@@ -186,8 +187,24 @@ struct answer {
     uint8_t env[ENV_SEALED_MAX];
 };
 
+/* An old client destroys a replica with a volume before it notices a field that it does not know.
+ * False: the workload cannot run safely without such a field. */
+static bool downgrade(Fly__V1__Workload *w, uint32_t software)
+{
+    if (software < SOFTWARE_GRACEFUL_STOP) {
+        w->stop_timeout_ms = 0;
+        w->stop_signal = 0;
+    }
+    for (size_t i = 0; software < SOFTWARE_VOLUME_MODES && i < w->n_volumes; i++) {
+        if (w->volumes[i]->read_only) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* All that is needed to run it again. False: it cannot be read. */
-static bool put_whole(struct agent *a, const struct release *r, ProtobufCBinaryData key,
+static bool put_whole(struct agent *a, const struct release *r, const Fly__V1__ReleasesRequest *ask,
                       struct answer *out, Fly__V1__HostRelease *one)
 {
     uint8_t memory[WORKLOAD_ARENA_SIZE] __attribute__((aligned(16)));
@@ -197,12 +214,17 @@ static bool put_whole(struct agent *a, const struct release *r, ProtobufCBinaryD
 
     if (store_read(a, &r->workload, &arena, &w, &error) != FLY_OK ||
         (w->env_commitment.len > 0 &&
-         (key.len != ENV_KEY_SIZE ||
-          !variables_give(a, &r->workload, key.data, out->env, &one->env.len)))) {
+         (ask->key.len != ENV_KEY_SIZE ||
+          !variables_give(a, &r->workload, ask->key.data, out->env, &one->env.len)))) {
         return false;
     }
     one->env.data = out->env;
-    one->workload = (ProtobufCBinaryData){fly__v1__workload__pack(w, out->workload), out->workload};
+    Fly__V1__Workload readable = *w;
+    if (!downgrade(&readable, ask->software)) {
+        return false;
+    }
+    one->workload =
+        (ProtobufCBinaryData){fly__v1__workload__pack(&readable, out->workload), out->workload};
     return true;
 }
 
@@ -252,7 +274,7 @@ static void fill(struct agent *a, const struct releases *of, const Fly__V1__Rele
         }
         one->vms += store_uses(a, &r->workload);
         if (ask->number != 0 && one->workload.len == 0) {
-            (void)put_whole(a, r, ask->key, out, one);
+            (void)put_whole(a, r, ask, out, one);
         }
     }
 }

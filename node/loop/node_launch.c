@@ -121,6 +121,7 @@ static void ask_release(struct node *n, const struct owner_call *given)
     ask.subject = call->subject;
     ask.number = failover_release(call->labels);
     ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, key};
+    ask.software = UINT32_MAX; /* the stored bytes, so that their digest stays the same */
     q.ask = &ask;
     const struct agent_upload about = {
         .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};

@@ -87,7 +87,7 @@ fi
 step "from a bare git repository, with a manifest that has more than is known"
 file repo/fly.toml <<'TOML'
 app = "from-git"
-kill_signal = "SIGINT"
+swap_size_mb = 512
 [processes]
 web = "python3 -m http.server $PORT"
 [http_service]
@@ -99,7 +99,7 @@ git -C "$apps/repo" add .
 git -C "$apps/repo" -c user.name=t -c user.email=t@example.com commit -qm one
 git clone -q --bare "$apps/repo" "$apps/bare.git"
 deploy bare.git
-expect_text "$err" "fly.toml:2: kill_signal: programs get SIGTERM"
+expect_text "$err" "fly.toml:2: swap_size_mb: VMs have no swap"
 expect_json '.name == "from-git"'
 says from-git "out of git"
 ends from-git

@@ -60,3 +60,11 @@ expect_equal "$(copy node)" "$left" "its host"
 wait_for 30 "the second release" says second
 expect_exit 75 flyrpc rollback site 1 --json
 wait_for 30 "the first release" says first
+
+step "a secret that no second host can store is refused, unless the user accepts that"
+before=$(copy id)
+expect_exit 75 flyrpc secrets set site WORD=third
+expect_text "$err" "secrets must be stored on two hosts"
+expect_equal "$(copy id)" "$before" "the replica"
+expect_exit 75 flyrpc secrets set site WORD=third --allow-single-host --json
+expect_json '.started == 1'

@@ -60,6 +60,14 @@ void session_interrupt(void)
     errno = saved;
 }
 
+bool session_resume(void)
+{
+    eventfd_t count = 0;
+
+    (void)eventfd_read(atomic_load(&interrupt_fd), &count);
+    return atomic_exchange(&interrupted, false);
+}
+
 bool session_interrupted(void)
 {
     return atomic_load(&interrupted);
@@ -470,18 +478,6 @@ enum fly_status session_call_again(struct session *session, const struct rpc_met
         failure_fini(failure);
         pause_ms = pause_ms * 2 < OUTCOME_PAUSE_MAX_MS ? pause_ms * 2 : OUTCOME_PAUSE_MAX_MS;
     }
-}
-
-int64_t session_wall_ms(const struct session *session)
-{
-    if (session->hello == NULL || session->hello->time_ms <= 0) {
-        return fly_clock_wall_ms();
-    }
-    int64_t now_ms = 0;
-    return __builtin_add_overflow(session->hello->time_ms,
-                                  fly_clock_boot_ms() - session->hello_boot_ms, &now_ms)
-               ? INT64_MAX
-               : now_ms;
 }
 
 bool session_pause(int64_t pause_ms)

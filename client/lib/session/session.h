@@ -113,6 +113,8 @@ bool session_pause(int64_t pause_ms);
 /* Async-signal-safe: ends the call or pause under way, and every later one at once. */
 void session_interrupt(void);
 bool session_interrupted(void);
+/* Clears an interrupt, so that a command can undo its work. Returns whether there was one. */
+bool session_resume(void);
 /* Interrupted, or its stop_fd is readable. */
 bool session_stopped(const struct session *session);
 /* Async-signal-safe: waiting for a connection with no request on its way or in doubt. */

@@ -149,3 +149,15 @@ enum fly_status session_count_answer(struct session *session, struct rpc_reply *
     (void)snprintf(failure->hint, sizeof failure->hint, "ask for less, such as one region");
     return failure->status;
 }
+
+int64_t session_wall_ms(const struct session *session)
+{
+    if (session->hello == NULL || session->hello->time_ms <= 0) {
+        return fly_clock_wall_ms();
+    }
+    int64_t now_ms = 0;
+    return __builtin_add_overflow(session->hello->time_ms,
+                                  fly_clock_boot_ms() - session->hello_boot_ms, &now_ms)
+               ? INT64_MAX
+               : now_ms;
+}

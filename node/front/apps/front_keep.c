@@ -1,6 +1,6 @@
 /*
  * front_keep - a second host for a release of an app: a launch that brings one its description, and
- * ends before it makes a VM.
+ * ends before it makes a VM. Without a release, it is a dry run on the home of the key.
  */
 #include <string.h>
 
@@ -41,17 +41,17 @@ static void front_keep_release(struct front *f, const struct front_request *in)
     if (!front_run_read(f, in->call, &spec, &needs, in->now)) {
         return;
     }
-    if (needs.workload->release == NULL) {
-        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "this is no release of an app",
-                           (struct fly_bytes){.size = 0});
-        return;
-    }
     front_hosts_choose(f, &spec, needs.program);
-    if (!choose(f, &spec)) {
+    if (needs.workload->release == NULL) { /* a dry run */
+        spec.only = key_home(&spec.key, f->config.root_tag);
+        spec.regions[0].candidate_count = 0;
+        spec.region_count = 1;
+    } else if (!choose(f, &spec)) {
         rpc_call_turn_away(in->call, FLY_NOT_FOUND, "there is no other host in its regions",
                            (struct fly_bytes){.size = 0});
         return;
     }
+    spec.any = false; /* a refusal is about this one host */
     spec.image = needs.image;
     spec.cores = PLACEMENT_NO_VM;
     spec.memory_bytes = SLICE_VM_MEMORY_MIN;

@@ -123,8 +123,7 @@ static void test_found(void **state)
         {{{"app.py", "print(1)"}}, "program 'python3 app.py' by app.py"},
         {{{"Dockerfile", "FROM x"}, {"app.py", ""}}, "build 'Dockerfile' by Dockerfile"},
         {{{"Dockerfile", "FROM x"}, {"Procfile", "release: ./m"}},
-         "build 'Dockerfile' by Dockerfile\nProcfile: it is not read beside a Dockerfile; "
-         "release_command of a fly.toml is"},
+         "build 'Dockerfile' by Dockerfile release='./m'"},
         {{{"package.json", "{\"scripts\": {\"prestart\": \"./m\", \"start\": \"node a.js\"}}"}},
          "program './m && node a.js' by package.json: scripts.start"},
         {{{"package.json", "{\"scripts\": {\"build\": \"vite build\"}}"},
@@ -167,7 +166,6 @@ static void test_manifests(void **state)
          "fly.toml:7: force_https: a name answers by http, and by https too where the edge has "
          "--names-tls\n"
          "fly.toml:1: swap_size_mb: VMs have no swap\n"
-         "fly.toml:2: kill_signal: programs get SIGTERM\n"
          "fly.toml:3: auto_rollbck is not known, and does nothing"},
         {{{"fly.toml", "app = 'a'\n"}, {"Procfile", "web: ./w"}},
          "program './w' by Procfile: web name=a"},
@@ -220,6 +218,46 @@ static void test_manifests(void **state)
     }
 }
 
+static void test_no_setting_is_lost(void **state)
+{
+    static const struct {
+        struct file files[FILES_MAX];
+        const char *part;
+    } rows[] = {
+        {{{"fly.toml", "deploy.release_command = 'm'\nprocesses.web = 'w'\n[experimental]\n"}},
+         "release='m'"},
+        {{{"fly.toml", "processes.web = 'w'\n[[deploy]]\nrelease_command = 'm'\n"}}, "release='m'"},
+        {{{"fly.toml", "processes.web = 'w'\n"}, {"Procfile", "release: m\nweb: x"}},
+         "'w' by fly.toml: processes.web worker release='m'"},
+        {{{"fly.toml", "build.image = 'i'\n"}, {"Procfile", " release : m\r\n"}}, "release='m'"},
+        {{{"shipwreck.toml", "config.run = 'w'\n"}, {"Procfile", "release: m"}}, "release='m'"},
+        {{{"fly.toml", "deploy.release_command = 'm'\n"}, {"Procfile", "release:\nweb: w"}},
+         "release='m'"},
+        {{{"fly.toml", "deploy.release_command = 'm'\n"}, {"Procfile", "release: n\nweb: w"}},
+         "Procfile:1: the app already has the release command 'm'"},
+        {{{"fly.toml", "deploy.release_command = ['m']\n"}}, "must be a string"},
+        {{{"fly.toml", "[build]\nrelease_command = 'm'\n"}}, "fly.toml:2: release_command belongs"},
+        {{{"fly.toml", "deploy.release_command = 'm'\n"}, {"flylight.toml", "app = 'a'"}},
+         "only flylight.toml is read"},
+        {{{"fly.toml", "processes.web = 'w'\n[[services]]\ninternal_port = 81\n"
+                       "http_checks = [{}, {path = '/up'}]\n[http_service]\n[checks.a]\n"}},
+         "port=81 health=/up"},
+        {{{"fly.toml", "processes = {web = 'w', jobs = 'j'}\n"
+                       "vm = [{cpus = 4, processes = ['jobs']}, {cpus = 2}]\n"}},
+         "cores=2"},
+        {{{"fly.toml", "kill_timeout = [1]\n"}}, "fly.toml:1: kill_timeout is invalid"},
+    };
+    char got[ROOM];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        tell(rows[i].files, got);
+        if (strstr(got, rows[i].part) == NULL) {
+            fail_msg("row %zu: %s", i, got);
+        }
+    }
+}
+
 static void test_script(void **state)
 {
     char script[APP_SCRIPT_SIZE];
@@ -249,6 +287,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_found),
         cmocka_unit_test(test_manifests),
+        cmocka_unit_test(test_no_setting_is_lost),
         cmocka_unit_test(test_script),
     };
 

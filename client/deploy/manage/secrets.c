@@ -15,14 +15,19 @@
 static struct deploy_rollout r;
 static struct launch_input input;
 static struct command command;
+static bool allow_single_host;
+static const struct argp_option options[] = {DEPLOY_SINGLE_HOST_OPTION(1), {0}};
 
 /* Reads the app as it runs. */
 static int begin(const struct command_spec *spec, int argc, char **argv)
 {
     program_init(&input.program);
     command_begin(&command, spec, argc, argv);
-    r = (struct deploy_rollout){
-        .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
+    r = (struct deploy_rollout){.command = &command,
+                                .input = &input,
+                                .secrets_change = true,
+                                .allow_single_host = allow_single_host,
+                                .since_ms = fly_clock_boot_ms()};
     input.name = command_plain(command.words[0]);
     return deploy_rollout_latest(&r);
 }
@@ -79,10 +84,13 @@ static int set(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc secrets set",
         .args_doc = "APP [NAME[=VALUE]...]",
-        .doc =
-            "Sets secrets of an app, and puts copies that have them in place of the old ones.\v"
-            "NAME alone takes the value that it has here. Without names they are read from stdin, "
-            "as in: flyrpc secrets set shop <.env",
+        .doc = "Sets secrets of an app, and puts copies that have them in place of the old ones.\v"
+               "NAME alone takes the value that it has here, and NAME=- reads it from stdin. "
+               "Without names they are read from stdin, "
+               "as in: flyrpc secrets set shop <.env",
+        .options = options,
+        .take = command_take_flag,
+        .user = &allow_single_host,
         .words_min = 1,
         .words_max = COMMAND_WORDS_MAX};
     int code = begin(&spec, argc, argv);
@@ -103,6 +111,9 @@ static int unset(int argc, char **argv)
         .name = "flyrpc secrets unset",
         .args_doc = "APP NAME...",
         .doc = "Takes secrets away from an app, and puts copies without them in place of the old.",
+        .options = options,
+        .take = command_take_flag,
+        .user = &allow_single_host,
         .words_min = 2,
         .words_max = COMMAND_WORDS_MAX};
     int code = begin(&spec, argc, argv);

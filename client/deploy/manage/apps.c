@@ -9,9 +9,11 @@
 #include "client/deploy/deploy_copies.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"
+#include "client/deploy/deploy_stop.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "proto/auth/token.h"
 #include "proto/base/check.h"
 
 struct app_copy {
@@ -135,6 +137,34 @@ static int say_missing(const struct command *command, const char *missing, int c
     return EXIT_TRY_AGAIN;
 }
 
+/* The caller's own app; an admin who has none of this name gets another user's. */
+static int find_to_destroy(struct command *command, const char *name, struct deploy_copies *copies)
+{
+    static struct deploy_releases releases;
+    int code = deploy_need_scope(command, TOKEN_SCOPE_DESTROY, "destroy", "destroy an app");
+
+    code = code == EXIT_DONE ? deploy_copies_find(copies, command, name, NULL) : code;
+    if (code != EXIT_DONE || copies->count > 0) {
+        return code;
+    }
+    if (copies->other_deployed && (deploy_scopes(command) & TOKEN_SCOPE_ADMIN) == 0) {
+        return deploy_refuse(command, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                             "the app %s belongs to %s: only its owner or an admin may destroy it",
+                             name, copies->other);
+    }
+    if (copies->several_others) {
+        return command_fail_text(command, "several users have an app of this name: `flyrpc list` "
+                                          "shows their VMs, and `flyrpc destroy` takes an id");
+    }
+    if (copies->other_deployed) {
+        return deploy_copies_find(copies, command, name, copies->other);
+    }
+    /* An app without replicas still has its settings and secrets. */
+    code = say_missing(command, copies->missing, code);
+    code = code == EXIT_DONE ? deploy_releases_find(&releases, command, name) : code;
+    return code == EXIT_DONE && releases.count == 0 ? command_fail_text(command, no_app) : code;
+}
+
 static int destroy(int argc, char **argv)
 {
     static struct deploy_copies copies;
@@ -142,30 +172,37 @@ static int destroy(int argc, char **argv)
         .name = "flyrpc apps destroy",
         .example = "shop",
         .args_doc = "NAME",
-        .doc = "Destroys all copies of an app for good.",
+        .doc = "Stops all copies of an app gracefully, and destroys them. Its volumes stay.",
         .words_min = 1,
         .words_max = 1,
     };
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    int code = deploy_copies_find(&copies, &command, command_plain(command.words[0]), false);
+    deploy_be_patient(&command);
+    int code = find_to_destroy(&command, command_plain(command.words[0]), &copies);
     for (size_t i = 0; i < copies.count; i++) {
         copies.copies[i].ends = true;
     }
-    if (code == EXIT_DONE && copies.count == 0) {
-        code = command_fail_text(&command, no_app);
+    if (code == EXIT_DONE && (deploy_scopes(&command) & TOKEN_SCOPE_RUN) == 0) {
+        command_say(&command, "not waiting for the programs to stop: that needs the scope run");
+        code = deploy_destroy(&command, copies.copies, copies.count);
+    } else if (code == EXIT_DONE) {
+        code = deploy_retire(&command, copies.copies, copies.count, NULL);
     }
-    code = code == EXIT_DONE ? deploy_copies_end(&copies, &command) : code;
     if (code == EXIT_DONE) {
-        deploy_releases_drop(&command, copies.app, 0, 0);
-        (void)deploy_cron_plan(&command, copies.app, NULL);
+        deploy_releases_drop(&command, &copies, 0, 0);
+        (void)deploy_cron_plan(&command, copies.subject, copies.app, NULL);
     }
     if (code == EXIT_DONE && command.json) {
         command_put_json(
             json_pack("{s:s,s:i}", "name", copies.app, "destroyed", (int)copies.count));
     } else if (code == EXIT_DONE) {
         command_put_line("destroyed", copies.app);
+    }
+    if (code == EXIT_DONE && copies.missing[0] != '\0') {
+        command_say(&command, "slice %s does not answer: any replicas there remain",
+                    copies.missing);
     }
     return command_end(&command, code);
 }

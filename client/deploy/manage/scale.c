@@ -62,5 +62,9 @@ int command_scale(int argc, char **argv)
         memcpy(input.region, wanted.region, sizeof input.region);
     }
     code = code == EXIT_DONE ? deploy_rollout_run(&r) : code;
+    if (code == EXIT_NO_PLACEMENT && wanted.memory != NULL && launch_like_mb(&wanted)) {
+        command_say(&command, "hint: --memory %s means GB; did you mean %sMB?", wanted.memory,
+                    wanted.memory);
+    }
     return command_end(&command, code);
 }

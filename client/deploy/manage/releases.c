@@ -8,6 +8,7 @@
 #include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/lib/output/text.h"
+#include "client/redeploy/attached.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
@@ -104,6 +105,26 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
     return found;
 }
 
+static void keep_attached(struct deploy_rollout *r)
+{
+    json_t *kept = json_array();
+    const json_t *line = NULL;
+    size_t i = 0;
+
+    attached_keep_in_rollback(&r->input->program, &r->previous.workload, kept);
+    json_array_foreach(kept, i, line)
+    {
+        const char *text = json_string_value(line);
+        command_say(r->command, "keeping %s, which release %u did not have",
+                    text + strspn(text, "-"), r->of.number);
+        deploy_release_mix(&r->of, text);
+    }
+    json_decref(kept);
+    if (r->previous.workload.n_volumes > 0) { /* they cannot move */
+        (void)snprintf(r->input->region, sizeof r->input->region, "%s", r->current->region);
+    }
+}
+
 int command_rollback(int argc, char **argv)
 {
     static struct deploy_rollout r;
@@ -113,7 +134,7 @@ int command_rollback(int argc, char **argv)
         .args_doc = "APP [RELEASE]",
         .doc = "Puts an earlier release of an app in place of the present one.\v"
                "Without a number it is the one before. It becomes a new release with the old files "
-               "and settings; secrets, size and number of copies stay as they are now.",
+               "and settings; secrets, volumes, links, size and number of copies stay.",
         .words_min = 1,
         .words_max = 2,
     };
@@ -136,6 +157,7 @@ int command_rollback(int argc, char **argv)
                                                        DEPLOY_READ_SECRETS)
                                  : code;
         deploy_rollout_like(&r, to);
+        keep_attached(&r);
     }
     code = code == EXIT_DONE ? deploy_rollout_run(&r) : code;
     return command_end(&command, code);

@@ -1,0 +1,263 @@
+#include "client/deploy/deploy_inherit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/deploy/deploy_files.h"
+#include "client/redeploy/attached.h"
+#include "client/redeploy/record.h"
+#include "proto/base/check.h"
+
+/* --- whose name it is --- */
+
+/* What a release without a record reveals of its origin; "": it may be this source. */
+static void infer_origin(const struct deploy_inherit *in, char out[static ORIGIN_SIZE])
+{
+    const struct deploy_plan *plan = in->plan;
+    const struct deploy_release *current = in->rollout->current;
+    const bool was_image = in->rollout->previous.workload.image != NULL;
+    const bool is_image = plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD;
+
+    out[0] = '\0';
+    if (current->address[0] != '\0') {
+        origin_of_repository(current->address, out);
+    } else if (was_image ? !is_image : plan->source.kind == DEPLOY_IMAGE) {
+        (void)fly_copy_string(out, ORIGIN_SIZE, was_image ? "an image" : "a directory");
+    } else if (plan->source.kind == DEPLOY_IMAGE && plan->source.origin[0] != '/') {
+        origin_of_image(current->source, out);
+    }
+}
+
+/* Refuses a conflict. With --plan it adds a note instead, and returns false. */
+static bool check_name(const struct deploy_inherit *in, const json_t *record, json_t *notes)
+{
+    const struct deploy_plan *plan = in->plan;
+    const char *name = plan->input.name;
+    const char *origin = json_string_value(json_object_get(record, "origin"));
+    char inferred[ORIGIN_SIZE] = "";
+    char why[RPC_TEXT_SIZE];
+    char text[2 * RPC_TEXT_SIZE + ORIGIN_SIZE];
+
+    if (origin == NULL && in->rollout->current != NULL) {
+        infer_origin(in, inferred);
+    }
+    origin = origin != NULL ? origin : inferred;
+    const bool differs = origin[0] != '\0' && strcmp(origin, plan->source.origin) != 0;
+    if (deploy_rollout_name_taken(in->rollout, why)) {
+        (void)snprintf(text, sizeof text, "%s: choose another --name", why);
+    } else if (differs && !plan->named) {
+        (void)snprintf(text, sizeof text,
+                       "the app %s was deployed from %s: choose another --name, or replace that "
+                       "app with --name %s",
+                       name, origin, name);
+    } else {
+        if (differs) {
+            (void)json_array_append_new(notes,
+                                        json_sprintf("%s was last deployed from %s", name, origin));
+        }
+        return true;
+    }
+    if (!in->only_plan) {
+        command_usage("%s", text);
+    }
+    (void)json_array_append_new(notes, json_string(text));
+    return false;
+}
+
+/* --- options --- */
+
+static bool is_decided(const struct deploy_inherit *in, const char *option)
+{
+    return json_object_get(in->plan->options, option) != NULL ||
+           json_object_get(in->unset, option) != NULL;
+}
+
+/* Removes the earlier options that this command line replaces or contradicts. */
+static void remove_decided(const struct deploy_inherit *in, json_t *earlier)
+{
+    const json_t *given = in->plan->options;
+    const char *name = NULL;
+    json_t *value = NULL;
+    void *next = NULL;
+
+    json_object_foreach_safe(earlier, next, name, value)
+    {
+        if (is_decided(in, name)) {
+            (void)json_object_del(earlier, name);
+        }
+    }
+    if (json_object_get(given, "worker") != NULL) {
+        (void)json_object_del(earlier, "port");
+        (void)json_object_del(earlier, "health");
+    }
+    if (json_object_get(given, "port") != NULL || json_object_get(given, "health") != NULL ||
+        json_object_get(in->unset, "command") != NULL) {
+        (void)json_object_del(earlier, "worker");
+    }
+}
+
+static const char unsure[] =
+    "the previous release does not record which settings were options, so those that differ from "
+    "the files are kept; --unset NAME follows the files";
+
+/* A setting that the new files do not explain was an option, unless the old files explain it. */
+static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
+{
+    static struct app old;
+    const Fly__V1__Workload *previous = &in->rollout->previous.workload;
+    json_t *options = record_infer(previous, &in->plan->app);
+    char path[SCRATCH_PATH_SIZE];
+    struct fly_error ignored = {0};
+
+    remove_decided(in, options);
+    if (json_object_get(options, "command") == NULL && json_object_get(options, "port") == NULL &&
+        json_object_get(options, "health") == NULL) {
+        return options;
+    }
+    if (in->only_plan || !deploy_files_fetch(in->rollout->command, previous, false, path)) {
+        (void)json_array_append_new(notes, json_string(unsure));
+        return options;
+    }
+    app_init(&old);
+    (void)app_find(&old, path, &ignored);
+    json_decref(options);
+    options = record_infer(previous, &old);
+    app_fini(&old);
+    scratch_remove(path);
+    return options;
+}
+
+static void keep_options(struct deploy_inherit *in, const json_t *record, json_t *notes)
+{
+    struct deploy_plan *plan = in->plan;
+
+    json_t *earlier =
+        record == NULL ? infer_options(in, notes) : json_incref(json_object_get(record, "options"));
+    remove_decided(in, earlier);
+    record_describe(earlier, plan->kept);
+    (void)json_object_update(plan->options, earlier); /* which now owns the values */
+    record_apply(earlier, &plan->input, in->rollout->command);
+    if (json_object_get(earlier, "command") != NULL) {
+        deploy_plan_detect(plan);
+    }
+    json_decref(earlier);
+}
+
+/* A primary_region gives "SIN,any", and follows the files. */
+static void keep_region(const struct deploy_inherit *in)
+{
+    struct deploy_plan *plan = in->plan;
+    const char *before = in->rollout->current->region;
+    const char *comma = strchr(before, ',');
+    const bool from_file = plan->app.region[0] != '\0' && comma != NULL && region_is_any(comma + 1);
+
+    if (plan->input.region[0] == '\0' && before[0] != '\0' && !region_is_any(before) &&
+        !from_file) {
+        (void)fly_copy_string(plan->input.region, sizeof plan->input.region, before);
+        (void)json_array_append_new(plan->kept, json_sprintf("--region %s", before));
+    }
+}
+
+void deploy_inherit_settings(struct deploy_inherit *in)
+{
+    static const Fly__V1__Workload none = FLY__V1__WORKLOAD__INIT;
+    struct deploy_plan *plan = in->plan;
+    struct deploy_rollout *r = in->rollout;
+
+    in->notes = json_array();
+    const struct attached attached = {.app = plan->input.name,
+                                      .unmount = in->unmount,
+                                      .unlink = in->unlink,
+                                      .flag_volumes = plan->input.program.volumes.count,
+                                      .kept = plan->kept,
+                                      .notes = in->notes};
+    in->record = record_read(&r->previous.variables);
+    if (!check_name(in, in->record, in->notes)) {
+        r->current = NULL; /* the plan is that of a new app */
+    }
+    if (r->current != NULL) {
+        keep_options(in, in->record, in->notes);
+        keep_region(in);
+    }
+    deploy_plan_mount(plan);
+    attached_keep(&attached, &plan->input.program,
+                  r->current != NULL ? &r->previous.workload : &none);
+    FLY_CHECK(json_array_extend(plan->app.notes, in->notes) == 0);
+}
+
+static bool begins_with(const Fly__V1__Workload *w, char *const *words, size_t count)
+{
+    size_t same = 0;
+
+    while (same < count && same < w->n_command && strcmp(w->command[same], words[same]) == 0) {
+        same++;
+    }
+    return same == count;
+}
+
+/* Hosts do not store the CMD of an image, so a different command is taken for an option. */
+void deploy_inherit_image_command(struct deploy_inherit *in)
+{
+    struct deploy_plan *plan = in->plan;
+    const Fly__V1__Workload *previous = &in->rollout->previous.workload;
+    Fly__V1__Workload *w = &plan->input.program.workload;
+    const size_t entry = plan->input.program.image.entrypoint.count;
+
+    if (in->record != NULL || previous->image == NULL || w->image == NULL ||
+        is_decided(in, "command") || is_decided(in, "entrypoint") ||
+        (previous->n_command == w->n_command && begins_with(previous, w->command, w->n_command))) {
+        return;
+    }
+    if (previous->n_command <= entry || previous->n_command > WORKLOAD_WORDS_MAX ||
+        !begins_with(previous, w->command, entry)) {
+        command_usage(
+            "the previous release ran another entry point, and does not record whether it had a "
+            "command: give one after --, or use the image's with --unset command");
+    }
+    json_t *earlier = json_object();
+    record_set_command(earlier, previous->command + entry, previous->n_command - entry);
+    record_describe(earlier, plan->kept);
+    FLY_CHECK(json_object_update(plan->options, earlier) == 0);
+    json_decref(earlier);
+    w->n_command = previous->n_command;
+    memcpy(w->command, previous->command, w->n_command * sizeof w->command[0]);
+    command_say(
+        in->rollout->command,
+        "the previous release did not run this image's command; --unset command changes to it");
+}
+
+/* --- environment variables --- */
+
+void deploy_inherit_variables(struct deploy_inherit *in)
+{
+    static const char internal[] = "FLYLIGHT_";
+    struct deploy_plan *plan = in->plan;
+    struct deploy_rollout *r = in->rollout;
+    struct variables *now = &plan->input.program.variables;
+    const struct variables *before = &r->previous.variables;
+    /* --plan does not read the image, which may set a variable */
+    const bool unread =
+        in->only_plan && (plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD);
+
+    for (size_t i = 0; i < now->count; i++) {
+        const Fly__V1__Variable *old = variables_get(before, now->list[i]->name);
+        if (now->list[i]->secret &&
+            (old == NULL || !old->secret || strcmp(old->value, now->list[i]->value) != 0)) {
+            r->secrets_change = true;
+        }
+    }
+    for (size_t i = 0; r->current != NULL && i < before->count; i++) {
+        const char *name = before->list[i]->name;
+        if (before->list[i]->secret) {
+            variables_take_over(now, before->list[i]);
+        } else if (!unread && variables_get(now, name) == NULL &&
+                   json_object_get(plan->app.env, name) == NULL &&
+                   strncmp(name, internal, strlen(internal)) != 0) {
+            (void)json_array_append_new(plan->dropped, json_string(name));
+            command_say(r->command, "the new release drops the environment variable %s", name);
+        }
+    }
+    if (json_array_size(plan->dropped) > 0) {
+        command_say(r->command, "hint: --env lasts for one release; [env] and secrets stay");
+    }
+}

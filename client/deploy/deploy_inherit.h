@@ -1,0 +1,30 @@
+/*
+ * deploy_inherit - what a deploy takes over from the release that it replaces.
+ */
+#ifndef FLY_CLIENT_DEPLOY_INHERIT_H
+#define FLY_CLIENT_DEPLOY_INHERIT_H
+
+#include "client/deploy/deploy_plan.h"
+#include "client/deploy/deploy_rollout.h"
+
+struct deploy_inherit {
+    struct deploy_plan *plan;
+    struct deploy_rollout *rollout; /* after deploy_rollout_look */
+    bool only_plan;                 /* starts no VM, and reports a name conflict as a note */
+    json_t *unset;                  /* object: its keys are the values of --unset */
+    json_t *unmount;                /* arrays: the values of --unmount and --unlink */
+    json_t *unlink;
+
+    json_t *record; /* of the previous release; NULL: it has none */
+    json_t *notes;
+};
+
+/* Before deploy_plan_finish: options, volumes and links. Calls command_usage if the deploy would
+ * replace another app by accident. */
+void deploy_inherit_settings(struct deploy_inherit *in);
+/* After deploy_plan_pack: the command of an image whose previous release has no record. */
+void deploy_inherit_image_command(struct deploy_inherit *in);
+/* Adds the app's secrets, and names the environment variables that the new release drops. */
+void deploy_inherit_variables(struct deploy_inherit *in);
+
+#endif

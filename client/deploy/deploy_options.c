@@ -1,0 +1,193 @@
+#include "client/deploy/deploy_options.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "client/redeploy/record.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/failover.h"
+
+enum {
+    KEY_PLAN = 0x200,
+    KEY_SECRET,
+    KEY_BRANCH,
+    KEY_FOLLOW,
+    KEY_ISOLATED,
+    KEY_DETACH,
+    KEY_FAILOVER,
+    KEY_WORKER,
+    KEY_UNSET,
+    KEY_UNMOUNT,
+    KEY_UNLINK,
+    KEY_SINGLE_HOST,
+};
+
+static const char doc[] =
+    "Starts a folder as an app, or puts its new release in place of the old one.\v"
+    "Without an argument it takes the folder where you are. How the program starts is found in its "
+    "files, unless it stands behind --. The old release ends when the new one answers; if that "
+    "fails, nothing has changed. Later deploys keep all settings except --env.";
+
+/* Options of launch that a release can have. */
+static const char *const taken[] = {"name",       "region",       "memory",     "cores", "count",
+                                    "spread",     "port",         "health",     "env",   "env-file",
+                                    "disk",       "link",         "open",       "arch",  "volume",
+                                    "entrypoint", "stop-timeout", "stop-signal"};
+
+static uint32_t failover_of(const char *value)
+{
+    int64_t ms = 0;
+
+    if (strcasecmp(value, "off") == 0) {
+        return 0;
+    }
+    if (!fly_duration_parse(value, &ms) || ms < FAILOVER_MIN_S * 1000 ||
+        ms > FAILOVER_MAX_S * 1000) {
+        command_usage("--failover '%.40s': a time from 10s to 1h, such as 60s; or off", value);
+    }
+    return (uint32_t)(ms / 1000);
+}
+
+static void take_unset(struct deploy *d, const char *value)
+{
+    char word[WORD_LIST_WORD_SIZE] = "";
+
+    (void)word_list_next(&value, word);
+    do {
+        if (!record_keeps(word)) {
+            command_usage("--unset: '%.40s' is not one of " RECORD_OPTIONS
+                          "; see also --unmount and --unlink",
+                          word);
+        }
+        record_set(d->inherit.unset, word, NULL);
+    } while (word_list_next(&value, word));
+}
+
+static void take(int key, const char *value, void *user)
+{
+    struct deploy *d = user;
+
+    if (key == KEY_PLAN) {
+        d->inherit.only_plan = true;
+    } else if (key == KEY_WORKER) {
+        record_set(d->plan.options, "worker", NULL);
+    } else if (key == KEY_UNSET) {
+        take_unset(d, value);
+    } else if (key == KEY_UNMOUNT || key == KEY_UNLINK) {
+        if (json_array_append_new(key == KEY_UNMOUNT ? d->inherit.unmount : d->inherit.unlink,
+                                  json_string(value)) != 0) {
+            command_usage("--unmount and --unlink take a name");
+        }
+    } else if (key == KEY_SINGLE_HOST) {
+        d->rollout.allow_single_host = true;
+    } else if (key == KEY_DETACH) {
+        d->detaches = true;
+    } else if (key == KEY_FAILOVER) {
+        d->failover_given = true;
+        d->rollout.failover_s = failover_of(value);
+    } else if (key == KEY_ISOLATED) {
+        d->plan.isolated = true;
+    } else if (key == KEY_BRANCH || key == KEY_FOLLOW) {
+        d->plan.branch = command_plain(value);
+        d->follows = d->follows || key == KEY_FOLLOW;
+    } else if (key == KEY_SECRET && d->secret_count < FLY_ARRAY_COUNT(d->secrets)) {
+        d->secrets[d->secret_count++] = value;
+    } else if (key == KEY_SECRET) {
+        command_usage("a program may have %d variables", WORKLOAD_VARIABLES_MAX);
+    } else {
+        launch_take(key, value, &d->plan.input);
+        record_note(d->plan.options, key, value);
+    }
+}
+
+static const struct argp_option *options(void)
+{
+    static const struct argp_option own[] = {
+        {"plan", KEY_PLAN, NULL, 0, "Only show what would be started, and why", 0},
+        {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "A variable that later releases have too", 0},
+        {"worker", KEY_WORKER, NULL, 0, "The program listens on no port", 0},
+        {"unset", KEY_UNSET, "SETTING", 0, "Forget what an earlier deploy set: " RECORD_OPTIONS, 0},
+        {"unmount", KEY_UNMOUNT, "VOLUME", 0, "Remove a volume from the app; its data stays", 0},
+        {"unlink", KEY_UNLINK, "NAME[:PORT]", 0, "Remove a link from the app", 0},
+        DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
+        {"detach", KEY_DETACH, NULL, 0, "Leave it to the background once it is known what starts",
+         0},
+        {"failover", KEY_FAILOVER, "TIME|off", 0,
+         "Start copies on another host when theirs is gone for so long, such as 60s", 0},
+        {"branch", KEY_BRANCH, "NAME", 0, "Of the git repository", 0},
+        {"follow", KEY_FOLLOW, "BRANCH", 0, "Deploy it again whenever it has changed, for ever", 0},
+        {"isolated", KEY_ISOLATED, NULL, 0,
+         "Clone it in a VM and build nothing here: for addresses that others gave", 0},
+        {0},
+    };
+    static struct argp_option list[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];
+
+    launch_options_take(taken, FLY_ARRAY_COUNT(taken), list);
+    memcpy(list + FLY_ARRAY_COUNT(taken), own, sizeof own);
+    return list;
+}
+
+static void refuse_conflicts(const struct deploy *d)
+{
+    const json_t *given = d->plan.options;
+    bool once = json_array_size(d->inherit.unmount) + json_array_size(d->inherit.unlink) > 0;
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    if (d->follows && d->command.word_count != 1) {
+        command_usage("--follow is for a git repository: flyrpc deploy --follow main https://…");
+    }
+    if (d->detaches && d->plan.isolated) {
+        command_usage(
+            "--detach begins when it is known what starts, for which --isolated has a VM: "
+            "leave one of them out");
+    }
+    for (size_t i = 0; i < d->secret_count; i++) {
+        once = once || variables_reads_stdin(d->secrets[i]);
+    }
+    if (d->follows && once) {
+        command_usage("--follow repeats the deploy, but --unmount, --unlink and --secret NAME=- "
+                      "work only once: deploy with them first");
+    }
+    if (json_object_get(given, "worker") != NULL &&
+        (json_object_get(given, "port") != NULL || json_object_get(given, "health") != NULL)) {
+        command_usage("a --worker has no --port and no --health");
+    }
+    json_object_foreach(d->inherit.unset, name, value)
+    {
+        if (json_object_get(given, name) != NULL) {
+            command_usage("--unset %s: this command line also sets it", name);
+        }
+    }
+}
+
+void deploy_options_parse(struct deploy *d, int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc deploy",
+        .args_doc = "[FOLDER|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
+        .doc = doc,
+        .usual = " plan name memory count port secret ",
+        .words_max = 1,
+        .options = options(),
+        .take = take,
+        .user = d,
+        .program = true,
+    };
+
+    d->plan.options = json_object();
+    d->plan.kept = json_array();
+    d->plan.dropped = json_array();
+    d->inherit = (struct deploy_inherit){.plan = &d->plan,
+                                         .rollout = &d->rollout,
+                                         .unset = json_object(),
+                                         .unmount = json_array(),
+                                         .unlink = json_array()};
+    program_init(&d->plan.input.program);
+    command_begin(&d->command, &spec, argc, argv);
+    if (d->command.program_count > 0) {
+        record_set_command(d->plan.options, d->command.program, d->command.program_count);
+    }
+    refuse_conflicts(d);
+}
