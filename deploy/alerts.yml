@@ -1,4 +1,4 @@
-# Alerts for Prometheus about Flylight's nodes, which tell /metrics at --status ADDR:PORT:
+# Prometheus alert rules for Flylight nodes, which serve /metrics at --status ADDR:PORT:
 #
 #   rule_files: [alerts.yml]
 #   scrape_configs: [{job_name: flylight, static_configs: [{targets: ["10.0.0.1:7407", "10.0.0.2:7407"]}]}]
@@ -11,41 +11,41 @@ groups:
         expr: up{job="flylight"} == 0
         for: 1m
         annotations:
-          summary: "{{ $labels.instance }} does not answer: journalctl -u flynode"
+          summary: "{{ $labels.instance }} is unreachable: check journalctl -u flynode"
       - alert: FlylightNodeNotReady
         expr: flynode_ready == 0
         for: 2m
         annotations:
-          summary: "{{ $labels.instance }} lives and does not serve: flyrpc doctor"
+          summary: "{{ $labels.instance }} is running but not ready: run flyrpc doctor"
       - alert: FlylightMemberDead
         expr: max(flynode_members{state="dead"}) > 0
         for: 2m
         annotations:
-          summary: "{{ $value }} nodes are not heard by others: flyrpc members"
+          summary: "{{ $value }} nodes are reported dead by other nodes: run flyrpc members"
       - alert: FlylightCertificateEnds
         expr: flynode_certificate_left_seconds < 30 * 86400
         annotations:
-          summary: "{{ $labels.instance }} could not renew its certificate: flyrpc doctor"
+          summary: "{{ $labels.instance }} could not renew its certificate: run flyrpc doctor"
       - alert: FlylightRevocationsUnheard
         expr: flynode_revocations_unheard_seconds > 60
         annotations:
-          summary: "{{ $labels.instance }} takes tokens that may have been revoked meanwhile"
+          summary: "{{ $labels.instance }} cannot sync revocations and may accept revoked tokens"
       - alert: FlylightAlmostFull
         expr: sum(flynode_cores{use="free"}) / sum(flynode_cores) < 0.1
         for: 10m
         annotations:
-          summary: "less than a tenth of all cores is free"
+          summary: "Less than 10% of the cluster's cores are free"
       - alert: FlylightLogMemory
         expr: flynode_log_memory_bytes / flynode_log_memory_max_bytes > 0.9
         annotations:
-          summary: "{{ $labels.instance }} has little memory left for VMs and keys: --slice-memory"
+          summary: "{{ $labels.instance }} is low on memory for VM and key records: raise --slice-memory"
       - alert: FlylightJunkTokens
         expr: sum by (instance) (rate(flynode_tokens_total{result=~"invalid|junk_again|rate"}[5m])) > 10
         for: 5m
         annotations:
-          summary: "somebody tries tokens at {{ $labels.instance }}"
+          summary: "{{ $labels.instance }} is receiving many invalid tokens"
       - alert: FlylightOverloaded
         expr: rate(flyrpc_server_all_excess_total[5m]) > 1
         for: 5m
         annotations:
-          summary: "{{ $labels.instance }} turns calls away: more edges share them"
+          summary: "{{ $labels.instance }} is overloaded and rejects calls: add more edges"

@@ -39,50 +39,50 @@ struct settings_args {
     SETTING("log-level", OPTION_FIRST, "LEVEL", "error, warn, info or debug [info]"),              \
         SETTING("log-format", OPTION_FIRST + 1, "FORM", "text or json [text]")
 #define SETTING_REGIONS                                                                            \
-    SETTING("regions-file", OPTION_FIRST + 2, "FILE", "regions, CSV [the shipped data/regions.csv]")
+    SETTING("regions-file", OPTION_FIRST + 2, "FILE",                                              \
+            "regions file, CSV [the shipped data/regions.csv]")
 
 #define SETTING_HOST_CORES(DEFAULT)                                                                \
     SETTING("host-cores", OPTION_FIRST + 32, "N",                                                  \
-            "cores that --host offers at least; programs share those that there are [" DEFAULT     \
-            "]")
+            "minimum cores that --host offers; programs share the physical cores [" DEFAULT "]")
 
 #define SETTING_AGENT                                                                              \
-    SETTING("runtime", OPTION_FIRST + 23, "PATH",                                                  \
-            "OCI runtime of what runs in VMs [crun], or off"),                                     \
-        SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO",                                          \
-                "ports of this host that VMs get [20000-29999]")
+    SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
+        SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO", "host port range for VMs [20000-29999]")
 
 #define SETTING_SLICE                                                                              \
     SETTING("slice-memory", OPTION_FIRST + 31, "SIZE",                                             \
-            "memory for the records of VMs and keys [512MB]")
+            "memory limit for VM and key records [512MB]")
 
 #define SETTING_NNG                                                                                \
-    SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC for nng's REQ sockets [7405], or off")
+    SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC listener for nng REQ sockets [7405], or off")
 
 #define SETTING_NAMES                                                                              \
-    SETTING("names", OPTION_FIRST + 26, "ADDR", "VMs by name, http [127.0.0.1:7480], or off"),     \
-        SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "VMs by name, https [off]"),               \
+    SETTING("names", OPTION_FIRST + 26, "ADDR", "HTTP proxy to VMs [127.0.0.1:7480], or off"),     \
+        SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "HTTPS proxy to VMs [off]"),               \
         SETTING("names-hosts", OPTION_FIRST + 30, "ADDR",                                          \
-                "other nodes reach VMs here, over TLS [7406; off on loopback]"),                   \
+                "TLS listener for VM traffic from other nodes [7406; off on loopback]"),           \
         SETTING("domain", OPTION_FIRST + 28, "D",                                                  \
-                "NAME.D beside NAME.localhost; may be repeated"),                                  \
+                "serve NAME.D as well as NAME.localhost; may be repeated"),                        \
         SETTING("domain-cert", OPTION_FIRST + 29, "FILE",                                          \
-                "certificate and key of --domain, PEM [as RPC's]")
+                "certificate and key for --domain, PEM [same as RPC]")
 
 #define SETTING_HTTP                                                                               \
-    SETTING("http", OPTION_FIRST + 40, "ADDR", "dashboard, address and port [7403], or off"),      \
+    SETTING("http", OPTION_FIRST + 40, "ADDR", "dashboard listen address [7403], or off"),         \
         SETTING("http-cert", OPTION_FIRST + 41, "FILE",                                            \
-                "the dashboard's certificate, PEM [as RPC's]"),                                    \
-        SETTING("http-key", OPTION_FIRST + 42, "FILE", "the key of --http-cert, PEM"),             \
+                "dashboard certificate, PEM [same as RPC]"),                                       \
+        SETTING("http-key", OPTION_FIRST + 42, "FILE", "private key for --http-cert, PEM"),        \
         SETTING("http-insecure", OPTION_FIRST + 43, NULL,                                          \
-                "the dashboard may be http off loopback too"),                                     \
-        SETTING("ui-dir", OPTION_FIRST + 44, "DIR", "the dashboard's pages [those built in]"),     \
+                "allow a plain HTTP dashboard outside loopback"),                                  \
+        SETTING("ui-dir", OPTION_FIRST + 44, "DIR", "dashboard static files [built in]"),          \
         SETTING("launches-per-minute", OPTION_FIRST + 45, "N",                                     \
-                "launches by the dashboard, of one address [30]"),                                 \
+                "dashboard launches per client address [30]"),                                     \
         SETTING("vms-max", OPTION_FIRST + 46, "N",                                                 \
-                "the dashboard launches only below so many VMs [0: any]"),                         \
-        SETTING("autospawn", OPTION_FIRST + 47, "A,B", "start VMs here while visitors are there"), \
-        SETTING("autospawn-token-file", OPTION_FIRST + 48, "FILE", "the token of --autospawn")
+                "VM count at which the dashboard stops launching [0: no limit]"),                  \
+        SETTING("autospawn", OPTION_FIRST + 47, "A,B",                                             \
+                "launch VMs in these regions while the dashboard has visitors"),                   \
+        SETTING("autospawn-token-file", OPTION_FIRST + 48, "FILE",                                 \
+                "file with the token for --autospawn")
 
 static error_t parse_setting(int key, char *value, struct argp_state *state)
 {
@@ -114,9 +114,9 @@ static void parse_settings(int argc, char **argv, struct node_config *config,
 }
 
 #define PRECEDENCE                                                                                 \
-    "Every flag is also a setting of the environment (FLYNODE_STATE, FLYNODE_LOG_LEVEL, ...) and " \
-    "of the files $XDG_CONFIG_HOME/flylight/flynode.json and /etc/flylight/flynode.json. A flag "  \
-    "beats the environment, which beats a file."
+    "Every flag can also be set as an environment variable (FLYNODE_STATE, FLYNODE_LOG_LEVEL, "    \
+    "...) or in $XDG_CONFIG_HOME/flylight/flynode.json or /etc/flylight/flynode.json. Flags "      \
+    "override the environment, which overrides files."
 
 /* It is on loopback in any case, so nobody needs to write tcp:// or a number for it. */
 static void take_plain_rpc(struct node_config *config)
@@ -141,14 +141,14 @@ static void take_plain_rpc(struct node_config *config)
 static int run_dev(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        SETTING("state", 's', "DIR", "state folder: keys and logs [.flylight/state]"),
+        SETTING("state", 's', "DIR", "directory for keys and logs [.flylight/state]"),
         SETTING("machines", 'm', "FILE", "machines, CSV [the shipped data/machines.csv]"),
         SETTING_REGIONS,
-        SETTING("rpc", OPTION_FIRST + 3, "ADDR", "listen here for RPC [127.0.0.1:7401]"),
+        SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC listen address [127.0.0.1:7401]"),
         SETTING("host", OPTION_FIRST + 19, NULL,
-                "bring this machine too [if programs can run here, and there is no --machines]"),
+                "add this machine as a host [on if it can run programs and --machines is not set]"),
         SETTING_HOST_CORES("8"),
-        SETTING("region", OPTION_FIRST + 12, "R", "where this machine stands [SIN]"),
+        SETTING("region", OPTION_FIRST + 12, "R", "region of this machine [SIN]"),
         SETTING_SLICE,
         SETTING_AGENT,
         SETTING_NNG,
@@ -166,8 +166,8 @@ static int run_dev(int argc, char **argv)
     }
     parse_settings(argc, argv, &config, options,
                    (struct fly_help){.usual = " state machines rpc http names "},
-                   "Runs peer, edge and dash in one process, on loopback, with its state in one "
-                   "folder.\v" PRECEDENCE);
+                   "Runs peer, edge and dash in one process, on loopback, with one state "
+                   "directory.\v" PRECEDENCE);
     take_plain_rpc(&config);
     if (config_check(&config, &http, &error) != FLY_OK) {
         die(&error);
@@ -179,45 +179,47 @@ static int run_dev(int argc, char **argv)
 static int run_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        SETTING("state", 's', "DIR", "state folder of `flynode init` or `flynode join`"),
-        SETTING("roles", OPTION_FIRST + 10, "ROLES",
-                "peer, edge, dash, admit [all that it may be]"),
-        SETTING("name", OPTION_FIRST + 11, "N", "this node's name [as it was admitted]"),
-        SETTING("region", OPTION_FIRST + 12, "R", "where this node stands [as init or join kept]"),
-        SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC, address and port [127.0.0.1:7401]"),
+        SETTING("state", 's', "DIR", "state directory from `flynode init` or `flynode join`"),
+        SETTING("roles", OPTION_FIRST + 10, "ROLES", "peer, edge, dash, admit [all granted roles]"),
+        SETTING("name", OPTION_FIRST + 11, "N", "node name [as set by init or join]"),
+        SETTING("region", OPTION_FIRST + 12, "R", "region of this node [as set by init or join]"),
+        SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC listen address [127.0.0.1:7401]"),
         SETTING("gossip", OPTION_FIRST + 13, "ADDR",
                 "gossip, UDP [the address of --rpc, port 7400]"),
         SETTING("pub", OPTION_FIRST + 14, "ADDR", "event stream [the address of --rpc, port 7402]"),
         SETTING_NNG,
         SETTING_NAMES,
-        SETTING("advertise", OPTION_FIRST + 15, "ADDR", "others reach this node here"),
+        SETTING("advertise", OPTION_FIRST + 15, "ADDR",
+                "address at which other nodes reach this node"),
         SETTING("join", OPTION_FIRST + 16, "ADDR", "gossip address of a member; may be repeated"),
-        SETTING("machines", 'm', "FILE", "machines that this peer brings, CSV"),
-        SETTING("share", OPTION_FIRST + 17, "K/N", "only the K-th of N equal parts of --machines"),
-        SETTING("regions", OPTION_FIRST + 18, "A,B", "of --machines, only those in these regions"),
-        SETTING("host", OPTION_FIRST + 19, NULL, "bring the machine that this node runs on"),
+        SETTING("machines", 'm', "FILE", "machines that this peer owns, CSV"),
+        SETTING("share", OPTION_FIRST + 17, "K/N",
+                "use only the K-th of N equal parts of --machines"),
+        SETTING("regions", OPTION_FIRST + 18, "A,B", "use only these regions of --machines"),
+        SETTING("host", OPTION_FIRST + 19, NULL, "add this machine as a host for VMs"),
         SETTING("host-reserve", OPTION_FIRST + 20, "CORES/MEMORY",
-                "what --host keeps back [a tenth, at least 1 core and 1 GB]"),
-        SETTING_HOST_CORES("as it has"),
+                "capacity that --host reserves for the system [a tenth, at least 1 core and 1 GB]"),
+        SETTING_HOST_CORES("actual count"),
         SETTING_SLICE,
-        SETTING("members", OPTION_FIRST + 37, "0|3|5", "nodes that keep copies of all logs [3]"),
+        SETTING("members", OPTION_FIRST + 37, "0|3|5", "number of managed etcd members [3]"),
         SETTING("etcd", OPTION_FIRST + 33, "URL,URL",
-                "keep the slice's log in an etcd of yours [that of --members]"),
-        SETTING("etcd-ca", OPTION_FIRST + 34, "FILE",
-                "who signed the certificates of --etcd [the system's]"),
-        SETTING("etcd-cert", OPTION_FIRST + 35, "FILE", "this node's certificate for --etcd, PEM"),
-        SETTING("etcd-key", OPTION_FIRST + 36, "FILE", "the key of --etcd-cert, PEM"),
+                "store the slice's log in an external etcd [the managed etcd]"),
+        SETTING("etcd-ca", OPTION_FIRST + 34, "FILE", "CA certificates for --etcd [system CAs]"),
+        SETTING("etcd-cert", OPTION_FIRST + 35, "FILE", "client certificate for --etcd, PEM"),
+        SETTING("etcd-key", OPTION_FIRST + 36, "FILE", "private key for --etcd-cert, PEM"),
         SETTING_AGENT,
-        SETTING("flush-interval", OPTION_FIRST + 21, "TIME", "events are sent so often [50ms]"),
+        SETTING("flush-interval", OPTION_FIRST + 21, "TIME",
+                "interval between event batches [50ms]"),
         SETTING("reads-per-second", OPTION_FIRST + 52, "N",
-                "reads that one person may make [0: any]"),
+                "read rate limit per user [0: no limit]"),
         SETTING("changes-per-second", OPTION_FIRST + 53, "N",
-                "changes that one person may make [0: any]"),
-        SETTING("log-requests", OPTION_FIRST + 51, NULL, "a log line for each request"),
+                "write rate limit per user [0: no limit]"),
+        SETTING("log-requests", OPTION_FIRST + 51, NULL, "log every request"),
         SETTING("status", OPTION_FIRST + 50, "ADDR:PORT",
-                "/livez, /readyz and /metrics here [off]"),
-        SETTING("revocation", OPTION_FIRST + 49, "strict", "refuse users while no node is heard"),
-        SETTING("beacon", OPTION_FIRST + 22, "on|off", "find and be found by multicast [on]"),
+                "listen address for /livez, /readyz and /metrics [off]"),
+        SETTING("revocation", OPTION_FIRST + 49, "strict",
+                "reject user requests while no other node is reachable"),
+        SETTING("beacon", OPTION_FIRST + 22, "on|off", "discover nodes by multicast [on]"),
         SETTING_HTTP,
         SETTING_REGIONS,
         SETTING_LOG,
@@ -230,10 +232,10 @@ static int run_run(int argc, char **argv)
     if (config_load_run(&config, &error) != FLY_OK) {
         die(&error);
     }
-    parse_settings(argc, argv, &config, options,
-                   (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
-                   "Runs a node of a cluster that was made with `flynode init` and joined with "
-                   "`flynode join`.\v" PRECEDENCE);
+    parse_settings(
+        argc, argv, &config, options,
+        (struct fly_help){"--state /var/lib/flylight --host", " state host machines "},
+        "Runs a cluster node that was set up with `flynode init` or `flynode join`.\v" PRECEDENCE);
     if (node_check_run(&config, &run, &error) != FLY_OK) {
         die(&error);
     }
@@ -249,16 +251,16 @@ static int run_run(int argc, char **argv)
 static int run_check(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"state", 's', "DIR", 0, "state folder of a node that is not running", 0},
-        {"json", 'j', NULL, 0, "print one JSON object a slice", 0},
+        {"state", 's', "DIR", 0, "state directory of a stopped node", 0},
+        {"json", 'j', NULL, 0, "print one JSON object per slice", 0},
         {0},
     };
     static const struct argp argp = {
         .options = options,
         .parser = check_parse,
-        .doc = "Reads every log of a state folder, verifies every byte, changes nothing.\v"
-               "Exit code 0: sound (a torn tail of a crash is sound, and reported). 1: damaged; "
-               "file, offset and reason are named.",
+        .doc = "Verifies every byte of the logs in a state directory without changing them.\vExit "
+               "code 0: the logs are sound (a torn tail left by a crash is reported, but is not "
+               "damage). 1: a log is damaged; the file, offset and reason are printed.",
     };
     struct check_args args = {.state = NULL};
 
@@ -281,11 +283,11 @@ static const struct {
     const char *help;
 } commands[] = {
     {"dev", run_dev, "run everything in one process, on loopback"},
-    {"init", init_run, "make a new cluster: keys and a join token"},
-    {"join", join_run, "make this machine a node of a cluster"},
-    {"run", run_run, "run a node of a cluster"},
-    {"check", run_check, "verify the logs of a state folder"},
-    {"accept-loss", accept_loss_run, "let a slice go on without what it lost"},
+    {"init", init_run, "create a cluster, its keys and a join token"},
+    {"join", join_run, "join this machine to a cluster"},
+    {"run", run_run, "run a cluster node"},
+    {"check", run_check, "verify the logs in a state directory"},
+    {"accept-loss", accept_loss_run, "resume a quarantined slice without its lost events"},
     {"version", run_version, "print the version"},
 };
 
@@ -295,7 +297,7 @@ static int usage(FILE *out)
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
         (void)fprintf(out, "  %-11s %s\n", commands[i].name, commands[i].help);
     }
-    (void)fprintf(out, "\n`flynode COMMAND --help` tells more.\n");
+    (void)fprintf(out, "\nRun `flynode COMMAND --help` for more information.\n");
     return out == stdout ? 0 : EXIT_USAGE;
 }
 

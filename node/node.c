@@ -230,7 +230,7 @@ int node_run_dev(const struct node_config *config, const struct config_http *htt
     n->tag = n->identity.record.root_tag;
     if (n->identity.credential.slice_tag != n->tag) {
         (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
-                            "%s: this node joined a cluster: `flynode run` starts it",
+                            "%s: this node joined a cluster: start it with `flynode run`",
                             config->state);
         identity_close(&n->identity);
         return refused(n, &error);
@@ -279,7 +279,7 @@ static enum fly_status take_kept_addresses(const struct node_settings *kept,
     }
     use_stored_addresses(kept, &both);
     if (config_check_run(&both, run, error) != FLY_OK) {
-        return fly_error_wrap(error, "with what " SETTINGS_FILE " keeps");
+        return fly_error_wrap(error, "with the settings stored in " SETTINGS_FILE);
     }
     return FLY_OK;
 }

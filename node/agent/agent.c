@@ -128,8 +128,8 @@ static void do_job(struct agent *a, const struct job *job)
     }
     int fd = local_dial(a, job->vm);
     if (fd < 0) {
-        (void)fly_error_set(&error, FLY_UNAVAILABLE, "nothing of this VM runs on its host: %s",
-                            strerror(errno));
+        (void)fly_error_set(&error, FLY_UNAVAILABLE,
+                            "this VM has no running keeper on its host: %s", strerror(errno));
     }
     a->hooks.opened(a->hooks.user, job->ticket, fd, &error);
 }
@@ -203,7 +203,8 @@ static enum fly_status find_programs(struct agent *a, const struct agent_config 
     if (given->keeper != NULL) {
         return fly_copy_string(a->keeper, sizeof a->keeper, given->keeper)
                    ? FLY_OK
-                   : fly_error_set(error, FLY_INVALID_ARGUMENT, "flykeeper: its path is too long");
+                   : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "the path to flykeeper is too long");
     }
     return agent_find_program("flykeeper", a->keeper)
                ? FLY_OK

@@ -97,7 +97,8 @@ enum fly_status folders_check(struct agent *a, const char *subject, struct fly_b
         memcpy(folder.bytes, workload->folder.data, sizeof folder.bytes);
         status = is_sent(a, subject, &folder)
                      ? FLY_OK
-                     : fly_error_set(error, FLY_NOT_FOUND, "its folder is not on this host");
+                     : fly_error_set(error, FLY_NOT_FOUND,
+                                     "the VM's uploaded directory is not on this host");
     }
     return status == FLY_OK ? folders_check_disk(a, workload_disk(workload), "the VM's disk", error)
                             : status;
@@ -170,11 +171,10 @@ static enum fly_status check_count(struct agent *a, const struct agent_upload *o
         (void)closedir(list);
     }
     if (own >= OF_SUBJECT_MAX || all >= IN_ALL_MAX) {
-        return fly_error_set(
-            error, FLY_RESOURCE_EXHAUSTED,
-            "the host has %u folders, %u of them yours: destroy VMs, and try again "
-            "in a quarter of an hour",
-            all, own);
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "the host stores %u uploaded directories, %u of them yours: destroy "
+                             "unused VMs and try again in 15 minutes",
+                             all, own);
     }
     return FLY_OK;
 }
@@ -220,7 +220,7 @@ static enum fly_status begin(struct agent *a, const struct agent_upload *of, str
 static enum fly_status refuse_disk(struct fly_error *error)
 {
     return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "the host's disk did not take the folder: %s", strerror(errno));
+                         "cannot write the directory to the host's disk: %s", strerror(errno));
 }
 
 /* All of it came: the folder appears whole, and the subject may name it. */
@@ -233,7 +233,7 @@ static enum fly_status finish(struct agent *a, struct upload *u, struct fly_erro
     (void)crypto_generichash_final(&u->hash, digest.bytes, sizeof digest.bytes);
     if (!u->unpack.reader.ended || memcmp(&digest, &u->of.digest, sizeof digest) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the folder is not the one that was announced: send it again");
+                             "the uploaded directory does not match its digest: upload it again");
     }
     name_of(u->of.subject, &digest, name);
     name[HEX_SIZE] = '\0';
@@ -248,7 +248,7 @@ static enum fly_status finish(struct agent *a, struct upload *u, struct fly_erro
 static enum fly_status take(struct agent *a, struct upload *u, const struct agent_upload *part,
                             struct fly_error *error)
 {
-    enum fly_status status = folders_check_disk(a, u->of.size - u->have, "the folder", error);
+    enum fly_status status = folders_check_disk(a, u->of.size - u->have, "the directory", error);
 
     status = status == FLY_OK ? unpack_take(&u->unpack, part->bytes, error) : status;
     (void)crypto_generichash_update(&u->hash, part->bytes.data, part->bytes.size);
@@ -275,8 +275,10 @@ enum fly_status folders_take(struct agent *a, const struct agent_upload *part, u
         return FLY_OK;
     }
     if (part->size > ARCHIVE_SIZE_MAX || (u != NULL && u->of.size != part->size)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a folder has one size, at most %d MB",
-                             ARCHIVE_SIZE_MAX / 1000000);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid directory size: must be the same in all chunks and at most %d MB",
+            ARCHIVE_SIZE_MAX / 1000000);
     }
     if (u == NULL && part->offset == 0 && part->bytes.size > 0) {
         status = begin(a, part, &u, error);

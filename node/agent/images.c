@@ -268,7 +268,7 @@ void images_answer(struct agent *a, bool prune, uint64_t ticket)
     FLY_CHECK(all.list != NULL);
     if (!knows_vms(a) || !releases_find(a, &all.kept) || !find_needed(&all)) {
         (void)fly_error_set(&failed.error, FLY_UNAVAILABLE,
-                            "the host does not know yet what its VMs run: try again");
+                            "the host is still loading the workloads of its VMs: try again");
         a->hooks.told(a->hooks.user, ticket, &failed);
     } else {
         struct spare spare = find_spare(&all, prune ? all.now_s - LAUNCH_S : 0);

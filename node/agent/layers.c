@@ -178,8 +178,8 @@ static void read_words(struct agent *a, const char *name, char *out, size_t max)
     text[size] = '\0';
     text[strcspn(text, "\n")] = '\0';
     const char *words = strstr(text, ": ");
-    (void)fly_copy_string(out, max,
-                          words != NULL ? words + 2 : "flylayer, which unpacks it, was ended");
+    (void)fly_copy_string(
+        out, max, words != NULL ? words + 2 : "flylayer was killed while unpacking the layer");
     (void)unlinkat(a->layers.dir.fd, file, 0);
 }
 
@@ -316,7 +316,7 @@ static enum fly_status append(int fd, uint64_t have, struct fly_bytes bytes,
             int kept = errno;
             (void)ftruncate(fd, (off_t)have);
             return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                                 "the host's disk did not take the image: %s", strerror(kept));
+                                 "cannot write the image to the host's disk: %s", strerror(kept));
         }
         done += (size_t)size;
     }
@@ -429,7 +429,7 @@ enum fly_status layers_check(struct agent *a, struct fly_bytes description, stru
     for (size_t i = 0; status == FLY_OK && w->image != NULL && i < w->image->n_layers; i++) {
         fly_hex_encode(w->image->layers[i]->digest.data, FLY_WORKLOAD_SIZE, hex);
         if (!is_whole(a, hex)) {
-            return fly_error_set(error, FLY_NOT_FOUND, "layer %zu of its image is not on this host",
+            return fly_error_set(error, FLY_NOT_FOUND, "layer %zu of the image is not on this host",
                                  i + 1);
         }
         refresh(a, hex);

@@ -263,7 +263,7 @@ static enum fly_status choose_port(struct local *l, struct fly_error *error)
             return FLY_OK;
         }
     }
-    return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no port from %u to %u is free on its host",
+    return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no port from %u to %u is free on the host",
                          config->port_min, config->port_max);
 }
 
@@ -295,7 +295,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     }
     if (workload->useless != 0 && a->config.useless == NULL) {
         return fly_error_set(error, FLY_UNIMPLEMENTED,
-                             "flyuseless is missing on its host: install it beside flynode");
+                             "flyuseless is missing on the host: install it beside flynode");
     }
     *volumes = workload->n_volumes > 0;
     status = volumes_take(a, &step->vm, workload, error);
@@ -395,7 +395,7 @@ static void read_words(const struct local *l, char *out, size_t max)
     char text[1024];
     ssize_t size = -1;
 
-    (void)fly_copy_string(out, max, "its keeper ended at once");
+    (void)fly_copy_string(out, max, "the VM's keeper exited immediately");
     if (store_open(&dir, &l->agent->vms, l->name, &error) != FLY_OK) {
         return;
     }
@@ -426,7 +426,7 @@ static void on_child(struct child_run *child, int status)
     }
     if (l->doing != AGENT_START) {
         if (status != 0) {
-            agent_failed(a, l->id, "its folder cannot be cleaned");
+            agent_failed(a, l->id, "cannot clean up the VM's directory");
         }
     } else if (!l->found.held) {
         read_words(l, words, sizeof words);

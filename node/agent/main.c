@@ -21,14 +21,13 @@
 enum { EXIT_USAGE = 64 };
 
 static const char usage[] =
-    "Usage: flyagent --user USER [--state DIR] [--runtime PATH]\n"
-    "\n"
-    "Runs programs in VMs, as root, for the flynode that USER runs on this machine. It takes no\n"
-    "paths from it, only descriptions of what is to run. VMs go on when it ends.\n"
-    "\n"
-    "  --user USER      who may connect to " AGENT_SOCKET "\n"
-    "  --state DIR      where VMs have their files [/var/lib/flyagent]\n"
-    "  --runtime PATH   an OCI runtime [crun]\n";
+    "Usage: flyagent --user USER [--state DIR] [--runtime PATH]\n\n"
+    "Runs VMs (containers) as root for the flynode that USER runs on this machine.\n"
+    "flyagent accepts only workload descriptions from flynode, never paths.\n"
+    "VMs keep running when flyagent exits.\n\n"
+    "  --user USER      user allowed to connect to " AGENT_SOCKET "\n"
+    "  --state DIR      directory for VM files [/var/lib/flyagent]\n"
+    "  --runtime PATH   OCI runtime [crun]\n";
 
 struct options {
     const struct passwd *user;
@@ -63,7 +62,7 @@ static void take_options(int argc, char **argv, struct options *out)
         } else if (option != 'u') {
             exit(EXIT_USAGE);
         } else if ((out->user = getpwnam(optarg)) == NULL) {
-            give_up(EXIT_USAGE, optarg, "there is no such user");
+            give_up(EXIT_USAGE, optarg, "no such user");
         }
     }
     if (out->user == NULL || optind < argc) {
@@ -112,7 +111,7 @@ int main(int argc, char **argv)
     fly_program_begin("flyagent");
     take_options(argc, argv, &options);
     if (geteuid() != 0) {
-        give_up(EXIT_FAILURE, "it needs root", "start it with sudo, or systemctl start flyagent");
+        give_up(EXIT_FAILURE, "must run as root", "use sudo, or systemctl start flyagent");
     }
     if (folder_make(options.state, &state, &error) != FLY_OK) {
         give_up(EXIT_FAILURE, "state", error.text);

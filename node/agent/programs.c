@@ -66,15 +66,17 @@ const char *agent_missing(const char *runtime)
 {
     if (geteuid() != 0) {
         if (access(AGENT_SOCKET, W_OK) != 0) {
-            return "programs in VMs need root: start flynode with sudo, or flyagent beside it "
-                   "(sudo systemctl restart flyagent flynode)";
+            return "programs in VMs need root: start flynode with sudo, or run flyagent too (sudo "
+                   "systemctl restart flyagent flynode)";
         }
         return runtime == NULL ? NULL
-                               : "--runtime is for a flynode with root: here flyagent has it (sudo "
-                                 "systemctl edit flyagent)";
+                               : "`flynode run --runtime` applies only as root: set the runtime on "
+                                 "flyagent instead (sudo systemctl edit flyagent)";
     }
     if (runtime != NULL) {
-        return access(runtime, X_OK) == 0 ? NULL : "there is no program at --runtime";
+        return access(runtime, X_OK) == 0 ? NULL
+                                          : "the configured runtime does not point to an "
+                                            "executable (`flynode run --runtime`)";
     }
     return in_path("crun", can_run) ? NULL : "crun is missing: apt install crun slirp4netns";
 }

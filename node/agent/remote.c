@@ -23,7 +23,8 @@ enum {
     TRY_AGAIN_MS = 1000,
 };
 
-static const char ended[] = "flyagent, which runs VMs here, has ended: systemctl status flyagent";
+static const char ended[] =
+    "flyagent, which runs VMs on this host, has exited: see systemctl status flyagent";
 
 struct packet {
     struct fly_list link;
@@ -125,8 +126,9 @@ static bool take_answer(struct remote *r, struct message *m, int fd)
 static void say(struct remote *r, const struct fly_error *error)
 {
     if (strcmp(r->said.text, error->text) != 0) {
-        fly_log_warn("agent.away", F_STR("error", error->text),
-                     F_STR("effect", "VMs run on, and no others start here"));
+        fly_log_warn(
+            "agent.away", F_STR("error", error->text),
+            F_STR("effect", "running VMs are unaffected, but no new VMs can start on this host"));
         r->said = *error;
     }
 }
@@ -265,7 +267,7 @@ static void on_line(struct loop_watch *watch, uint32_t events)
         if (fd >= 0) {
             (void)close(fd);
         }
-        lose(r, "flyagent is of another version: sudo systemctl restart flyagent flynode");
+        lose(r, "flyagent and flynode versions differ: sudo systemctl restart flyagent flynode");
     }
 }
 
@@ -309,7 +311,7 @@ static void on_wake(struct loop_watch *watch, uint32_t events)
     if (stop) {
         r->loop.ended = true;
     } else if (slow) {
-        lose(r, "flyagent does not read what it is told: sudo systemctl restart flyagent");
+        lose(r, "flyagent is not reading requests: sudo systemctl restart flyagent");
     } else if (r->phase == AGENT_READY) {
         send_queue(r);
     }

@@ -109,7 +109,7 @@ static void store(struct served *s, const struct message *m)
         on_stored(s, m->ticket, &error);
     } else if (!agent_store(s->agent, m->upload.subject, &digest, m->upload.bytes, m->upload.env,
                             m->ticket)) {
-        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "too many come at once");
+        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "too many concurrent workload uploads");
         on_stored(s, m->ticket, &error);
     }
 }
@@ -119,7 +119,8 @@ static void upload(struct served *s, const struct message *m)
     struct fly_error error;
 
     if (!agent_upload(s->agent, &m->upload, m->ticket)) {
-        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "too many folders come at once");
+        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED,
+                            "too many concurrent directory uploads");
         on_uploaded(s, m->ticket, 0, &error);
     }
 }
@@ -129,7 +130,8 @@ static void ask(struct served *s, const struct message *m)
     struct agent_told told = {.have = 0};
 
     if (!agent_ask(s->agent, m->question, &m->upload, m->ticket)) {
-        (void)fly_error_set(&told.error, FLY_RESOURCE_EXHAUSTED, "too many layers come at once");
+        (void)fly_error_set(&told.error, FLY_RESOURCE_EXHAUSTED,
+                            "too many concurrent layer uploads");
         on_told(s, m->ticket, &told);
     }
 }
@@ -139,7 +141,7 @@ static void open_log(struct served *s, const struct message *m)
     struct fly_error error;
 
     if (!agent_log(s->agent, m->step.vm.id, m->ticket)) {
-        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "too many logs are asked for at once");
+        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "too many concurrent log requests");
         on_opened(s, m->ticket, -1, &error);
     }
 }
@@ -207,8 +209,10 @@ void serve(int fd, const char *dir, const char *runtime)
             break;
         }
         if (!message_decode((struct fly_bytes){bytes, (size_t)size}, &m) || !take(&s, &m)) {
-            fly_log_warn("agent.refused", F_U64("message", m.kind),
-                         F_STR("hint", "if its version is another one: systemctl restart flynode"));
+            fly_log_warn(
+                "agent.refused", F_U64("message", m.kind),
+                F_STR("hint",
+                      "if flynode and flyagent versions differ: systemctl restart flynode"));
             break;
         }
     }

@@ -20,7 +20,7 @@ enum fly_status store_open(struct folder *out, const struct folder *parent, cons
     *out = (struct folder){.fd = -1, .lock_fd = -1};
     (void)snprintf(out->dir, sizeof out->dir, "%s/%s", parent->dir, name);
     if (mkdirat(parent->fd, name, 0700) != 0 && errno != EEXIST) {
-        return fly_error_set(error, FLY_UNAVAILABLE, "%s: cannot make it: %s", out->dir,
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s: cannot create directory: %s", out->dir,
                              strerror(errno));
     }
     out->fd = openat(parent->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
@@ -60,14 +60,15 @@ enum fly_status store_read(struct agent *a, const struct fly_workload *digest,
     fly_hex_encode(digest->bytes, sizeof digest->bytes, name);
     enum fly_status status = folder_read(&a->workloads, name, bytes, sizeof bytes, &size, error);
     if (status == FLY_OK && size < 0) {
-        status = fly_error_set(error, FLY_NOT_FOUND, "its workload is not stored on this host");
+        status =
+            fly_error_set(error, FLY_NOT_FOUND, "the VM's workload is not stored on this host");
     }
     if (status == FLY_OK) {
         status = workload_check((struct fly_bytes){(const uint8_t *)bytes, (size_t)size}, arena,
                                 out, &found, error);
     }
     if (status == FLY_OK && memcmp(&found, digest, sizeof found) != 0) {
-        status = fly_error_set(error, FLY_DATA_LOSS, "its workload was damaged on the disk");
+        status = fly_error_set(error, FLY_DATA_LOSS, "the VM's workload is damaged on disk");
     }
     return status;
 }

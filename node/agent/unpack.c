@@ -94,12 +94,12 @@ enum fly_status unpack_take(struct unpack *u, struct fly_bytes bytes, struct fly
             return error->status;
         }
         if (!(step == ARCHIVE_DATA ? put_data(u) : put_entry(u))) {
-            return errno == EEXIST
-                       ? fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                       "'%s' stands twice in the folder's archive", u->reader.name)
-                       : fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                                       "the host's disk did not take '%s': %s", u->reader.name,
-                                       strerror(errno));
+            return errno == EEXIST ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                                   "duplicate entry '%s' in the directory archive",
+                                                   u->reader.name)
+                                   : fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                                                   "cannot write '%s' to the host's disk: %s",
+                                                   u->reader.name, strerror(errno));
         }
     }
 }

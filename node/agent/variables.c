@@ -48,7 +48,8 @@ static struct opened *open_box(const struct agent *a, struct fly_bytes box, stru
     if (box.size < ENV_SEAL_SIZE || box.size > ENV_SEALED_MAX ||
         crypto_box_seal_open(o->bytes, box.data, box.size, a->env_key, a->env_secret) != 0) {
         (void)fly_error_set(error, FLY_UNAVAILABLE,
-                            "its variables are not sealed for this host's key: launch it again");
+                            "the VM's environment variables are not encrypted for this host's key: "
+                            "launch the VM again");
     } else {
         o->size = box.size - ENV_SEAL_SIZE;
         if (env_read((struct fly_bytes){o->bytes, o->size}, &arena, &o->variables, error) ==
@@ -83,7 +84,7 @@ enum fly_status variables_open(struct agent *a, const struct folder *state, stru
     ssize_t size = 0;
 
     if (sodium_init() < 0) {
-        return fly_error_set(error, FLY_INTERNAL, "libsodium finds no randomness");
+        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
     }
     enum fly_status status = folder_read(state, key_name, secret, sizeof secret, &size, error);
     if (status == FLY_OK && size < 0) {
@@ -93,7 +94,8 @@ enum fly_status variables_open(struct agent *a, const struct folder *state, stru
     }
     if (status == FLY_OK && size != sizeof a->env_secret) {
         status = fly_error_set(error, FLY_DATA_LOSS,
-                               "%s/%s is no key: remove it, and launch anew what has variables",
+                               "%s/%s is not a valid key: remove the file and relaunch the VMs "
+                               "that have environment variables",
                                state->dir, key_name);
     }
     if (status == FLY_OK) {

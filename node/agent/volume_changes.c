@@ -254,14 +254,15 @@ static bool release(struct agent *a, struct volume *v)
         return true;
     }
     if (l->found.state != VM_STOPPED && l->found.state != VM_FAILED) {
-        return refuse(v, "VM %s runs with it: stop that first", v->holder.name);
+        return refuse(v, "in use by running VM %s: stop the VM first", v->holder.name);
     }
     int fd = local_dial(a, l->id);
     bool sent = fd >= 0 && send(fd, end, sizeof end - 1, MSG_NOSIGNAL) > 0;
     if (fd >= 0) {
         (void)close(fd);
     }
-    return sent || refuse(v, "VM %s has it, and does not answer: try again", v->holder.name);
+    return sent ||
+           refuse(v, "attached to VM %s, which is not responding: try again", v->holder.name);
 }
 
 /* False: v->failed says why not. `number`: of the snapshot, 0: the volume's. */
@@ -271,29 +272,29 @@ static bool may_change(struct agent *a, struct volume *v, Fly__V1__VolumeChange 
     char text[16];
 
     if (v->pb.busy || a->volumes.change_count == VOLUMES_CHANGES_MAX) {
-        return refuse(v, "%s", "it or others are being changed: try again in a moment");
+        return refuse(v, "%s", "another volume operation is in progress: try again in a moment");
     }
     if (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT) {
         *number = last_of(v) + 1;
         if (v->pb.size_bytes == 0) {
-            return refuse(v, "%s", "it was not made yet: its first VM is still to begin");
+            return refuse(v, "%s", "not created yet: its first VM has not started");
         }
         return v->pb.n_snapshots < VOLUMES_SNAPSHOTS_MAX
                    ? may_copy(a, v)
-                   : refuse(v, "%s", "it has 8 snapshots, the most: remove one");
+                   : refuse(v, "%s", "the limit of 8 snapshots is reached: remove one");
     }
     bool restores = change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE;
     *number = restores && *number == 0 ? last_of(v) : *number;
     if ((*number != 0 || restores) && !has_snapshot(v, *number)) {
         (void)snprintf(text, sizeof text, "%u", *number);
-        return *number != 0 ? refuse(v, "it has no snapshot %s", text)
-                            : refuse(v, "%s", "it has no snapshot");
+        return *number != 0 ? refuse(v, "no snapshot %s exists", text)
+                            : refuse(v, "%s", "no snapshot exists");
     }
     if (restores) {
         return may_copy(a, v) && release(a, v);
     }
     return *number != 0 || v->holder.vm == 0 ||
-           refuse(v, "VM %s has it: destroy that first", v->holder.name);
+           refuse(v, "attached to VM %s: destroy the VM first", v->holder.name);
 }
 
 static void begin(struct agent *a, struct volume *v, Fly__V1__VolumeChange change, uint32_t number)
@@ -317,7 +318,7 @@ static void begin(struct agent *a, struct volume *v, Fly__V1__VolumeChange chang
         (void)snprintf(text, sizeof text, "%u", number);
     }
     if (!child_run(&c->child, argv, words)) {
-        (void)refuse(v, "its host cannot do it now: %s", strerror(errno));
+        (void)refuse(v, "the host cannot start the operation: %s", strerror(errno));
         free(c);
         return;
     }

@@ -89,7 +89,7 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
     }
     if (strcmp(w->owner, subject) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "its volumes or its app are another user's");
+                             "the VM's volumes or app belong to another user");
     }
     for (size_t i = 0; i < w->n_volumes; i++) {
         if (!w->volumes[i]->shared && volumes_holder(a, subject, w->volumes[i]->name, &holder)) {
@@ -130,14 +130,15 @@ static enum fly_status take(struct agent *a, const struct agent_vm *vm, const ch
         return FLY_OK;
     }
     if (!volume->shared && volumes_holder(a, owner, volume->name, &holder) && holder.vm != vm->id) {
-        return fly_error_set(error, FLY_ALREADY_EXISTS, "VM %s has its volume '%s'", holder.name,
+        return fly_error_set(error, FLY_ALREADY_EXISTS, "VM %s is using volume '%s'", holder.name,
                              volume->name);
     }
     enum fly_status status = store_open(&user, &a->volumes.dir, owner, error);
     if (status == FLY_OK && !folder_has(&user, volume->name) &&
         count_entries(&user) >= VOLUMES_MAX) {
-        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                               "its host keeps %d volumes of a user: remove one", VOLUMES_MAX);
+        status =
+            fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                          "the host allows at most %d volumes per user: remove one", VOLUMES_MAX);
     }
     status = status == FLY_OK ? store_open(&own, &user, volume->name, error) : status;
     if (status == FLY_OK) {

@@ -11,8 +11,8 @@ fail() {
 
 # enter FOLDER - alone
 enter() {
-    cd "$1" && exec 9>>lock || fail "its folder cannot be opened"
-    flock -w 20 9 || fail "it is being changed: try again"
+    cd "$1" && exec 9>>lock || fail "cannot open the volume's directory"
+    flock -w 20 9 || fail "another operation is in progress: try again"
     rm -f new
 }
 
@@ -22,21 +22,21 @@ set_aside() {
         words=$(LC_ALL=C fallocate -l "$1" new 2>&1) && return
         case $words in
         *"not supported"*) ;;
-        *) fail "the host's disk has no room for it" ;;
+        *) fail "not enough disk space on the host" ;;
         esac
     fi
-    truncate -s "$1" new || fail "the host's disk does not take it"
+    truncate -s "$1" new || fail "cannot write to the host's disk"
 }
 
 # keep NAME - `new` is that from now on
 keep() {
-    sync new && mv new "$1" && sync . || fail "the host's disk does not take it"
+    sync new && mv new "$1" && sync . || fail "cannot write to the host's disk"
 }
 
 # alone PATIENCE - no VM has it mounted, nor will while this shell lives
 alone() {
     exec 8<disk && flock -w "$1" 8 ||
-        fail "it is in use by a one-off command, or by a VM that is still stopping: try again later"
+        fail "in use by a one-off command, or by a VM that is still stopping: try again later"
 }
 
 # freeze -f|-u - freezes or thaws the file system, whichever VMs have it mounted. It uses a mount of
@@ -70,7 +70,7 @@ ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes exist; the keeper waits
                 set_aside "$size"
                 mke2fs -qF -t ext4 -m0 -O ^resize_inode \
                     -E lazy_itable_init=1,lazy_journal_init=1,nodiscard new >&2 ||
-                    fail "mke2fs cannot make its file system: apt install e2fsprogs"
+                    fail "mke2fs cannot create the file system: apt install e2fsprogs"
                 keep disk
             fi
         ) || exit 1
@@ -84,16 +84,16 @@ snapshot) # FOLDER NUMBER - whoever writes to the volume waits meanwhile
     exec 8<disk
     if ! flock -n 8; then
         : >frozen
-        freeze -f 2>/dev/null || flock -w 5 8 || freeze -f || fail "its file system cannot be frozen"
+        freeze -f 2>/dev/null || flock -w 5 8 || freeze -f || fail "cannot freeze the file system"
     fi
-    cp --reflink=auto --sparse=always disk new || fail "the host's disk has no room for a copy"
+    cp --reflink=auto --sparse=always disk new || fail "not enough disk space on the host for a copy"
     thaw
     keep "snapshot-$2"
     ;;
 restore) # FOLDER NUMBER
     enter "$1"
     alone 20
-    cp --reflink=auto --sparse=always "snapshot-$2" new || fail "the host's disk has no room for a copy"
+    cp --reflink=auto --sparse=always "snapshot-$2" new || fail "not enough disk space on the host for a copy"
     set_aside "$(stat -c %s disk)"
     keep disk
     ;;

@@ -43,7 +43,7 @@ size_t forget_sign(const struct credential *by, const struct node_keys *keys, co
 
 static enum fly_status denied(struct fly_error *error, const char *why)
 {
-    return fly_error_set(error, FLY_PERMISSION_DENIED, "the word that a slice is lost: %s", why);
+    return fly_error_set(error, FLY_PERMISSION_DENIED, "invalid lost-slice declaration: %s", why);
 }
 
 enum fly_status forget_verify(struct fly_bytes word, const char *cluster,
@@ -62,25 +62,25 @@ enum fly_status forget_verify(struct fly_bytes word, const char *cluster,
     size_t size = fly_get_u16(&r);
     if (!known || r.failed || size > sizeof credential || word.size > FORGET_SIZE_MAX ||
         f.tag == 0 || f.tag > FLY_TAG_MAX || f.time_ms < 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not the word that a slice is lost");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not a lost-slice declaration");
     }
     fly_get_copy(&r, credential, size);
     if (r.failed || fly_reader_left(&r) != NODE_SIGNATURE_SIZE ||
         credential_decode(credential, size, &f.by, &why) != FLY_OK) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not the word that a slice is lost");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not a lost-slice declaration");
     }
     if (f.time_ms > now_ms + AHEAD_MS) {
-        return denied(error, "it is of a time to come");
+        return denied(error, "the timestamp is in the future");
     }
     if (credential_verify(&f.by, ca, cluster, f.time_ms, &why) != FLY_OK) {
         return denied(error, why.text);
     }
     if ((f.by.roles & NODE_ROLE_ADMIT) == 0) {
-        return denied(error, "only a node that may admit others can say it");
+        return denied(error, "the signing node lacks the admit role");
     }
     if (!node_signed(f.by.key, domain, message_of(cluster, word.data, r.offset, room),
                      word.data + r.offset)) {
-        return denied(error, "its signature is not good");
+        return denied(error, "bad signature");
     }
     *out = f;
     return FLY_OK;

@@ -321,7 +321,7 @@ enum fly_status peers_decode(const char *text, size_t size, struct peers *p, str
     }
     if (!sum_right(text, size)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the last line is not the sum of what stands before it");
+                             "the checksum on the last line does not match the contents");
     }
     const char *end = text + size - SUM_LINE_SIZE;
     for (at += sizeof head - 1; at < end;) {
@@ -335,7 +335,7 @@ enum fly_status peers_decode(const char *text, size_t size, struct peers *p, str
             seen_clear(s);
             return fly_error_set(
                 error, FLY_INVALID_ARGUMENT,
-                "line %u is neither a member, a slice nor a word, or is there twice", number);
+                "line %u is a duplicate, or is not a member, slice or lost-slice record", number);
         }
     }
     return FLY_OK;

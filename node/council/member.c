@@ -334,7 +334,7 @@ static enum fly_status write_seat(struct member *m, uint32_t seat, const char *m
 
     if (size < 0 || (size_t)size >= sizeof text || strpbrk(members, " \n") != NULL ||
         (seat != 0 && members[0] == '\0')) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "these are no members");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid etcd member list");
     }
     enum fly_status status = folder_write(&m->folder, SEAT_FILE, text, (size_t)size, error);
     if (status == FLY_OK) {
@@ -384,7 +384,7 @@ enum fly_status member_rescue(struct member *m, uint32_t seat, struct fly_error 
     council_name(&m->config.node, seat, after);
     roster_text(&self, 1, text);
     if (m->seat == 0 || renameat(m->folder.fd, before, m->folder.fd, after) != 0) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node has no copy");
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node is not an etcd member");
     }
     enum fly_status status = write_seat(m, seat, text, RESCUED, error);
     if (status == FLY_OK) {
@@ -423,7 +423,7 @@ static enum fly_status read_seat(struct member *m, struct fly_error *error)
     m->members[0] = '\0';
     if (sscanf(text, "flylight-seat 1 seat %" SCNx32 " %15s members %511s", &m->seat, state,
                m->members) < 2) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" SEAT_FILE ": not as a node writes it",
+        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" SEAT_FILE ": invalid file format",
                              m->dir);
     }
     for (enum member_way way = JOINS; way <= RESCUED; way++) {

@@ -95,38 +95,45 @@ static void sum_up(struct replicas_message *m)
 
     if (m->together == 0) {
         (void)snprintf(m->summary, sizeof m->summary,
-                       "Each node keeps its slice alone: if it dies, its VMs cannot be asked until "
+                       "Slices are not replicated: if a node dies, its VMs cannot be managed until "
                        "it is back.");
         if (m->pb.n_slices >= COUNCIL_LEAST && (m->old[0] != '\0' || m->without[0] != '\0')) {
             const size_t used = strlen(m->summary);
             const bool old = m->old[0] != '\0';
             (void)snprintf(m->summary + used, sizeof m->summary - used,
-                           " Three nodes with etcd keep copies for each other: %s on %s.",
+                           " Replication needs three nodes with etcd: %s on %s.",
                            old ? "upgrade flynode" : "apt install etcd-server",
                            old ? m->old : m->without);
         }
     } else if (all == 0 && m->led > 0) {
         (void)snprintf(m->summary, sizeof m->summary,
-                       "Slices are in an etcd of yours: any peer may die while that answers.");
+                       "Slices are stored in an external etcd: any peer may die as long as etcd is "
+                       "available.");
     } else if (m->silent[0] == '\0' && m->led == 0) {
-        (void)snprintf(m->summary, sizeof m->summary,
-                       "Slices wait: nodes with copies must come back, for only %zu %s there.",
-                       m->up, m->up == 1 ? "is" : "are");
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "Slices are unavailable: more etcd members must come back, because only %zu %s up.",
+            m->up, m->up == 1 ? "is" : "are");
     } else if (m->up <= all / 2) {
         (void)snprintf(m->summary, sizeof m->summary,
-                       "Slices wait: %s must come back, for only %zu of %zu copies are there.",
+                       "Slices are unavailable: %s must come back, because only %zu of %zu etcd "
+                       "members are up.",
                        m->silent, m->up, all);
     } else if (m->up - 1 <= all / 2) {
-        (void)snprintf(m->summary, sizeof m->summary,
-                       "If one more node with a copy dies, slices wait until one is back%s%s.",
-                       m->silent[0] != '\0' ? "; silent: " : "", m->silent);
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "If one more etcd member dies, slices are unavailable until one is back%s%s.",
+            m->silent[0] != '\0' ? "; unreachable: " : "", m->silent);
     } else if (m->unready[0] != '\0') {
         (void)snprintf(m->summary, sizeof m->summary,
-                       "If a node dies now, slices may wait: the copy on %s is not ready yet.",
+                       "If a node dies now, slices may become unavailable: the etcd member on %s "
+                       "is not ready yet.",
                        m->unready);
     } else if (m->alone[0] != '\0') {
-        (void)snprintf(m->summary, sizeof m->summary,
-                       "Some nodes keep their slices alone, which wait if they die: %s.", m->alone);
+        (void)snprintf(
+            m->summary, sizeof m->summary,
+            "These nodes' slices are not replicated, and are unavailable if the node dies: %s.",
+            m->alone);
     } else {
         (void)snprintf(m->summary, sizeof m->summary, "Any %s may die.",
                        m->up - 2 <= all / 2 ? "one node" : "two nodes");
@@ -174,11 +181,11 @@ const char *seating_note(const struct gossip_member *m)
         return "";
     }
     if (!slice_has_copies(m)) {
-        return "its slice has no copy";
+        return "slice is not replicated";
     }
-    return m->meta.seat == 0                         ? "others keep copies of its slice"
-           : seats_lives(m) && !m->meta.member_fails ? "keeps a copy of all slices"
-                                                     : "its copy of all slices is missing";
+    return m->meta.seat == 0                         ? "slice is replicated on other nodes"
+           : seats_lives(m) && !m->meta.member_fails ? "runs an etcd member"
+                                                     : "etcd member is down";
 }
 
 void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call)
@@ -201,9 +208,10 @@ void replicas_settle(struct seating *s, const struct gossip_member *root, struct
             directory_rpc_url(root, url);
         }
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    root != NULL ? "say it there: --addr, with the address that is named" : NULL,
-                    "node %s decides about copies%s%s", root != NULL ? root->credential.name : "?",
-                    url[0] != '\0' ? ", at " : "", url);
+                    root != NULL ? "run the command again with --addr set to that node's address"
+                                 : NULL,
+                    "node %s manages the etcd members%s%s",
+                    root != NULL ? root->credential.name : "?", url[0] != '\0' ? ", at " : "", url);
     }
     refusal_turn_away(call, &r);
 }
@@ -234,11 +242,11 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
     }
     if (s == NULL || s->member == NULL || member_seat(s->member) == 0 || member_fails(s->member)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "`flyrpc store` shows who has one: say its address with --addr",
-                    "this node has no copy");
+                    "`flyrpc store` lists the etcd members: pass the address of one with --addr",
+                    "this node is not an etcd member");
     } else if (up > silent && (up >= COUNCIL_LEAST || host_owner(*s->config.host) != NULL)) {
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
-                    "%zu of %zu copies are there: nothing has to be rescued", up, up + silent);
+                    "%zu of %zu etcd members are up: no rescue is needed", up, up + silent);
     } else if (member_rescue(s->member, (era + 1) << COUNCIL_ERA_SHIFT | 1, &error) == FLY_OK) {
         s->listed_ms = INT64_MIN;
         reply.lost = lost;

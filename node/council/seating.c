@@ -292,7 +292,7 @@ static void sit(struct seating *s, struct rpc_call *call)
     struct fly_error error;
 
     if (q->seat != 0 && !s->may_sit) {
-        refuse(call, FLY_FAILED_PRECONDITION, "this node has no etcd");
+        refuse(call, FLY_FAILED_PRECONDITION, "etcd is not installed or is disabled on this node");
     } else if (q->seat == member_seat(s->member) ||
                member_sit(s->member, q->seat, q->members, false, &error) == FLY_OK) {
         rpc_call_reply(call, &reply.base);
@@ -316,7 +316,7 @@ bool seating_call(struct seating *s, const struct directory *directory, uint32_t
     } else if (method != &rpc_council_carry && method != &rpc_council_sit) {
         return false;
     } else if (s == NULL || s->member == NULL) {
-        refuse(call, FLY_UNAVAILABLE, "this node has no part in the nodes' own etcd");
+        refuse(call, FLY_UNAVAILABLE, "this node does not use the managed etcd");
     } else if (method == &rpc_council_carry) {
         wires_serve(s->wires, call);
     } else {

@@ -191,7 +191,7 @@ void upkeep_turn(struct upkeep *u)
 
     if (u->h2 != NULL) {
         if (elapsed_ms >= (u->step == DEFRAGMENT ? LOCK_SECONDS * 1000 : CALL_MS)) {
-            h2_close(u->h2, "the member does not answer");
+            h2_close(u->h2, "the etcd member is not responding");
         }
         return;
     }

@@ -102,7 +102,7 @@ static void move(struct wire *w)
         return;
     case PUMP_BROKE:
     default:
-        cut(w, "the connection broke");
+        cut(w, "the connection was lost");
         return;
     }
 }
@@ -180,14 +180,14 @@ static void hear_call(struct wire *w)
         const Fly__V1__SliceDial *first = (const Fly__V1__SliceDial *)got.message;
         const int fd = config->reach(config->user, first->port, (enum wire_for)first->vm);
         if (fd < 0) {
-            cut(w, "there is no such member here");
+            cut(w, "no such etcd member on this node");
         } else {
             stands.grants = PUMP_WINDOW;
             (void)rpc_call_send(w->call, &stands.base);
             begin(w, fd, first->grants);
         }
     } else if (next == RPC_NEXT_END) {
-        cut(w, "say which member is meant");
+        cut(w, "the request must name an etcd member");
     }
     rpc_reply_fini(&got);
 }
@@ -203,7 +203,7 @@ void wires_serve(struct wires *all, struct rpc_call *call)
     struct wire *w = make(all);
 
     if (w == NULL) {
-        refuse(call, "too many connections to members go through this node");
+        refuse(call, "too many etcd connections through this node");
         return;
     }
     w->call = call;
@@ -216,7 +216,7 @@ static void turn(void *wire)
     struct wire *w = wire;
 
     if (w->call != NULL && rpc_call_cancelled(w->call)) {
-        cut(w, "the caller is gone");
+        cut(w, "the caller disconnected");
     } else if (w->begun) {
         move(w);
     } else {

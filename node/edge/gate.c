@@ -65,7 +65,7 @@ static enum fly_status refuse_missing(struct gate *gate, struct gate_refusal *re
 {
     gate->stats.refused_missing++;
     return refuse(refusal, FLY_UNAUTHENTICATED, GATE_TOKEN_MISSING,
-                  "no token was given; make one with: flyrpc token create");
+                  "no token was given; create one with: flyrpc token create");
 }
 
 static enum fly_status refuse_expired(struct gate *gate, int64_t expires_ms,
@@ -88,8 +88,9 @@ static enum fly_status refuse_early(struct gate *gate, int64_t valid_from_ms, in
     gate->stats.refused_invalid++;
     fly_time_format(valid_from_ms, from);
     fly_time_format(now_ms, now);
-    return for_time(refusal, refuse(refusal, FLY_UNAUTHENTICATED, GATE_TOKEN_INVALID,
-                                    "token is not valid before %s, and here it is %s", from, now));
+    return for_time(refusal,
+                    refuse(refusal, FLY_UNAUTHENTICATED, GATE_TOKEN_INVALID,
+                           "token is not valid before %s; this node's time is %s", from, now));
 }
 
 static enum fly_status refuse_invalid(struct gate *gate, const char *why,
@@ -236,10 +237,11 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     const struct token_claims claims = chain.claims;
     const struct token_public_key *issuer = find_issuer(gate, &chain.links[0]);
     if (issuer == NULL) {
-        return refuse_invalid(gate, "token: its issuer's key is not one of this cluster", refusal);
+        return refuse_invalid(gate, "token: the issuer key does not belong to this cluster",
+                              refusal);
     }
     if (claims.expires_ms - claims.issued_ms > GATE_LIFETIME_MAX_MS) {
-        return refuse_invalid(gate, "token: lives longer than a year", refusal);
+        return refuse_invalid(gate, "token: lifetime is longer than a year", refusal);
     }
     int64_t valid_from_ms =
         claims.not_before_ms > claims.issued_ms ? claims.not_before_ms : claims.issued_ms;
@@ -251,7 +253,7 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
         if (!take_check(gate, address, now_ms)) {
             gate->stats.refused_rate++;
             return refuse(refusal, FLY_RESOURCE_EXHAUSTED, GATE_RATE,
-                          "too many new tokens at once; try this one again");
+                          "too many new tokens at once; try again");
         }
     }
     gate->stats.verified++;

@@ -33,7 +33,8 @@ static void go(struct launch *l, enum launch_step_name at, int64_t now_ms)
     l->at = at;
     l->pause_ms = LAUNCH_PAUSE_MS;
     if (l->result.tries >= LAUNCH_TRIES_MAX) {
-        finish_refused(l, FLY_ABORTED, "the launch went back and forth between owners too often");
+        finish_refused(l, FLY_ABORTED,
+                       "the launch was redirected between slice owners too many times");
         return;
     }
     launch_make_call(l, now_ms);
@@ -360,7 +361,7 @@ void launch_not_sent(struct launch *l, uint64_t ticket, int64_t now_ms)
         return;
     }
     l->result.status = FLY_UNAVAILABLE;
-    l->result.text = "the owner cannot be reached";
+    l->result.text = "the slice owner is unreachable";
     if (l->at == LAUNCH_AT_CLOSE) {
         doubt(l); /* not ours, but whoever bound the key may still get a VM */
     }
@@ -378,7 +379,7 @@ void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms)
         return;
     }
     l->result.status = FLY_UNAVAILABLE;
-    l->result.text = "the owner did not answer";
+    l->result.text = "the slice owner did not respond";
     doubt(l);
     again_or_next(l, now_ms);
 }
@@ -456,7 +457,7 @@ void launch_tick(struct launch *l, int64_t now_ms)
         }
         if (l->result.status == FLY_OK) {
             l->result.status = FLY_DEADLINE_EXCEEDED;
-            l->result.text = "the deadline passed before an owner decided";
+            l->result.text = "the deadline passed before a slice owner decided";
         }
         finish_without(l, OWNER_REFUSED);
     } else if (now_ms >= l->due_ms && l->waiting) {

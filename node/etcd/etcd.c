@@ -110,13 +110,13 @@ static enum fly_status read_servers(const char *text, struct server *out, unsign
         }
         if (!read_server(text, size, &out[*count])) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "etcd '%.*s' is no server, such as http://10.0.0.5:2379",
+                                 "etcd '%.*s' is not a URL such as http://10.0.0.5:2379",
                                  (int)(size < 64 ? size : 64), text);
         }
         (*count)++;
         text += size + (text[size] == ',' ? 1 : 0);
     }
-    return *count > 0 ? FLY_OK : fly_error_set(error, FLY_INVALID_ARGUMENT, "etcd names no server");
+    return *count > 0 ? FLY_OK : fly_error_set(error, FLY_INVALID_ARGUMENT, "etcd list is empty");
 }
 
 enum fly_status etcd_check(const struct etcd_config *config, struct fly_error *error)
@@ -231,7 +231,7 @@ static void trouble(struct etcd *e, const char *text)
     char now[TROUBLE_SIZE];
 
     if (e->dialer.dial != NULL) {
-        (void)snprintf(now, sizeof now, "the nodes' own etcd: %s", text);
+        (void)snprintf(now, sizeof now, "managed etcd: %s", text);
     } else {
         (void)snprintf(now, sizeof now, "etcd at %s:%s: %s", s->address.host, s->address.port,
                        text);
@@ -253,7 +253,7 @@ void etcd_move_on(struct etcd *e)
 {
     if (e->h2 != NULL) {
         e->seeking = true;
-        h2_close(e->h2, "another server is asked");
+        h2_close(e->h2, "switching to another server");
     }
 }
 
@@ -453,7 +453,7 @@ void etcd_doubt(struct etcd *e, const void *user, uint64_t id)
         e->received = h2_received(e->h2);
         e->heard_ms = now_ms;
     } else if (now_ms >= e->heard_ms + patience_ms + e->slow_ms) {
-        h2_close(e->h2, "it does not answer");
+        h2_close(e->h2, "the server is not responding");
         return;
     }
     if (e->slow_ms == 0) {

@@ -359,7 +359,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
         flush(h);
     }
     if (h->open && nghttp2_session_want_read(h->session) == 0) {
-        h2_close(h, "it said good-bye");
+        h2_close(h, "the server closed the connection");
     }
 }
 
@@ -419,7 +419,7 @@ struct h2 *h2_open(uv_loop_t *loop, const struct h2_address *address, struct h2_
     h->finding =
         uv_getaddrinfo(loop, &h->find, on_found, address->host, address->port, &wanted) == 0;
     if (!h->finding) {
-        h2_close(h, "the name cannot be looked up");
+        h2_close(h, "cannot resolve the host name");
     }
     return h;
 }

@@ -333,5 +333,5 @@ enum fly_status txn_read(enum replica_ask_kind kind, uint64_t id, struct fly_byt
     }
     return good ? FLY_OK
                 : fly_error_set(error, FLY_DATA_LOSS,
-                                "etcd has something else where this slice's log should be");
+                                "etcd holds unexpected data under the keys of this slice's log");
 }

@@ -81,7 +81,7 @@ int64_t execs_expire(struct execs *e, int64_t wall_ms)
         next = at->next;
         if (x->expires_ms != 0 && x->expires_ms <= wall_ms) {
             exec_fail(x, FLY_UNAUTHENTICATED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
-                      "the token has expired: the program is hung up");
+                      "the token has expired: the exec session was closed");
         } else if (x->expires_ms != 0 && x->expires_ms - wall_ms < left_ms) {
             left_ms = x->expires_ms - wall_ms;
         }
@@ -107,7 +107,7 @@ void execs_stop(struct execs *e)
     while (!fly_list_empty(&e->live)) {
         exec_fail(FLY_CONTAINER(e->live.next, struct exec, link), FLY_UNAVAILABLE,
                   FLY__V1__REASON__REASON_STOPPING,
-                  "the node is stopping: the program is hung up, and the VM runs on");
+                  "the node is stopping: the exec session was closed, but the VM keeps running");
     }
     free_ended(e);
 }
@@ -148,7 +148,8 @@ void exec_pump(struct exec *x)
     int taken = 0;
 
     if (rpc_call_cancelled(x->call)) {
-        rpc_call_fail(x->call, FLY_CANCELLED, "the caller is gone", (struct fly_bytes){.size = 0});
+        rpc_call_fail(x->call, FLY_CANCELLED, "the caller disconnected",
+                      (struct fly_bytes){.size = 0});
         exec_over(x);
         return;
     }
@@ -197,9 +198,8 @@ static bool take_in(struct execs *e, struct exec *x, struct rpc_call *call)
 
     if (e->count == EXECS_MAX) {
         refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                    "try again when one has ended",
-                    "%d programs are being run in VMs through this node, which is all it does",
-                    EXECS_MAX);
+                    "try again when another session has ended",
+                    "this node has reached its limit of %d exec sessions", EXECS_MAX);
         refusal_turn_away(call, &r);
         return false;
     }

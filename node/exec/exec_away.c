@@ -50,7 +50,7 @@ static bool take(struct exec *x, const Fly__V1__ExecRequest *said)
 static void break_off(struct exec_away *a)
 {
     exec_fail(&a->x, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-              "the connection to node %s broke: the program is hung up", a->node);
+              "the connection to node %s was lost: the exec session was closed", a->node);
 }
 
 static void finish(struct exec_away *a)
@@ -63,7 +63,7 @@ static void finish(struct exec_away *a)
         exec_over(x);
     } else if (a->got.status == FLY_UNIMPLEMENTED) {
         exec_fail(x, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                  "node %s is older than this and cannot do it: upgrade it", a->node);
+                  "node %s is too old to support exec: upgrade the node", a->node);
     } else if (a->got.status == FLY_UNAVAILABLE && a->got.detail.size == 0) {
         break_off(a); /* nobody said it */
     } else {
@@ -135,6 +135,6 @@ void execs_begin_away(struct execs *e, struct rpc_call *call, int64_t expires_ms
     if (!links_stream_open(config->links, &owner->credential.id, &rpc_slice_exec, &options,
                            &a->there)) {
         exec_fail(&a->x, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-                  "node %s, which runs this VM, cannot be reached now", a->node);
+                  "node %s, which runs this VM, is unreachable", a->node);
     }
 }

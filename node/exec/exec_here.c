@@ -62,7 +62,8 @@ static void hear_keeper(struct exec_here *h)
 
     if (got <= 0 && (got == 0 || errno != EAGAIN)) {
         h->ended = true;
-        (void)fly_copy_string(h->fault, sizeof h->fault, "the VM ended, and the program with it");
+        (void)fly_copy_string(h->fault, sizeof h->fault,
+                              "the VM stopped while the command was running");
         end_close(keeper);
         return;
     }
@@ -232,7 +233,7 @@ static void on_opened(struct exec *x, int fd, const struct fly_error *error)
 
     if (fd < 0) {
         exec_fail(x, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                  "the VM does not run: %s", error->text);
+                  "the VM is not running: %s", error->text);
         return;
     }
     h->terminal = x->said->start->terminal[0] != '\0';
@@ -275,6 +276,6 @@ void execs_begin_here(struct execs *e, struct rpc_call *call, int64_t expires_ms
         exec_fail(&h->x, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, "%s", error.text);
     } else if (!exec_config(&h->x)->open(exec_config(&h->x)->user, vm, h->x.id)) {
         exec_fail(&h->x, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED,
-                  "too much is being asked of the VMs here: try again");
+                  "too many concurrent requests to VMs on this host: try again");
     }
 }

@@ -23,14 +23,14 @@ enum fly_status exec_check(const Fly__V1__ExecStart *start, struct fly_error *er
     size_t size = 0;
 
     if (start == NULL || start->n_command == 0 || start->command[0][0] == '\0') {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "say which program is to run");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a command is required");
     }
     for (size_t i = 0; i < start->n_command; i++) {
         size += strlen(start->command[i]) + 1;
     }
     if (start->n_command > EXEC_WORDS_MAX || size > EXEC_COMMAND_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a command may have %d words and %d bytes: put it into a file",
+                             "a command is limited to %d arguments and %d bytes: use a script file",
                              EXEC_WORDS_MAX, EXEC_COMMAND_MAX);
     }
     return FLY_OK;

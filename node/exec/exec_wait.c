@@ -20,7 +20,7 @@ static bool take(struct exec *x, const Fly__V1__ExecRequest *said)
 
     if (said == NULL) {
         exec_fail(x, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
-                  "say which program is to run");
+                  "a command is required");
         return false;
     }
     rpc_reply_move(&first, &x->held);

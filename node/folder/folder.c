@@ -24,12 +24,12 @@ static enum fly_status check_owner(const struct stat *info, const char *path, co
 {
     if (info->st_uid != geteuid()) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "%s: belongs to user %u, and this process runs as %u", path,
+                             "%s: belongs to user %u, but this process runs as %u", path,
                              (unsigned)info->st_uid, (unsigned)geteuid());
     }
     if ((info->st_mode & 077) != 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "%s: others may use it (mode %03o); run: chmod %s %s", path,
+                             "%s: accessible by other users (mode %03o); run: chmod %s %s", path,
                              (unsigned)(info->st_mode & 07777), remedy, path);
     }
     return FLY_OK;
@@ -74,9 +74,10 @@ static enum fly_status make_dir(const char *dir, struct fly_error *error)
 {
     make_parents(dir);
     if (mkdir(dir, 0700) != 0) {
-        return errno == EEXIST ? FLY_OK
-                               : fly_error_set(error, FLY_INTERNAL, "%s: cannot make it: %s", dir,
-                                               strerror(errno));
+        return errno == EEXIST
+                   ? FLY_OK
+                   : fly_error_set(error, FLY_INTERNAL, "%s: cannot create directory: %s", dir,
+                                   strerror(errno));
     }
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int parent = fd >= 0 ? openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -90,8 +91,8 @@ static enum fly_status make_dir(const char *dir, struct fly_error *error)
         (void)close(fd);
     }
     return synced ? FLY_OK
-                  : fly_error_set(error, FLY_INTERNAL, "%s: cannot sync its folder: %s", dir,
-                                  strerror(reason));
+                  : fly_error_set(error, FLY_INTERNAL, "%s: cannot sync the parent directory: %s",
+                                  dir, strerror(reason));
 }
 
 static enum fly_status say_holder(int fd, const char *dir, struct fly_error *error)
@@ -101,8 +102,8 @@ static enum fly_status say_holder(int fd, const char *dir, struct fly_error *err
 
     pid[size > 0 ? strspn(pid, "0123456789") : 0] = '\0';
     return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                         "%s: in use by process %s; for another node name another --state", dir,
-                         pid[0] != '\0' ? pid : "(unknown)");
+                         "%s: in use by process %s; to run another node, use a different --state",
+                         dir, pid[0] != '\0' ? pid : "(unknown)");
 }
 
 /* An open file description lock: it ends with the process, however that dies, and not when some
@@ -207,7 +208,7 @@ enum fly_status folder_read(const struct folder *folder, const char *name, char 
         if (*out_size < 0) {
             status = system_error(error, folder->dir, name, "cannot read");
         } else if ((size_t)*out_size == max) {
-            status = fly_error_set(error, FLY_DATA_LOSS, "%s: too long to be ours", path);
+            status = fly_error_set(error, FLY_DATA_LOSS, "%s: file is too long", path);
         }
     }
     (void)close(fd);
@@ -223,7 +224,7 @@ enum fly_status folder_write(const struct folder *folder, const char *name, cons
     (void)unlinkat(folder->fd, beside, 0); /* of an interrupted start: the lock is ours */
     int fd = openat(folder->fd, beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
-        return system_error(error, folder->dir, beside, "cannot make");
+        return system_error(error, folder->dir, beside, "cannot create");
     }
     bool ok = fchmod(fd, 0600) == 0 && write(fd, text, size) == (ssize_t)size && fsync(fd) == 0;
     int kept = errno;

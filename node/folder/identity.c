@@ -103,7 +103,7 @@ static enum fly_status take_text(const char *text, size_t size, char *out, size_
                                  struct fly_error *error)
 {
     if (size >= max || memchr(text, '\0', size) != NULL) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not a PEM text of ours");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not a valid PEM file");
     }
     memcpy(out, text, size);
     out[size] = '\0';
@@ -232,7 +232,7 @@ enum fly_status identity_load(struct identity_files *files, struct fly_error *er
 
 static enum fly_status missing(const struct identity *id, const char *name, struct fly_error *error)
 {
-    return fly_error_set(error, FLY_DATA_LOSS, "%s/%s: missing; bring it back from a backup",
+    return fly_error_set(error, FLY_DATA_LOSS, "%s/%s: missing; restore it from a backup",
                          id->folder.dir, name);
 }
 
@@ -247,8 +247,7 @@ static enum fly_status check_new(const struct identity *id, struct fly_error *er
 {
     return folder_has(&id->folder, slices_name)
                ? fly_error_set(error, FLY_DATA_LOSS,
-                               "%s/%s: missing, and there is a %s/ that belongs to it; bring it "
-                               "back from a backup",
+                               "%s/%s: missing, but %s/ depends on it; restore it from a backup",
                                id->folder.dir, CLUSTER_RECORD_FILE, slices_name)
                : FLY_OK;
 }
@@ -262,7 +261,7 @@ static enum fly_status check_issuer(const struct identity_files *files, struct f
     return memcmp(&issuer, &files->identity->record.issuer, sizeof issuer) == 0
                ? FLY_OK
                : foreign(files->identity, CLUSTER_ISSUER_FILE,
-                         "issuer that " CLUSTER_RECORD_FILE " names", error);
+                         "issuer named in " CLUSTER_RECORD_FILE, error);
 }
 
 /* This node's own: the credential names node.key and tls.key, the certificate is of tls.key. As of
@@ -281,14 +280,14 @@ static enum fly_status check_member(const struct identity *id, struct fly_error 
     }
     if (x509_certificate_hash(id->tls.ca, hash, error) != FLY_OK ||
         memcmp(hash, id->record.tls_ca_hash, sizeof hash) != 0) {
-        return foreign(id, IDENTITY_TLS_CA, "TLS CA that " CLUSTER_RECORD_FILE " names", error);
+        return foreign(id, IDENTITY_TLS_CA, "TLS CA named in " CLUSTER_RECORD_FILE, error);
     }
     if (x509_key_spki(id->tls.key, &spki, error) != FLY_OK) {
         return damaged(id->folder.dir, IDENTITY_TLS_KEY, FLY_INVALID_ARGUMENT, error);
     }
     x509_spki_hash(&spki, hash);
     if (memcmp(hash, c->tls_hash, sizeof hash) != 0) {
-        return foreign(id, IDENTITY_TLS_KEY, "TLS key that " KEYFILE_CREDENTIAL " names", error);
+        return foreign(id, IDENTITY_TLS_KEY, "TLS key named in " KEYFILE_CREDENTIAL, error);
     }
     if (x509_verify(id->tls.ca, id->tls.certificate, &spki, false, X509_ANY_TIME, error) !=
         FLY_OK) {
@@ -313,7 +312,7 @@ static enum fly_status check_admission(const struct identity_files *f, struct fl
     }
     if (memcmp(a->record.key, a->keys.public_key, sizeof a->record.key) != 0 ||
         !admission_signed(&a->record, id->record.ca, id->record.id)) {
-        return foreign(id, KEYFILE_ADMISSION, "CA's word on " KEYFILE_ADMISSION_KEY, error);
+        return foreign(id, KEYFILE_ADMISSION, "CA-signed record for " KEYFILE_ADMISSION_KEY, error);
     }
     if (x509_key_spki(a->tls.key, &spki, error) != FLY_OK ||
         x509_verify(id->tls.ca, a->tls.certificate, &spki, true, X509_ANY_TIME, error) != FLY_OK) {
@@ -329,7 +328,7 @@ static enum fly_status check_ca(const struct identity_files *f, struct fly_error
 
     if ((f->present & FILE_CA) != 0 &&
         memcmp(id->ca.keys.public_key, id->record.ca, sizeof id->record.ca) != 0) {
-        return foreign(id, KEYFILE_CA, "CA that " CLUSTER_RECORD_FILE " names", error);
+        return foreign(id, KEYFILE_CA, "CA named in " CLUSTER_RECORD_FILE, error);
     }
     if ((f->present & FILE_TLS_CA_KEY) != 0 &&
         (x509_key_spki(id->ca.tls_key, &spki, error) != FLY_OK ||
@@ -382,7 +381,7 @@ static enum fly_status next_generation(struct identity *id, int64_t now_ms, stru
     int64_t now_s = now_ms / 1000;
 
     if (id->generation == UINT32_MAX) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%s/%s: used up", id->folder.dir,
+        return fly_error_set(error, FLY_DATA_LOSS, "%s/%s: counter exhausted", id->folder.dir,
                              KEYFILE_GENERATION);
     }
     id->generation++;
@@ -411,7 +410,7 @@ static enum fly_status keep_fresh(struct identity *id, int64_t now_ms, struct fl
         node_roles_format(c->roles, ',', roles);
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "%s/%s: expired at %s; get a join token (`flyrpc join-token create "
-                             "--roles %s`) and type `flynode join --state %s TOKEN`: all stays",
+                             "--roles %s`) and run `flynode join --state %s TOKEN`: data is kept",
                              id->folder.dir, KEYFILE_CREDENTIAL, when, roles, id->folder.dir);
     }
     return FLY_OK;
@@ -445,8 +444,7 @@ static enum fly_status open_locked(struct identity *out, bool may_make, int64_t 
 
     if (status == FLY_OK && !made && !may_make) {
         status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "%s: no node was made here; run `flynode init` or `flynode join` "
-                               "first",
+                               "%s: not initialized; run `flynode init` or `flynode join` first",
                                out->folder.dir);
     }
     if (status == FLY_OK && (!made || !out->record.has_ca)) {
@@ -468,14 +466,14 @@ static enum fly_status open_with(const char *dir, bool may_make, int64_t now_ms,
 {
     identity_zero(out);
     if (sodium_init() < 0) {
-        return fly_error_set(error, FLY_INTERNAL, "libsodium finds no randomness");
+        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
     }
     enum fly_status status =
         may_make ? folder_make(dir, &out->folder, error) : folder_open(dir, &out->folder, error);
     if (status == FLY_NOT_FOUND) {
         status =
             fly_error_set(error, FLY_FAILED_PRECONDITION,
-                          "%s: no such folder; run `flynode init` or `flynode join` first", dir);
+                          "%s: no such directory; run `flynode init` or `flynode join` first", dir);
     }
     if (status == FLY_OK) {
         status = open_locked(out, may_make, now_ms, error);
@@ -517,7 +515,7 @@ enum fly_status identity_issuer(const struct identity *identity, struct token_se
     if (status == FLY_OK) {
         status = size > 0 ? issuer_key_decode(text, (size_t)size, out, error)
                           : fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                          "%s: " CLUSTER_ISSUER_FILE " is not here",
+                                          "%s: " CLUSTER_ISSUER_FILE " is missing",
                                           identity->folder.dir);
     }
     sodium_memzero(text, sizeof text);

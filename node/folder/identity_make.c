@@ -292,13 +292,14 @@ static enum fly_status open_new(const char *dir, struct identity_files *files,
     id->folder.fd = -1;
     id->folder.lock_fd = -1;
     if (sodium_init() < 0) {
-        return fly_error_set(error, FLY_INTERNAL, "libsodium finds no randomness");
+        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
     }
     enum fly_status status = folder_make(dir, &id->folder, error);
     if (status == FLY_OK &&
         (folder_has(&id->folder, CLUSTER_RECORD_FILE) || folder_has(&id->folder, "slices"))) {
-        status = fly_error_set(error, FLY_ALREADY_EXISTS,
-                               "%s: this folder belongs to a cluster already; use another", dir);
+        status = fly_error_set(
+            error, FLY_ALREADY_EXISTS,
+            "%s: this directory already belongs to a cluster; use another directory", dir);
     }
     return status == FLY_OK ? identity_load(files, error) : status;
 }
@@ -333,10 +334,9 @@ enum fly_status identity_join_begin(const char *dir, bool admits, struct identit
     enum fly_status status = open_new(dir, &files, error);
 
     if (status == FLY_OK && (files.present & (FILE_ISSUER | FILE_CA | FILE_TLS_CA_KEY)) != 0) {
-        status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "%s: keys of an interrupted `flynode init` are in it; use another "
-                               "folder",
-                               dir);
+        status = fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "%s: contains keys from an interrupted `flynode init`; use another directory", dir);
     }
     if (status == FLY_OK) {
         status = make_keys(&files, admits, error);
@@ -409,11 +409,11 @@ enum fly_status identity_grant(const struct identity *identity, const struct ide
         .admission = *a, .roles = grant->roles, .slice_tag = grant->slice_tag, .issued_ms = now_ms};
 
     if (!identity->has_admission || now_ms >= a->expires_ms) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node %s admit others",
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node %s admit other nodes",
                              identity->has_admission ? "may no longer" : "does not");
     }
     if ((grant->roles & ~a->roles) != 0) {
-        return fly_error_set(error, FLY_PERMISSION_DENIED, "this node may not give these roles");
+        return fly_error_set(error, FLY_PERMISSION_DENIED, "this node may not grant these roles");
     }
     c.expires_ms = earlier(now_ms + IDENTITY_CREDENTIAL_YEARS * IDENTITY_YEAR_MS, a->expires_ms);
     memcpy(c.key, grant->key, sizeof c.key);
@@ -441,7 +441,7 @@ identity_grant_admission(const struct identity *identity, const uint8_t key[stat
 
     if (!identity->has_ca) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "only a node with %s and %s can make another one admit", KEYFILE_CA,
+                             "only a node with %s and %s can grant the admit role", KEYFILE_CA,
                              IDENTITY_TLS_CA_KEY);
     }
     memcpy(ca.key, identity->ca.tls_key, sizeof ca.key);

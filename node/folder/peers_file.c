@@ -58,7 +58,7 @@ static enum fly_status read_whole(int fd, char *out, size_t *size, struct fly_er
         }
         *size += n > 0 ? (size_t)n : 0;
         if (*size > PEERS_TEXT_SIZE_MAX) {
-            return fly_error_set(error, FLY_DATA_LOSS, "too long to be ours");
+            return fly_error_set(error, FLY_DATA_LOSS, "file is too long");
         }
     }
 }
@@ -74,8 +74,9 @@ static enum fly_status check_file(int fd, struct fly_error *error)
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "not a file");
     }
     if (info.st_uid != geteuid() || (info.st_mode & 022) != 0) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "others may write it; it must be yours, with mode 600");
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "writable by other users; the file must be owned by you, with mode 600");
     }
     return FLY_OK;
 }
@@ -96,7 +97,7 @@ enum fly_status peers_file_load(const char *dir, struct peers *p, struct seen *s
     char *text = malloc(PEERS_TEXT_SIZE_MAX + 1);
     enum fly_status status = text != NULL
                                  ? check_file(fd, error)
-                                 : fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory");
+                                 : fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
     if (status == FLY_OK) {
         status = read_whole(fd, text, &size, error);
     }
@@ -110,8 +111,8 @@ enum fly_status peers_file_load(const char *dir, struct peers *p, struct seen *s
         char why[FLY_ERROR_TEXT_SIZE];
         (void)snprintf(why, sizeof why, "%s", error->text);
         (void)fly_error_set(error, FLY_DATA_LOSS,
-                            "%.200s: %.200s; bring it back from a backup, or remove it: then this "
-                            "node no longer knows what it saw of others' slices",
+                            "%.200s: %.200s; restore it from a backup, or remove it to discard "
+                            "this node's record of other nodes' slices",
                             path, why);
         return FLY_DATA_LOSS;
     }
@@ -208,7 +209,7 @@ enum fly_status peers_file_create(struct peers_file **out, const char *dir, cons
     sigset_t before;
 
     if (f == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "peers: no memory");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "peers: out of memory");
     }
     FLY_CHECK(pthread_mutex_init(&f->lock, NULL) == 0);
     FLY_CHECK(pthread_cond_init(&f->changed, NULL) == 0);
@@ -230,7 +231,8 @@ enum fly_status peers_file_create(struct peers_file **out, const char *dir, cons
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!started) {
         release(f);
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "peers: no memory or no thread");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "peers: cannot allocate memory or start a thread");
     }
     *out = f;
     return FLY_OK;

@@ -52,9 +52,10 @@ static enum fly_status load(struct identity_files *files, int64_t now_ms, struct
     enum fly_status status = identity_load(files, error);
 
     if (status == FLY_OK && ((files->present & FILE_RECORD) == 0 || !id->record.has_ca)) {
-        status = fly_error_set(error, FLY_ALREADY_EXISTS,
-                               "%s: this folder belongs to a cluster already; use another",
-                               id->folder.dir);
+        status =
+            fly_error_set(error, FLY_ALREADY_EXISTS,
+                          "%s: this directory already belongs to a cluster; use another directory",
+                          id->folder.dir);
     }
     if (status == FLY_OK) {
         status = identity_check(files, error);
@@ -62,8 +63,8 @@ static enum fly_status load(struct identity_files *files, int64_t now_ms, struct
     if (status == FLY_OK && now_ms < id->credential.expires_ms) {
         fly_time_format(id->credential.expires_ms, until);
         status = fly_error_set(error, FLY_ALREADY_EXISTS,
-                               "%s: this folder belongs to a cluster already, as node %s until %s; "
-                               "use another",
+                               "%s: this directory already belongs to a cluster, as node %s until "
+                               "%s; use another directory",
                                id->folder.dir, id->credential.name, until);
     }
     return status;

@@ -66,7 +66,7 @@ static bool take_seeds(const json_t *seeds, struct node_settings *out)
 
 static enum fly_status bad(struct fly_error *error, const char *member)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "\"%s\" makes no sense", member);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "\"%s\" is invalid", member);
 }
 
 static enum fly_status take_all(const json_t *root, struct node_settings *out,
@@ -78,8 +78,9 @@ static enum fly_status take_all(const json_t *root, struct node_settings *out,
         return bad(error, "format");
     }
     if (strcmp(format, settings_format) != 0) {
-        return fly_error_set(error, FLY_UNIMPLEMENTED, "its format is %.40s; this program knows %s",
-                             format, settings_format);
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "unsupported format %.40s; this version reads %s", format,
+                             settings_format);
     }
     if (!take(json_object_get(root, "name"), out->name, sizeof out->name) ||
         (out->name[0] != '\0' && !fly_name_ok(out->name))) {

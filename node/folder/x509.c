@@ -104,7 +104,7 @@ enum fly_status x509_key_make(char out[static X509_KEY_TEXT_SIZE], struct fly_er
 
     BIO_free(bio);
     EVP_PKEY_free(key);
-    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot make a TLS key");
+    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot generate a TLS key");
 }
 
 static bool write_spki(const EVP_PKEY *key, struct x509_spki *out)
@@ -129,8 +129,7 @@ enum fly_status x509_key_spki(const char *key, struct x509_spki *out, struct fly
 
     EVP_PKEY_free(read);
     ERR_clear_error();
-    return ok ? FLY_OK
-              : fly_error_set(error, FLY_INVALID_ARGUMENT, "not the PEM text of a P-256 key");
+    return ok ? FLY_OK : fly_error_set(error, FLY_INVALID_ARGUMENT, "not a PEM-encoded P-256 key");
 }
 
 /* Written again and compared: one DER for one key, and nothing behind it. */
@@ -279,7 +278,7 @@ enum fly_status x509_ca_make(struct x509_authority *ca, const char *cluster, int
 
     X509_free(made);
     EVP_PKEY_free(key);
-    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot make the TLS CA's certificate");
+    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot create the TLS CA certificate");
 }
 
 /* A certificate for `spki`, by `authority`; with_chain: the authority's own behind it. */
@@ -300,7 +299,7 @@ static enum fly_status issue(const struct form *form, const struct x509_authorit
     EVP_PKEY_free(subject);
     X509_free(issuer);
     EVP_PKEY_free(signer);
-    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot make a TLS certificate");
+    return ok ? FLY_OK : ssl_error(error, FLY_INTERNAL, "cannot create a TLS certificate");
 }
 
 enum fly_status x509_issuer_make(const struct x509_authority *ca, const struct x509_spki *spki,
@@ -362,7 +361,7 @@ enum fly_status x509_certificate_hash(const char *certificate, uint8_t out[stati
     X509_free(read);
     ERR_clear_error();
     return ok ? FLY_OK
-              : fly_error_set(error, FLY_INVALID_ARGUMENT, "not the PEM text of a certificate");
+              : fly_error_set(error, FLY_INVALID_ARGUMENT, "not a PEM-encoded certificate");
 }
 
 /* All certificates of a text; NULL when there are none or too many, or something else is there. */
@@ -428,7 +427,8 @@ static enum fly_status verify_uses(X509_STORE *store, STACK_OF(X509) * chain, bo
     int result = X509_V_OK;
 
     if (is_issuer && X509_check_ca(first) != 1) {
-        return fly_error_set(error, FLY_UNAUTHENTICATED, "the TLS certificate may not sign others");
+        return fly_error_set(error, FLY_UNAUTHENTICATED,
+                             "the TLS certificate is not a CA certificate");
     }
     result = verify_chain(store, first, chain,
                           is_issuer ? X509_PURPOSE_ANY : X509_PURPOSE_SSL_SERVER, now_ms);
@@ -450,9 +450,10 @@ enum fly_status x509_verify(const char *ca, const char *chain, const struct x509
     enum fly_status status = FLY_OK;
 
     if (root == NULL || store == NULL || read == NULL || X509_STORE_add_cert(store, root) != 1) {
-        status = fly_error_set(error, FLY_UNAUTHENTICATED, "not the PEM texts of certificates");
+        status = fly_error_set(error, FLY_UNAUTHENTICATED, "not a PEM-encoded certificate chain");
     } else if (!for_key(sk_X509_value(read, 0), spki)) {
-        status = fly_error_set(error, FLY_UNAUTHENTICATED, "the TLS certificate is of another key");
+        status =
+            fly_error_set(error, FLY_UNAUTHENTICATED, "the TLS certificate does not match the key");
     } else {
         status = verify_uses(store, read, is_issuer, now_ms, error);
     }

@@ -28,8 +28,9 @@ static bool too_often(struct front *f, const struct front_method *row, struct rp
         return false;
     }
     front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_RATE, true,
-                    "try again in a moment", "%s may %s %u times a second at this edge",
-                    peer->user.subject, reads ? "ask" : "change something", per_s);
+                    "try again in a moment",
+                    "rate limit exceeded: %s may %s %u times per second on this edge",
+                    peer->user.subject, reads ? "ask" : "write", per_s);
     return true;
 }
 
@@ -57,7 +58,7 @@ static bool admits(struct front *f, const struct front_method *row, const struct
     }
     if (rpc_call_deadline_ms(call) != 0 && rpc_call_deadline_ms(call) <= now.boot_ms) {
         front_turn_away(call, FLY_DEADLINE_EXCEEDED, FLY__V1__REASON__REASON_NONE, true, NULL,
-                        "the deadline passed while the call waited: it was not executed");
+                        "the deadline passed while the call was queued: the call was not executed");
         return false;
     }
     return true;
@@ -70,13 +71,13 @@ static bool edge_serves(const struct front *f, struct rpc_call *call, bool early
 
     if (!f->open && !(edge && early)) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again in a moment, or at another edge",
-                        "this node has just started and does not know the cluster yet");
+                        "try again in a moment, or use another edge",
+                        "this node has just started and is still discovering the cluster");
         return false;
     }
     if (!edge) {
         rpc_call_turn_away(call, FLY_UNIMPLEMENTED,
-                           "this node does not serve the method: it lacks the role",
+                           "this node lacks the role that serves this method",
                            (struct fly_bytes){.size = 0});
     }
     return edge;
@@ -95,7 +96,7 @@ static void on_host_reply(struct front *f, struct rpc_call *call, const struct r
 {
     if (reply->status == FLY_UNIMPLEMENTED) {
         rpc_call_fail(call, FLY_FAILED_PRECONDITION,
-                      "the node of this VM is older than this edge and cannot do it: upgrade it",
+                      "this VM's node is too old to support the request: upgrade the node",
                       (struct fly_bytes){.size = 0});
     } else {
         front_relay(f, call, reply);

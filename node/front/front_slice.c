@@ -108,7 +108,7 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
     }
     if (strcmp(user->subject, c->subject) != 0) {
         front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID, false,
-                        NULL, "the token is of another subject than the call");
+                        NULL, "the token's subject does not match the call's subject");
         return false;
     }
     return true;
@@ -126,7 +126,8 @@ static bool succession_agrees(const struct front *f, struct rpc_call *call, uint
          peer->node.slice_tag != 0 && slice == f->config.tag && host_shares(f->host))) {
         return true;
     }
-    rpc_call_turn_away(call, FLY_PERMISSION_DENIED, "only peers that share logs launch successors",
+    rpc_call_turn_away(call, FLY_PERMISSION_DENIED,
+                       "only peers with replicated logs can launch replacement VMs",
                        (struct fly_bytes){.size = 0});
     return false;
 }
@@ -164,7 +165,7 @@ static void serve(struct front *f, struct rpc_call *call, const Fly__V1__SliceCa
     c.ticket = front_slot_take(&f->served, call);
     if (c.ticket == 0) {
         front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                        NULL, "too many calls are under way at this owner");
+                        NULL, "too many calls are in progress on this slice owner");
         return;
     }
     router_call_here(f->config.router, q->slice, &c, now);
@@ -182,10 +183,12 @@ static void front_slice_run(struct front *f, const struct front_request *in)
     bool opens = q->call != NULL && (q->call->kind == OWNER_OPEN || q->call->kind == OWNER_HOLD);
 
     if (q->env.len > ENV_SEALED_MAX) {
-        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "variables may have 64 KiB",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
+                           "environment variables are limited to 64 KiB",
                            (struct fly_bytes){.size = 0});
     } else if (!opens) {
-        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "only OPEN and HOLD bring a workload",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
+                           "only OPEN and HOLD calls can include a workload",
                            (struct fly_bytes){.size = 0});
     } else {
         serve(f, in->call, q->call, q, in->now);

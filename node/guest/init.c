@@ -151,7 +151,7 @@ int main(int argc, char **argv)
     const struct user *user = NULL;
 
     if (argc < 2) {
-        (void)fputs("flyinit PROGRAM [ARGUMENT...]: flykeeper starts it\n", stderr);
+        (void)fputs("Usage: flyinit PROGRAM [ARGUMENT...] (started by flykeeper)\n", stderr);
         return EXIT_FAILURE;
     }
     (void)fcntl(TOLD_FD, F_SETFD, FD_CLOEXEC);

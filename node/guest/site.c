@@ -148,7 +148,7 @@ static enum MHD_Result answer_file(struct MHD_Connection *to, int fd, uint64_t s
     if (!read_range(MHD_lookup_connection_value(to, MHD_HEADER_KIND, "Range"), size, &part)) {
         (void)close(fd);
         (void)snprintf(range, sizeof range, "bytes */%ju", (uintmax_t)size);
-        return answer_text(to, MHD_HTTP_RANGE_NOT_SATISFIABLE, "It is not that long.\n",
+        return answer_text(to, MHD_HTTP_RANGE_NOT_SATISFIABLE, "Range not satisfiable.\n",
                            "Content-Range", range);
     }
     (void)snprintf(range, sizeof range, "bytes %ju-%ju/%ju", (uintmax_t)part.from,
@@ -192,7 +192,8 @@ static enum MHD_Result answer_folder(struct MHD_Connection *to, const char *path
                                  strchr(plain, *at) != NULL ? "%c" : "%%%02X", (unsigned char)*at);
     }
     (void)snprintf(place + size, sizeof place - size, "/");
-    return answer_text(to, MHD_HTTP_MOVED_PERMANENTLY, "It is a folder.\n", "Location", place);
+    return answer_text(to, MHD_HTTP_MOVED_PERMANENTLY, "Redirecting to the directory.\n",
+                       "Location", place);
 }
 
 static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const char *path,
@@ -205,7 +206,7 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
 
     (void)user, (void)version, (void)body, (void)body_size;
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
-        return answer_text(from, MHD_HTTP_METHOD_NOT_ALLOWED, "You can only look.\n", "Allow",
+        return answer_text(from, MHD_HTTP_METHOD_NOT_ALLOWED, "Method not allowed.\n", "Allow",
                            "GET, HEAD");
     }
     if (*request == NULL || *body_size > 0) { /* an answer before the end ends the connection */
@@ -226,9 +227,8 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
     if (fd >= 0) {
         (void)close(fd);
     }
-    return is_folder
-               ? answer_folder(from, path)
-               : answer_text(from, MHD_HTTP_NOT_FOUND, "There is no such page.\n", NULL, NULL);
+    return is_folder ? answer_folder(from, path)
+                     : answer_text(from, MHD_HTTP_NOT_FOUND, "Page not found.\n", NULL, NULL);
 }
 
 int main(void)
@@ -250,7 +250,7 @@ int main(void)
                          MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
                          MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)SILENCE_S, MHD_OPTION_END);
     if (server == NULL) {
-        (void)fprintf(stderr, "flysite: cannot listen at 127.0.0.1:%ld: %s\n", port,
+        (void)fprintf(stderr, "flysite: cannot listen on 127.0.0.1:%ld: %s\n", port,
                       strerror(errno));
         return EXIT_FAILURE;
     }

@@ -180,7 +180,7 @@ static void count_visit(struct life *life)
 {
     if (life->visits++ == 0) {
         life->end_ms = now_ms() + life->seconds * 1000;
-        (void)printf("the first visitor: %jd seconds to go\n", (intmax_t)life->seconds);
+        (void)printf("first visitor: exiting in %jd seconds\n", (intmax_t)life->seconds);
     }
 }
 
@@ -196,7 +196,7 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
 
     (void)version, (void)body, (void)body_size, (void)request;
     if (!get && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
-        return answer(from, MHD_HTTP_METHOD_NOT_ALLOWED, strdup("You can only look.\n"), refused);
+        return answer(from, MHD_HTTP_METHOD_NOT_ALLOWED, strdup("Method not allowed.\n"), refused);
     }
     if (strcmp(path, "/") == 0 && get) {
         count_visit(life);
@@ -241,12 +241,12 @@ int main(void)
                          MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
                          MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)SILENCE_S, MHD_OPTION_END);
     if (server == NULL) {
-        (void)fprintf(stderr, "flyuseless: cannot listen at 127.0.0.1:%ld: %s\n", port,
+        (void)fprintf(stderr, "flyuseless: cannot listen on 127.0.0.1:%ld: %s\n", port,
                       strerror(errno));
         return EXIT_FAILURE;
     }
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    (void)printf("hello, I listen at 127.0.0.1:%ld\n", port);
+    (void)printf("listening on 127.0.0.1:%ld\n", port);
     life.end_ms = life.born_ms + PATIENCE * seconds * 1000;
     for (int64_t left = life.end_ms - now_ms(); left > 0; left = life.end_ms - now_ms()) {
         if (MHD_run_wait(server, (int32_t)left) != MHD_YES) {
@@ -254,6 +254,6 @@ int main(void)
         }
     }
     MHD_stop_daemon(server);
-    (void)printf("good-bye, after this many visits: %u\n", life.visits);
+    (void)printf("exiting; total visits: %u\n", life.visits);
     return EXIT_SUCCESS;
 }

@@ -97,8 +97,9 @@ static void written(struct history_store *h, const struct task *t, int64_t now_m
         h->incarnation = t->incarnation;
         h->stored = t->last;
     } else if (!h->failed) {
-        fly_log_warn("history.not_stored", F_STR("error", strerror(t->error)),
-                     F_STR("effect", "what happens until that passes may be missing later"));
+        fly_log_warn(
+            "history.not_stored", F_STR("error", strerror(t->error)),
+            F_STR("effect", "events may be missing from the history until writes succeed again"));
     }
     h->failed = t->error != 0;
     h->pause_until_ms = now_ms + (h->failed ? FAILED_MS : t->writes ? PAUSE_MS : 0);

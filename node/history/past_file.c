@@ -41,7 +41,7 @@ void past_copy_store(const struct past_copy *copy, const char *dir)
     }
     if (error.status != FLY_OK) {
         fly_log_warn("past.not_stored", F_STR("error", error.text),
-                     F_STR("effect", "after a restart the history begins later"));
+                     F_STR("effect", "older history will be missing after a restart"));
     }
     folder_close(&folder);
 }
@@ -61,7 +61,7 @@ void past_file_load(const char *dir, uint32_t slice, uint64_t incarnation, uint6
     } else if (size >= 0 &&
                !past_decode((const uint8_t *)data, (size_t)size, slice, incarnation, last, into)) {
         fly_log_warn("past.not_read", F_STR("dir", dir),
-                     F_STR("reason", "damaged, or of another moment than the snapshot"));
+                     F_STR("reason", "the file is damaged or does not match the snapshot"));
     }
     free(data);
     folder_close(&folder);

@@ -56,7 +56,7 @@ enum fly_status accept_loss_read(const struct folder *folder, struct accept_loss
         memcmp(text, again, (size_t)size) != 0) {
         return fly_error_set(error, FLY_DATA_LOSS,
                              "%.200s/" ACCEPT_LOSS_FILE
-                             ": not as `flynode accept-loss` writes it: remove it",
+                             ": not a valid `flynode accept-loss` file: remove it",
                              folder->dir);
     }
     *out = word;
@@ -120,7 +120,7 @@ static enum fly_status accept_missing(struct lost_slice *slice, struct fly_error
         (void)unlink(path);
         return status;
     }
-    (void)printf("slice %s: its log ends too early: %s\n", slice->name, why.text);
+    (void)printf("slice %s: the log is truncated: %s\n", slice->name, why.text);
     return FLY_OK;
 }
 
@@ -129,7 +129,7 @@ static void print_lost(const struct lost_slice *slice, const struct seen *seen)
 {
     bool known = false;
 
-    (void)printf("slice %s: its log %016" PRIx64 " ends at event %" PRIu64 ", with %u VMs\n",
+    (void)printf("slice %s: log %016" PRIx64 " ends at event %" PRIu64 ", with %u VMs\n",
                  slice->name, slice->sum.incarnation, slice->sum.seq, slice->sum.vms_started);
     for (uint32_t i = 0; i < seen_count(seen); i++) {
         const struct seen_slice *s = seen_at(seen, i);
@@ -140,11 +140,11 @@ static void print_lost(const struct lost_slice *slice, const struct seen *seen)
             const struct seen_log *l = &s->logs[k];
             if (l->incarnation == slice->sum.incarnation && l->seq > slice->sum.seq) {
                 (void)printf("  lost         %" PRIu64 " events, %" PRIu64 " to %" PRIu64
-                             ": what was launched or destroyed then\n",
+                             ": the launches and destroys in that range\n",
                              l->seq - slice->sum.seq, slice->sum.seq + 1, l->seq);
                 known = true;
             } else if (l->incarnation != 0 && l->incarnation != slice->sum.incarnation) {
-                (void)printf("  lost         another log of it, %016" PRIx64
+                (void)printf("  lost         another log of this slice, %016" PRIx64
                              ", up to event %" PRIu64 "\n",
                              l->incarnation, l->seq);
                 known = true;
@@ -152,17 +152,18 @@ static void print_lost(const struct lost_slice *slice, const struct seen *seen)
         }
     }
     if (!known) {
-        (void)printf("  lost         not known here: whatever others saw beyond that\n");
+        (void)printf("  lost         unknown: any later events that other nodes saw\n");
     }
 }
 
 static void print_what_now(const char *state)
 {
-    (void)printf("  accepted     at the next start of this node, if nothing is put in its place\n"
-                 "               before: then it serves again, calls no key of that time new, and\n"
-                 "               knows nothing of the VMs that are lost\n"
-                 "  undo         rm %s/" ACCEPT_LOSS_FILE "\n",
-                 state);
+    (void)printf(
+        "  accepted     at the next start of this node, unless the log is replaced first.\n"
+        "               The node then serves again without the lost VMs, and never treats\n"
+        "               a launch key from the lost period as new\n"
+        "  undo         rm %s/" ACCEPT_LOSS_FILE "\n",
+        state);
 }
 
 static enum fly_status accept_slice(const struct folder *folder, const char *state,
@@ -177,8 +178,9 @@ static enum fly_status accept_slice(const struct folder *folder, const char *sta
 
     status = status == FLY_OK ? moved_read(slice.dir, &moved, error) : status;
     if (status == FLY_OK && moved.tag != 0) {
-        status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "slice %s has its log in etcd: what is there counts", slice.name);
+        status =
+            fly_error_set(error, FLY_FAILED_PRECONDITION,
+                          "slice %s stores its log in etcd, which is authoritative", slice.name);
     }
     if (status == FLY_OK) {
         status = check_log(slice.dir, &slice.report, &slice.sum, error);
@@ -194,8 +196,8 @@ static enum fly_status accept_slice(const struct folder *folder, const char *sta
     bool forgotten = false;
     if (status == FLY_OK && seen_find(seen, slice.sum.tag, NULL, NULL, &forgotten) && forgotten) {
         status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "slice %s was declared lost by `flyrpc slice forget`: that cannot "
-                               "be taken back, its %u VMs are orphans",
+                               "slice %s was declared lost by `flyrpc slice forget`, which cannot "
+                               "be undone: its %u VMs are orphans",
                                slice.name, slice.sum.vms_started);
     }
     if (status == FLY_OK) {
@@ -212,17 +214,17 @@ static enum fly_status accept_slice(const struct folder *folder, const char *sta
 int accept_loss_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"state", 's', "DIR", 0, "state folder of a node that is not running", 0},
+        {"state", 's', "DIR", 0, "state directory of a stopped node", 0},
         {0},
     };
     static const struct argp argp = {
         .options = options,
         .parser = check_parse,
-        .doc = "Accepts that what other nodes saw of this slice's log, and is not in this folder, "
-               "is lost: for a node that is quarantined because an old copy of its folder was put "
-               "back, or because its log lost its end.\v"
-               "First look for the newer folder: with it nothing is lost. Takes effect at the next "
-               "start. Exit code 0: accepted. 1: not, and why.",
+        .doc = "Accepts the loss of slice log events that other nodes saw but this state directory "
+               "lacks. Use this command when a node is quarantined because an old backup was "
+               "restored or its log was truncated.\vLook for a newer state directory first: "
+               "restoring it loses nothing. Takes effect at the next start. Exit code 0: accepted. "
+               "1: not accepted; the reason is printed.",
     };
     struct check_args args = {.state = NULL};
     struct folder folder;
@@ -239,9 +241,9 @@ int accept_loss_run(int argc, char **argv)
         fly_program_say("%s", error.text);
         return 1;
     }
-    fly_program_did(
-        "the loss is accepted, at the next start of this node; undo: rm %s/" ACCEPT_LOSS_FILE,
-        args.state);
+    fly_program_did("the loss is accepted and takes effect at the next start of this node; undo: "
+                    "rm %s/" ACCEPT_LOSS_FILE,
+                    args.state);
     print_what_now(args.state);
     return 0;
 }

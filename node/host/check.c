@@ -58,7 +58,7 @@ static void print_text(const char *slice, const struct journal_report *report,
     (void)printf("  state        seq %llu, %u machines, %u VMs started\n",
                  (unsigned long long)sum->seq, sum->machines, sum->vms_started);
     if (report->mark_missing) {
-        (void)printf("  mark         missing: a log cut between two writes would not be seen\n");
+        (void)printf("  mark         missing: truncation between two writes cannot be detected\n");
     }
     if (report->torn) {
         (void)printf("  torn tail    %s at offset %llu, %llu bytes: never acknowledged\n",
@@ -116,7 +116,7 @@ enum fly_status check_log(const char *dir, struct journal_report *report, struct
 static void print_moved(const char *slice, const struct moved *moved, bool json)
 {
     if (!json) {
-        (void)printf("slice %s: its log is in etcd, at %s\n", slice, moved->servers);
+        (void)printf("slice %s: the log is in etcd, at %s\n", slice, moved->servers);
         return;
     }
     json_t *root = json_pack("{s:s, s:b, s:s}", "slice", slice, "sound", 1, "etcd", moved->servers);
@@ -172,7 +172,7 @@ error_t check_parse(int key, char *value, struct argp_state *state)
         return 0;
     case ARGP_KEY_END:
         if (args->state == NULL) {
-            argp_error(state, "--state DIR is needed");
+            argp_error(state, "--state DIR is required");
         }
         return 0;
     default:
@@ -209,7 +209,7 @@ int check_run(const char *state, bool json)
     (void)closedir(dir);
     identity_unlock(lock_fd);
     if (slices == 0) {
-        fly_program_say("%s/slices holds no slice", state);
+        fly_program_say("%s/slices contains no slice", state);
         return 1;
     }
     return sound ? 0 : 1;

@@ -253,7 +253,7 @@ static void on_answer(void *user, uint64_t id, struct fly_bytes reply)
     l->stepping = false;
     if (l->config.expects && is_void(l)) {
         (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
-                            "etcd has no log of this slice, and had one: restore its data");
+                            "this slice's log has disappeared from etcd: restore the etcd data");
         on_over(l, &error);
     }
     if (!l->over && l->closed == NULL) {

@@ -88,8 +88,8 @@ static void on_lead(void *user, uint64_t term)
 
 static const char *recovers(const struct host *h)
 {
-    return h->switches           ? "the slice's log moves; it goes on in a moment"
-           : h->log.etcd != NULL ? "the slice's log is being read again from etcd"
+    return h->switches ? "the slice's log is being moved and will be available in a moment"
+           : h->log.etcd != NULL ? "the slice's log is being reloaded from etcd"
                                  : "the slice's disk failed; the node is recovering";
 }
 
@@ -116,9 +116,7 @@ static void on_failed(void *user, const struct fly_error *error)
     }
     if (host_log_stuck(&h->log)) {
         struct fly_error why = *error;
-        (void)fly_error_wrap(&why,
-                             "%s: the log can only be read again by another process: start the "
-                             "node again",
+        (void)fly_error_wrap(&why, "%s: this process cannot reload the log: restart the node",
                              h->config.dir);
         host_die(h, &why);
     } else if (h->log.etcd != NULL && !again) {
@@ -290,7 +288,7 @@ static void on_written(uv_work_t *work, int status)
         etcd_log_leave(h->log.etcd);
     } else {
         fly_log_warn("slice.stays", F_STR("error", h->write_error.text),
-                     F_STR("effect", "its log is in etcd as before"));
+                     F_STR("effect", "the slice's log stays in etcd"));
         h->home_ms = fly_clock_boot_ms() + HOME_AGAIN_MS;
         h->together = true;
         h->switches = true;
@@ -374,7 +372,7 @@ void host_read_again(struct host *h)
     struct fly_error error;
 
     if (h->log.etcd != NULL && !h->log_closing && !h->dead && !h->closing) {
-        (void)fly_error_set(&error, FLY_UNAVAILABLE, "the members of etcd began anew");
+        (void)fly_error_set(&error, FLY_UNAVAILABLE, "the etcd cluster was recreated");
         on_failed(h, &error);
     }
 }
@@ -416,7 +414,7 @@ static void append_waiting(struct host *h, struct owner_now now)
         failpoint_pass(FAILPOINT_OWNER_AFTER_APPEND);
         if (status != FLY_OK) {
             fly_log_warn("journal.refused", F_STR("error", error.text));
-            owner_batch_refused(h->owner, status, "the slice's log takes nothing now");
+            owner_batch_refused(h->owner, status, "the slice's log is not accepting writes");
             if (!owner_ready(h->owner)) { /* it was the leader's first entry: begin again */
                 on_failed(h, &error);
                 return;
@@ -444,12 +442,11 @@ static void watch_disk(struct host *h, struct owner_now now)
     h->look_ms = stats.in_flight > 0 ? now.boot_ms + SILENT_MS : INT64_MAX;
     if (h->looks >= LOOKS_MAX && h->log.journal != NULL) {
         struct fly_error error;
-        (void)fly_error_set(
-            &error, FLY_UNAVAILABLE,
-            "%s: the disk has not answered for %d s; what was acknowledged is safe, "
-            "start the node again",
-            h->config.dir, LOOKS_MAX);
-        owner_stop(h->owner, FLY_UNAVAILABLE, "the slice's disk does not answer");
+        (void)fly_error_set(&error, FLY_UNAVAILABLE,
+                            "%s: the disk has not responded for %d s; acknowledged writes are "
+                            "safe; restart the node",
+                            h->config.dir, LOOKS_MAX);
+        owner_stop(h->owner, FLY_UNAVAILABLE, "the slice's disk is not responding");
         host_hand_out(h);
         host_die(h, &error);
     }

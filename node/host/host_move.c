@@ -26,8 +26,8 @@ enum fly_status host_find_log(struct host *h, struct fly_error *error)
     if (own) {
         return fly_error_set(
             error, FLY_FAILED_PRECONDITION,
-            "%.200s: this slice's log is in the etcd that the nodes run: start the "
-            "node without --etcd, and take logs home first: flyrpc replicas local",
+            "%.200s: this slice's log is in the managed etcd: start the node without --etcd, and "
+            "move the logs to local disk first: flyrpc store local",
             h->config.dir);
     }
     return fly_error_set(error, FLY_FAILED_PRECONDITION,
@@ -49,7 +49,8 @@ bool host_note(struct host *h, bool under_way)
     const bool written = moved_write(h->config.dir, &note, &error) == FLY_OK;
     if (!written) {
         fly_log_warn("slice.stays", F_STR("error", error.text),
-                     F_STR("effect", under_way ? "its log moves later" : "its log is in etcd"));
+                     F_STR("effect", under_way ? "the slice's log will be moved later"
+                                               : "the slice's log is in etcd"));
     }
     if (written || !under_way) { /* the earlier note has etcd asked first, too */
         h->moved = note;

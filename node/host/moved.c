@@ -28,7 +28,7 @@ enum fly_status moved_read(const char *dir, struct moved *out, struct fly_error 
     if (sscanf(text, "flylight-moved 1 slice %6" SCNx32 " etcd %2047[^\n]", &out->tag,
                out->servers) != 2 ||
         out->tag == 0) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" MOVED_FILE ": not as a node writes it",
+        return fly_error_set(error, FLY_DATA_LOSS, "%.200s/" MOVED_FILE ": invalid file format",
                              dir);
     }
     out->under_way = strstr(text, "\n" UNDER_WAY) != NULL;

@@ -31,7 +31,7 @@ static void keep_known(const struct reconcile *r)
     if (r->inventory->state[0] != '\0' &&
         inventory_known_write(r->inventory->state, &r->known, &now, &error) != FLY_OK) {
         fly_log_warn("inventory.not_kept", F_STR("error", error.text),
-                     F_STR("effect", "a machine with another name would be a new one"));
+                     F_STR("effect", "a renamed machine will be treated as a new machine"));
     }
     inventory_known_fini(&now);
 }
@@ -99,8 +99,8 @@ static void tell_other_name(struct reconcile *r, size_t place, const char *name)
     char reason[1024];
 
     (void)snprintf(reason, sizeof reason,
-                   "%s:%u: %s is machine %s here, which has VMs and keeps its name: call it %s in "
-                   "the file, or destroy its VMs and start again",
+                   "%s:%u: %s is already machine %s, which has VMs and cannot be renamed: name it "
+                   "%s in the file, or destroy its VMs and restart",
                    r->inventory->file, m->line, m->address, name, name);
     fly_log_warn("inventory.refused", F_STR("change", "rename"), F_STR("machine", m->name),
                  F_STR("reason", reason));
@@ -112,7 +112,7 @@ static void tell_listed(struct reconcile *r, const struct inventory_machine *m)
     char reason[1024];
 
     (void)snprintf(reason, sizeof reason,
-                   "%s:%u: machine %s is this host, which --host brings too: take the row out, or "
+                   "%s:%u: machine %s is this host, which --host also adds: remove the row, or "
                    "start without --host",
                    r->inventory->file, m->line, m->name);
     fly_log_warn("inventory.refused", F_STR("change", "add"), F_STR("machine", m->name),
@@ -154,7 +154,8 @@ static void compare_machine(struct reconcile *r, struct owner_now now, size_t pl
     if (strcmp(there->region, m.region) != 0) {
         fly_log_warn("inventory.moved", F_STR("machine", m.name), F_STR("from", there->region),
                      F_STR("to", m.region),
-                     F_STR("hint", "remove it, start once, then add it in the other region"));
+                     F_STR("hint", "remove the machine, start the node once, then add the machine "
+                                   "in the other region"));
         r->refused++;
     } else if (there->cores != m.cores || there->memory_bytes != m.memory_bytes) {
         change(r, now, OWNER_MACHINE_RESIZE, TICKET_LISTED, place, &m);
@@ -179,8 +180,9 @@ static void compare_slot(struct reconcile *r, struct owner_now now, uint32_t slo
     }
     struct inventory_machine same;
     inventory_match_wanted(r->match, place, &same);
-    fly_log_warn("machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
-                 F_STR("effect", "cordoned; at a start without VMs on it, it is removed"));
+    fly_log_warn(
+        "machine.doubled", F_STR("machine", m.name), F_STR("same_as", same.name),
+        F_STR("effect", "cordoned; the machine is removed at the next start once it has no VMs"));
     if (!there->cordoned) {
         change(r, now, OWNER_MACHINE_CORDON, TICKET_MACHINE, slot, &m);
     }

@@ -86,7 +86,8 @@ static enum fly_status load_part(struct inventory *inventory, const char *path,
     inventory->takes = NULL;
     for (uint32_t i = 0; status == FLY_OK && i < run->region_count; i++) {
         if (dealt_in(&deal, run->regions[i]) == NULL) {
-            inventory_warn(inventory, "--regions names %s: the file has no machine there",
+            inventory_warn(inventory,
+                           "--regions lists %s, but the file has no machine in that region",
                            run->regions[i]);
         }
     }
@@ -214,7 +215,7 @@ enum fly_status bring_measure(const char *proc, const char *cgroup, struct bring
     const char *total = read_text(path, text, sizeof text) ? strstr(text, "MemTotal:") : NULL;
     total = total != NULL ? total + strlen("MemTotal:") : NULL;
     if (total == NULL || !read_number(&total, &kib) || kib == 0 || kib > UINT64_MAX / 1024) {
-        return fly_error_set(error, FLY_UNAVAILABLE, "%s does not tell MemTotal", path);
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s does not contain MemTotal", path);
     }
     *out = (struct bring_size){.cores = cores_allowed(), .memory_bytes = kib * 1024};
     limit_by_cgroup(proc, cgroup, out);
@@ -250,11 +251,10 @@ enum fly_status bring_less_reserve(struct bring_size *host, const struct config_
         memory = run->reserve_memory_bytes;
     }
     if (cores >= host->cores || memory >= host->memory_bytes || host->memory_bytes - memory < MB) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "host-reserve keeps %u of %u cores and %llu of %llu bytes back: "
-                             "nothing is left to bring",
-                             cores, host->cores, (unsigned long long)memory,
-                             (unsigned long long)host->memory_bytes);
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "host-reserve reserves %u of %u cores and %llu of %llu bytes: nothing is left for VMs",
+            cores, host->cores, (unsigned long long)memory, (unsigned long long)host->memory_bytes);
     }
     host->cores -= cores;
     host->memory_bytes -= memory;
@@ -281,7 +281,7 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     }
     if (inventory_find_region(out, run->region) == NULL) {
         inventory_warn(out,
-                       "region %s is not in the regions file: taken as a site of your own (`flyrpc "
+                       "region %s is not in the regions file: treated as a custom region (`flyrpc "
                        "region add`)",
                        run->region);
     }
@@ -300,7 +300,8 @@ enum fly_status bring_host(struct inventory *out, const struct config_run *run,
     m.memory_bytes = host.memory_bytes;
     if (!fly_name_ok(m.name)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host: neither '%.64s' nor the node has a name for a machine", name);
+                             "host: neither '%.64s' nor the node's name is a valid machine name",
+                             name);
     }
     status = inventory_add_machine(out, &m, error);
     if (status != FLY_OK) {
@@ -324,7 +325,8 @@ enum fly_status bring_load(struct inventory *out, const struct node_config *conf
     if (file) {
         status = load_part(out, config->machines, run, error);
         if (status == FLY_OK && out->machine_count == 0) {
-            inventory_warn(out, "%s: nothing of it is this peer's", config->machines);
+            inventory_warn(out, "%s: no machine in the file is assigned to this peer",
+                           config->machines);
         }
     }
     if (status == FLY_OK && run->host) {
@@ -332,7 +334,8 @@ enum fly_status bring_load(struct inventory *out, const struct node_config *conf
     }
     if (status == FLY_OK && !file && !run->host) {
         out->untold = true;
-        inventory_warn(out, "neither --machines nor --host: the slice keeps what it has");
+        inventory_warn(
+            out, "neither --machines nor --host is set: the slice keeps its current machines");
     }
     return status;
 }

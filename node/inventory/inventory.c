@@ -63,7 +63,7 @@ enum fly_status inventory_add_machine(struct inventory *inventory,
 
     for (size_t i = 0; i < count; i++) {
         if (strcmp(inventory->machines[i].name, machine->name) == 0) {
-            return fly_error_set(error, FLY_ALREADY_EXISTS, "machine %s is there already",
+            return fly_error_set(error, FLY_ALREADY_EXISTS, "machine %s already exists",
                                  machine->name);
         }
     }
@@ -71,7 +71,7 @@ enum fly_status inventory_add_machine(struct inventory *inventory,
                                         ? realloc(inventory->machines, (count + 1) * sizeof *all)
                                         : NULL;
     if (all == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no room for machine %s",
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no capacity for machine %s",
                              machine->name);
     }
     all[count] = *machine;

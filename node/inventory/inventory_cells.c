@@ -110,7 +110,7 @@ enum fly_status csv_take_code(struct csv_table *table, int slot, char out[static
     bool good = field->size >= 2 && field->size <= 8;
 
     if (field->size == 0) {
-        return csv_refuse_row(table, "%s is empty: if this row holds totals, take it out",
+        return csv_refuse_row(table, "%s is empty: if this row holds totals, remove the row",
                               field->column);
     }
     for (size_t i = 0; good && i < field->size; i++) {
@@ -138,7 +138,7 @@ enum fly_status csv_take_number(struct csv_table *table, int slot, uint64_t low,
                                 (unsigned long long)low, (unsigned long long)high);
     }
     if (rounded) {
-        csv_warn(table, "%s: a spreadsheet may have rounded it", field->column);
+        csv_warn(table, "%s: a spreadsheet may have rounded the value", field->column);
     }
     *out = value;
     return FLY_OK;

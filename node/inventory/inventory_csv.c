@@ -56,7 +56,7 @@ static const char *text_fault(struct fly_bytes text)
             return "is not valid UTF-8: save the file as \"CSV UTF-8\"";
         }
         if (c < 0x20 || (c >= 0x7f && c < 0xa0)) {
-            return "holds a control character";
+            return "contains a control character";
         }
     }
     return NULL;
@@ -154,11 +154,11 @@ static enum fly_status take_slot(struct parse *parse, const struct title *title,
     if (csv_has(table, slot)) {
         bool better = title->rank < field->rank;
         if (!spare && !field->spare) {
-            return csv_refuse_row(table, "columns '%s' and '%s' say the same thing", field->column,
+            return csv_refuse_row(table, "columns '%s' and '%s' are duplicates", field->column,
                                   name);
         }
-        csv_warn(table, "column '%s' is ignored: there is '%s'", better ? field->column : name,
-                 better ? name : field->column);
+        csv_warn(table, "column '%s' is ignored: '%s' takes precedence",
+                 better ? field->column : name, better ? name : field->column);
         if (!better) {
             return FLY_OK;
         }
@@ -192,7 +192,7 @@ static enum fly_status take_header_column(struct parse *parse, const char *name,
         return FLY_OK;
     }
     csv_quote(name, strlen(name), shown);
-    csv_warn(table, "column '%s' is not known and is ignored", shown);
+    csv_warn(table, "column '%s' is unknown and is ignored", shown);
     return FLY_OK;
 }
 
@@ -349,7 +349,7 @@ static enum fly_status refuse_syntax(struct parse *parse, int error)
     if (error == CSV_ENOMEM) {
         return refuse_long_field(parse);
     }
-    return csv_refuse_row(parse->table, "column %zu: a quote that is not closed or not doubled",
+    return csv_refuse_row(parse->table, "column %zu: unclosed or unescaped quote",
                           parse->field_count);
 }
 
@@ -391,7 +391,8 @@ static enum fly_status parse_sheet(struct csv_table *table, const struct invento
     struct csv_parser parser;
 
     if (csv_init(&parser, CSV_STRICT | CSV_STRICT_FINI) != 0) {
-        return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", table->file);
+        return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory",
+                             table->file);
     }
     csv_set_realloc_func(&parser, bounded_realloc);
     csv_set_delim(&parser, (unsigned char)sheet->separator);
@@ -419,7 +420,7 @@ enum fly_status csv_parse_table(struct csv_table *table, struct fly_bytes text, 
     parse.line = sheet.lines_above;
     if (sheet.titled) {
         table->line = 1;
-        csv_warn(table, "the header is on line %u: what stands above it is passed over",
+        csv_warn(table, "the header is on line %u: earlier lines are skipped",
                  sheet.lines_above + 1);
     }
     const size_t warned = table->warn_to->warning_count;

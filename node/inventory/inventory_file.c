@@ -35,7 +35,7 @@ static enum fly_status read_all(int fd, const char *path, uint8_t **data, size_t
             room = room == 0 ? 65536 : room * 2;
             uint8_t *grown = realloc(*data, room);
             if (grown == NULL) {
-                return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", path);
+                return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory", path);
             }
             *data = grown;
         }

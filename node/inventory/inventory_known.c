@@ -82,7 +82,7 @@ enum fly_status inventory_known_decode(struct fly_bytes text, struct inventory_k
     }
     if (!good) {
         inventory_known_fini(out);
-        return fly_error_set(error, FLY_DATA_LOSS, "not a list of machines of this version");
+        return fly_error_set(error, FLY_DATA_LOSS, "not a machine list that this version can read");
     }
     return FLY_OK;
 }
@@ -102,7 +102,7 @@ enum fly_status inventory_known_read(const char *dir, struct inventory_known *ou
     char *text = malloc(FILE_SIZE_MAX); /* pages come when they are touched */
     if (text == NULL) {
         folder_close(&folder);
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
     }
     if (folder_read(&folder, CLUSTER_RECORD_FILE, text, CLUSTER_FILE_MAX, &size, error) == FLY_OK &&
         size >= 0) {
@@ -154,7 +154,7 @@ enum fly_status inventory_known_write(const char *dir, const struct inventory_kn
     }
     char *text = inventory_known_encode(known, &size);
     if (text == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
     }
     struct folder folder = folder_part(dir);
     enum fly_status status = folder.fd < 0

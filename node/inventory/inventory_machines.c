@@ -86,7 +86,7 @@ struct rows {
 
 static enum fly_status no_memory(struct csv_table *table)
 {
-    return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", table->file);
+    return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory", table->file);
 }
 
 /* "den-consul-node-01-dc-1-internal-8500"; past 63 characters the end becomes a hash of the whole.
@@ -176,13 +176,13 @@ static enum fly_status name_as_written(struct csv_table *table, int slot)
 
     const bool dated = looks_dated(text);
     if (dated && (is_date(text) || text[strcspn(text, ". ")] != '\0')) {
-        return csv_refuse_value(table, slot, "is a date, which a spreadsheet made of a name");
+        return csv_refuse_value(table, slot, "is a date: a spreadsheet converted the name");
     }
     for (char *c = text; *c != '\0'; c++) {
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
     }
     if (dated) {
-        csv_warn(table, "machine %s: a spreadsheet may have made a date of its name", text);
+        csv_warn(table, "machine %s: a spreadsheet may have converted the name to a date", text);
     }
     if (fly_name_ok(text)) {
         return FLY_OK;
@@ -192,9 +192,10 @@ static enum fly_status name_as_written(struct csv_table *table, int slot)
         *c = *c == '.' || *c == '_' || *c == ' ' ? '-' : *c;
     }
     if (table->secretive || !usable || !fly_name_ok(better)) {
-        return csv_refuse_value(table, slot, "is not 1 to 63 of a-z, 0-9 and -");
+        return csv_refuse_value(table, slot, "must be 1 to 63 characters from a-z, 0-9 and -");
     }
-    return csv_refuse_value(table, slot, "is not 1 to 63 of a-z, 0-9 and -, such as %s", better);
+    return csv_refuse_value(table, slot,
+                            "must be 1 to 63 characters from a-z, 0-9 and -, such as %s", better);
 }
 
 static enum fly_status take_name(struct csv_table *table, struct inventory_machine *machine)
@@ -228,7 +229,7 @@ static void take_status(struct csv_table *table, struct inventory_machine *machi
         }
     }
     if (machine->cordoned) {
-        csv_warn(table, "machine %s is %s: it takes no new VMs; available, ready, up or ok would",
+        csv_warn(table, "machine %s is %s: no new VMs unless set to available, ready, up or ok",
                  machine->name, table->secretive ? "not available" : text);
     }
 }
@@ -249,7 +250,7 @@ static enum fly_status check_unique(struct rows *rows, struct csv_table *table,
             return no_memory(table);
         }
         if (answer == INVENTORY_SET_THERE) {
-            return csv_refuse_value(table, ADDRESS, "is in region %s on line %u already",
+            return csv_refuse_value(table, ADDRESS, "is already in region %s on line %u",
                                     machine->region, line);
         }
     }
@@ -259,7 +260,8 @@ static enum fly_status check_unique(struct rows *rows, struct csv_table *table,
         slot = ADDRESS;
         line = table->line;
         inventory_name_address(machine->region, machine->address, machine->name);
-        csv_warn(table, "another machine has this hostname: this one is called %s", machine->name);
+        csv_warn(table, "another machine has the same hostname: this machine is named %s",
+                 machine->name);
         answer = inventory_set_put(&rows->names, machine->name, &line);
     }
     if (answer == INVENTORY_SET_NO_MEMORY) {
@@ -267,10 +269,11 @@ static enum fly_status check_unique(struct rows *rows, struct csv_table *table,
     }
     if (answer == INVENTORY_SET_THERE && slot != ADDRESS) {
         return csv_refuse_value(table, slot,
-                                line == 0 ? "is loaded already" : "is on line %u already", line);
+                                line == 0 ? "is already loaded" : "is already on line %u", line);
     }
     if (answer == INVENTORY_SET_THERE) {
-        return csv_refuse_value(table, ADDRESS, "makes the name %s, which is taken", machine->name);
+        return csv_refuse_value(table, ADDRESS, "results in the name %s, which is taken",
+                                machine->name);
     }
     return FLY_OK;
 }
@@ -311,7 +314,7 @@ static enum fly_status take_region(struct rows *rows, struct csv_table *table, c
     (void)fly_copy_string(region.status, sizeof region.status, "operational");
     rows->regions[rows->region_count++] = region;
     const struct inventory_region *city = find_city(rows, code);
-    csv_warn(table, "region %s is not in the regions file: taken without city and position%s%s",
+    csv_warn(table, "region %s is not in the regions file: added without city and position%s%s",
              code, city != NULL ? "; did you mean " : "", city != NULL ? city->code : "");
     return FLY_OK;
 }
@@ -366,14 +369,14 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     struct inventory_machine machine = {.line = table->line};
 
     if (is_total(rows, table)) {
-        csv_warn(table, "this row has no region: taken for totals, and passed over");
+        csv_warn(table, "this row has no region: skipped as a totals row");
         return FLY_OK;
     }
     enum fly_status status = csv_take_code(table, REGION, machine.region);
     const struct inventory_region *city =
         status != FLY_OK ? find_city(rows, table->fields[REGION].text) : NULL;
     if (city != NULL) {
-        return csv_refuse_value(table, REGION, "is a city: write %s", city->code);
+        return csv_refuse_value(table, REGION, "is a city: use %s", city->code);
     }
     status = status == FLY_OK ? take_name(table, &machine) : status;
     status = status == FLY_OK ? sizes_take_cores(table, &machine) : status;
@@ -385,7 +388,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     }
     rows->cores += machine.cores + machine.cores_reserved;
     if (machine.cores == 0 || machine.memory_bytes < SLICE_VM_MEMORY_MIN) {
-        csv_warn(table, "machine %s is wholly allocated already: left out", machine.name);
+        csv_warn(table, "machine %s is already fully allocated: skipped", machine.name);
         return FLY_OK;
     }
     rows->usable++;
@@ -395,17 +398,18 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     }
     if (rows->inventory->machine_count + rows->count >= INVENTORY_MACHINES_MAX) {
         return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED,
-                             "%s:%u: more than %d machines for one peer: give each a part of them, "
+                             "%s:%u: more than %d machines for one peer: split them between peers "
                              "with --share or --regions",
                              table->file, table->line, INVENTORY_MACHINES_MAX);
     }
     if (machine.cores_reserved > 0 || machine.memory_reserved_bytes > 0) {
-        csv_warn(table, "machine %s: %u cores and %llu bytes are allocated already: set aside",
+        csv_warn(table, "machine %s: %u cores and %llu bytes are already allocated: reserved",
                  machine.name, machine.cores_reserved,
                  (unsigned long long)machine.memory_reserved_bytes);
     }
     if (machine.memory_bytes + machine.memory_reserved_bytes < MEMORY_DOUBTED) {
-        csv_warn(table, "machine %s has only %llu bytes of memory; another unit is written 64GB",
+        csv_warn(table,
+                 "machine %s has only %llu bytes of memory; add a unit if needed, such as 64GB",
                  machine.name,
                  (unsigned long long)(machine.memory_bytes + machine.memory_reserved_bytes));
     }
@@ -481,7 +485,7 @@ enum fly_status inventory_parse_machines(struct inventory *inventory, const char
             status = no_memory(table);
         }
     } else {
-        (void)fly_error_set(error, status, "%s: no memory", name);
+        (void)fly_error_set(error, status, "%s: out of memory", name);
     }
     if (status == FLY_OK) {
         (void)fly_copy_string(inventory->file, sizeof inventory->file, name);

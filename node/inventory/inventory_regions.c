@@ -120,7 +120,7 @@ static enum fly_status take_location(struct csv_table *table, struct inventory_r
         country = ends_with(country, "(US)") ? "United States" : country;
     }
     if (text[0] == '\0') {
-        return csv_refuse_value(table, LOCATION, "names no city");
+        return csv_refuse_value(table, LOCATION, "contains no city");
     }
     if (!fly_copy_string(region->city, sizeof region->city, text) ||
         !fly_copy_string(region->country, sizeof region->country, country)) {
@@ -139,7 +139,7 @@ static enum fly_status read_position(struct csv_table *table, struct inventory_r
         return FLY_OK;
     }
     if (csv_empty(table, LATITUDE) || csv_empty(table, LONGITUDE)) {
-        return csv_refuse_row(table, "latitude and longitude go together: one of them is empty");
+        return csv_refuse_row(table, "latitude and longitude must be set together: one is empty");
     }
     status = csv_take_degrees(table, LATITUDE, 90, &region->latitude);
     if (status == FLY_OK) {
@@ -157,7 +157,7 @@ static enum fly_status take_position(struct csv_table *table, struct inventory_r
     if (status == FLY_OK || (!csv_spare(table, LATITUDE) && !csv_spare(table, LONGITUDE))) {
         return status;
     }
-    csv_warn(table, "region %s is taken without a position: %s and %s are not in degrees",
+    csv_warn(table, "region %s is added without a position: %s and %s are not in degrees",
              region->code, table->fields[LATITUDE].column, table->fields[LONGITUDE].column);
     return FLY_OK;
 }
@@ -170,12 +170,12 @@ static enum fly_status take_header(void *user, struct csv_table *table)
     }
     if (csv_has(table, CITY) == csv_has(table, LOCATION) && !csv_spare(table, CITY)) {
         return csv_refuse_row(table, csv_has(table, CITY)
-                                         ? "columns 'city' and 'location' say the same thing"
+                                         ? "columns 'city' and 'location' are duplicates"
                                          : "column 'city' is missing");
     }
     if (csv_has(table, LATITUDE) != csv_has(table, LONGITUDE) && !csv_spare(table, LATITUDE) &&
         !csv_spare(table, LONGITUDE)) {
-        return csv_refuse_row(table, "columns 'latitude' and 'longitude' go together");
+        return csv_refuse_row(table, "columns 'latitude' and 'longitude' must be used together");
     }
     return FLY_OK;
 }
@@ -188,7 +188,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
 
     if (strcasecmp(table->fields[CODE].text, "total") == 0 && csv_empty(table, CITY) &&
         csv_empty(table, LOCATION)) {
-        csv_warn(table, "this row is taken for totals, and passed over");
+        csv_warn(table, "this row is skipped as a totals row");
         return FLY_OK;
     }
     enum fly_status status = csv_take_code(table, CODE, region.code);
@@ -207,7 +207,7 @@ static enum fly_status take_row(void *user, struct csv_table *table)
         return status;
     }
     if (inventory_find_region(rows->inventory, region.code) != NULL) {
-        return csv_refuse_value(table, CODE, "is loaded already");
+        return csv_refuse_value(table, CODE, "is already loaded");
     }
     if (rows->inventory->region_count + rows->count >= INVENTORY_REGIONS_MAX) {
         return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s:%u: more than %d regions",
@@ -215,11 +215,12 @@ static enum fly_status take_row(void *user, struct csv_table *table)
     }
     enum inventory_set_answer answer = inventory_set_put(&rows->codes, region.code, &line);
     if (answer == INVENTORY_SET_THERE) {
-        return csv_refuse_value(table, CODE, "is on line %u already", line);
+        return csv_refuse_value(table, CODE, "is already on line %u", line);
     }
     if (answer == INVENTORY_SET_NO_MEMORY ||
         !inventory_reserve((void **)&rows->regions, &rows->room, rows->count, sizeof region)) {
-        return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", table->file);
+        return fly_error_set(table->error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory",
+                             table->file);
     }
     rows->regions[rows->count++] = region;
     return FLY_OK;
@@ -248,7 +249,7 @@ enum fly_status inventory_parse_regions(struct inventory *inventory, const char 
     enum fly_status status;
 
     if (table == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", name);
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory", name);
     }
     table->file = name;
     table->known = columns;
@@ -260,7 +261,7 @@ enum fly_status inventory_parse_regions(struct inventory *inventory, const char 
         status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: has no regions", name);
     }
     if (status == FLY_OK && adopt(inventory, &rows) != FLY_OK) {
-        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: no memory", name);
+        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: out of memory", name);
     }
     inventory_set_fini(&rows.codes);
     free(rows.regions);

@@ -181,7 +181,7 @@ enum fly_status inventory_sheet_open(struct inventory_sheet *sheet, struct fly_b
 
     *sheet = (struct inventory_sheet){.owned = text};
     if (text == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory");
     }
     if (size > 0) {
         memcpy(text, file.data, size);

@@ -55,7 +55,7 @@ static enum fly_status refuse_small(struct csv_table *table, int slot, uint64_t 
 
     if (table->secretive) {
         return csv_refuse_value(table, slot,
-                                "is less than the smallest VM; for gigabytes write GB behind it");
+                                "is less than the smallest VM; for gigabytes append GB");
     }
     return csv_refuse_row(table, "%s: %llu bytes is less than the smallest VM; for %s write %llu%s",
                           table->fields[slot].column, (unsigned long long)bytes,
@@ -75,8 +75,9 @@ static enum fly_status take_bytes(struct csv_table *table, int slot, uint64_t lo
         return csv_take_number(table, slot, low, high, out);
     }
     if (!inventory_sheet_size(field->text, table->separator, unit, out)) {
-        return csv_refuse_value(table, slot,
-                                "is not one size: write it without marks, such as 64GB or 1500MB");
+        return csv_refuse_value(
+            table, slot,
+            "is not a valid size: write it without separators, such as 64GB or 1500MB");
     }
     if (*out < low || *out > high) {
         return csv_refuse_value(table, slot, "is not from %llu to %llu bytes",
@@ -84,7 +85,8 @@ static enum fly_status take_bytes(struct csv_table *table, int slot, uint64_t lo
     }
     if (inventory_sheet_doubtful(field->text, table->separator)) {
         fly_size_format(*out, size);
-        csv_warn(table, "%s: taken for %s; write it without a mark if it is something else",
+        csv_warn(table,
+                 "%s: interpreted as %s; if that is wrong, write the value without separators",
                  field->column, size);
     }
     return FLY_OK;
@@ -99,7 +101,7 @@ enum fly_status sizes_take_memory(struct csv_table *table, struct inventory_mach
     const struct csv_field *field = &table->fields[slot];
 
     if (slot == MEMORY_WITH_UNIT && field->unit[0] == '\0' && !has_unit(field)) {
-        return csv_refuse_value(table, slot, "has no unit: write GB, MB or B behind it");
+        return csv_refuse_value(table, slot, "has no unit: append GB, MB or B");
     }
     enum fly_status status = take_bytes(table, slot, 1, INVENTORY_MEMORY_MAX, &total);
     if (status == FLY_OK && total < SLICE_VM_MEMORY_MIN) {

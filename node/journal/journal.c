@@ -155,7 +155,7 @@ static void flush(struct journal *j)
         unsigned count = submission == NULL ? 0 : batch_take(j, buffers, BATCH_ENTRIES_MAX);
         if (count == 0) {
             free(submission);
-            journal_die(j, FLY_RESOURCE_EXHAUSTED, "append: no memory");
+            journal_die(j, FLY_RESOURCE_EXHAUSTED, "append: out of memory");
             return;
         }
         submission->journal = j;
@@ -179,14 +179,14 @@ enum fly_status journal_append(struct journal *j, const uint8_t *data, size_t si
 {
     enum fly_status status = FLY_OK;
     if (j->dead || j->closing || !j->leading) {
-        status = fly_error_set(error, FLY_UNAVAILABLE, "the journal takes no entries: %s",
+        status = fly_error_set(error, FLY_UNAVAILABLE, "the journal is not accepting entries: %s",
                                j->dead      ? j->error.text
                                : j->closing ? "closing"
                                             : "not ready");
     } else if (size == 0 || size > j->entry_max) {
         status =
             fly_error_set(error, FLY_INVALID_ARGUMENT,
-                          "an entry of %zu bytes: the journal takes 1 to %zu", size, j->entry_max);
+                          "invalid entry size of %zu bytes: must be 1 to %zu", size, j->entry_max);
     } else if (j->stats.in_flight >= JOURNAL_IN_FLIGHT_MAX ||
                j->in_flight_bytes + size > JOURNAL_BYTES_MAX) {
         status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
@@ -195,7 +195,7 @@ enum fly_status journal_append(struct journal *j, const uint8_t *data, size_t si
     }
     struct journal_pending *pending = status == FLY_OK ? malloc(sizeof *pending + size) : NULL;
     if (status == FLY_OK && pending == NULL) {
-        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory for an entry");
+        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory for an entry");
     }
     if (status != FLY_OK) {
         j->stats.refused++;
@@ -298,7 +298,7 @@ static enum fly_status config_take(struct journal *j, const struct journal_confi
               hooks->restore != NULL && config->loop != NULL && config->dir != NULL);
     j->config = *config;
     if (!fly_copy_string(j->dir, sizeof j->dir, config->dir)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the folder's path is too long");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the directory path is too long");
     }
     struct journal_config *c = &j->config;
     c->dir = j->dir;
@@ -420,7 +420,7 @@ static enum fly_status start(struct journal *j, bool found_anew, uint64_t term, 
     uint64_t expected = found_anew ? 1 : last_index;
     if (raft_last_index(&j->raft) != expected) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "libraft loaded %llu entries where our reader found %" PRIu64,
+                             "libraft loaded %llu entries, but verification found %" PRIu64,
                              raft_last_index(&j->raft), expected);
     }
     if (j->dead) {
@@ -463,7 +463,7 @@ enum fly_status journal_open(struct journal **out, const struct journal_config *
     struct journal *j = calloc(1, sizeof *j);
     *out = NULL;
     if (j == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory for a journal");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory for a journal");
     }
     j->mark_fd = -1;
     j->pending_last = &j->pending_first;

@@ -43,13 +43,13 @@ static enum fly_status read_all(int fd, const char *file, size_t max, uint8_t **
         return fly_error_set(error, FLY_DATA_LOSS, "%s: offset 0: not a regular file", file);
     }
     if (info.st_size < 0 || (uint64_t)info.st_size > max) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%s: offset %zu: larger than it can be", file,
-                             max);
+        return fly_error_set(error, FLY_DATA_LOSS,
+                             "%s: offset %zu: the file exceeds the maximum size", file, max);
     }
     size_t want = (size_t)info.st_size, have = 0;
     uint8_t *memory = journal_malloc(want + 1);
     if (memory == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: no memory for %zu bytes", file,
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%s: cannot allocate %zu bytes", file,
                              want);
     }
     while (have < want) {
@@ -115,7 +115,7 @@ static enum fly_status list_put(struct journal_scan *scan, const char *name,
         struct segment_file *files =
             realloc(scan->check.files, (count == 0 ? 1 : count * 2) * sizeof *files);
         if (files == NULL) {
-            return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory for the file list");
+            return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "out of memory for the file list");
         }
         scan->check.files = files;
     }

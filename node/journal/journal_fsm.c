@@ -179,8 +179,8 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
     journal_restore_end(j);
     if (r->status == FLY_OK && index != r->index) {
         j->restore_status = fly_error_set(&j->error, FLY_DATA_LOSS,
-                                          "libraft loaded that of entry %" PRIu64
-                                          " where our reader found %" PRIu64,
+                                          "libraft loaded the snapshot of entry %" PRIu64
+                                          ", but verification found %" PRIu64,
                                           index, r->index);
         return RAFT_MALFORMED; /* the buffer stays libraft's */
     }

@@ -132,7 +132,7 @@ static void want(struct ctl_client *client, const json_t *request, enum ctl_want
     if ((grace != NULL && (!json_is_integer(grace) || json_integer_value(grace) < 0)) ||
         (turn != NULL && (!json_is_integer(turn) || json_integer_value(turn) < 0 ||
                           json_integer_value(turn) > UINT32_MAX))) {
-        ctl_refuse(client, "grace_ms and turn must be numbers, and not negative");
+        ctl_refuse(client, "grace_ms and turn must be non-negative numbers");
         return;
     }
     int64_t grace_ms = kill_it         ? 0
@@ -260,7 +260,7 @@ static void on_client(struct loop_watch *watch, uint32_t events)
     }
     if (!make_room(client)) {
         client->over = true;
-        ctl_refuse(client, "a request may have %d bytes", CTL_LINE_MAX);
+        ctl_refuse(client, "a request is limited to %d bytes", CTL_LINE_MAX);
         return;
     }
     char *at = client->line + client->size;

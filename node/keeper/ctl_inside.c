@@ -24,7 +24,7 @@ static void on_dialled(struct dial *dial, int fd, int error)
     struct ctl_client *client = FLY_CONTAINER(dial, struct ctl_client, dial);
 
     if (error != 0) {
-        ctl_refuse(client, "nothing answers at its port %u: %s", client->port, strerror(error));
+        ctl_refuse(client, "cannot connect to the VM's port %u: %s", client->port, strerror(error));
         return;
     }
     ctl_answer(client, "{\"ok\":true}", fd);
@@ -52,7 +52,9 @@ void ctl_link(struct ctl_client *client, const json_t *request)
     if (port < 1 || port > UINT16_MAX) {
         ctl_refuse(client, "port must be 1 to %d", UINT16_MAX);
     } else if (json_is_true(json_object_get(request, "stranger")) && !client->ctl->vm->open) {
-        ctl_refuse(client, "it is another user's, who has not launched it with --open");
+        ctl_refuse(
+            client,
+            "the VM belongs to another user and was not launched with `flyrpc launch --open`");
     } else {
         ctl_dial(client, (uint16_t)port);
     }
@@ -103,7 +105,7 @@ static void tell_end(struct ctl_client *client, int code)
 
     if (!client->told &&
         (client->lost || code == EXIT_SIGNAL + SIGKILL || !client->ctl->vm_lives(client->ctl))) {
-        ctl_refuse(client, "the VM ended, and the program with it");
+        ctl_refuse(client, "the VM stopped while the command was running");
         return;
     }
     (void)snprintf(line, sizeof line, "{\"exit_code\":%d}", client->told ? client->code : code);
@@ -156,11 +158,11 @@ static const char *find_fault(const struct ctl_client *client, const json_t *com
     for (size_t i = 0; i < count; i++) {
         count = json_is_string(json_array_get(command, i)) ? count : 0;
     }
-    return count == 0                 ? "command must be a list of texts, the program first"
-           : client->program.pid != 0 ? "one program at a time on a connection"
-           : !client->ctl->vm_lives(client->ctl) ? "the VM does not run"
+    return count == 0 ? "command must be a list of strings, starting with the program"
+           : client->program.pid != 0            ? "a connection can run only one program at a time"
+           : !client->ctl->vm_lives(client->ctl) ? "the VM is not running"
            : client->fds[0] == 0 || (!terminal && (client->fds[1] == 0 || client->fds[2] == 0))
-               ? "descriptors 0, 1 and 2 must come with the request, or one terminal"
+               ? "the request must include descriptors 0, 1 and 2, or one terminal"
                : NULL;
 }
 
@@ -244,7 +246,7 @@ void ctl_exec(struct ctl_client *client, const json_t *request)
     }
     if (!ok) {
         loop_close(client->ctl->loop, &client->session);
-        ctl_refuse(client, "no process could be made");
+        ctl_refuse(client, "cannot create a process");
     }
 }
 
@@ -257,10 +259,10 @@ void ctl_order(struct ctl_client *client, const json_t *request)
         .signal = (int32_t)signal, .rows = (uint16_t)rows, .columns = (uint16_t)columns};
 
     if (client->program.pid == 0) {
-        ctl_refuse(client, "no program was started on this connection, or it has ended");
+        ctl_refuse(client, "no program is running on this connection");
     } else if (signal < 0 || signal >= NSIG || rows < 0 || rows > UINT16_MAX || columns < 0 ||
                columns > UINT16_MAX || (signal == 0 && (rows == 0 || columns == 0))) {
-        ctl_refuse(client, "signal must be the number of one, rows and columns 1 to %d",
+        ctl_refuse(client, "signal must be a signal number; rows and columns must be 1 to %d",
                    UINT16_MAX);
     } else { /* to nobody, while it ends */
         (void)send(client->session.fd, &order, sizeof order, MSG_DONTWAIT | MSG_NOSIGNAL);

@@ -344,7 +344,8 @@ static void on_lease_over(struct lease *lease)
     relay_close(&k->relay);
     relay_close(&k->links.relay);
     on_want(&k->ctl, CTL_END, 0, -1);
-    output_say(&k->output, "killed: its node is gone or cut off, and another host may start it");
+    output_say(&k->output,
+               "killed: the node is down or disconnected, and another host may replace this VM");
 }
 
 static void on_sampled(struct stats *stats)

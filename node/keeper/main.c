@@ -18,15 +18,14 @@
 enum { EXIT_USAGE = 64, EXIT_AGAIN = 75, LOCK_TRIES = 100, LOCK_WAIT_MS = 20 };
 
 static const char usage[] =
-    "Usage: flykeeper [--clean] DIR\n"
-    "\n"
-    "Keeps the VM that DIR/vm.json describes: runs it with an OCI runtime, restarts it, keeps its\n"
-    "log, and takes commands at the socket DIR/ctl. flynode starts one for each VM.\n"
-    "\n"
-    "It returns when the socket answers; with --clean, it starts nothing, and returns when all\n"
-    "that a killed keeper left of the VM is gone, but for the files in DIR. Exit codes: 64: DIR "
-    "or\n"
-    "its vm.json is wrong; 75: a keeper of DIR runs already; 1: the system refused something.\n";
+    "Usage: flykeeper [--clean] DIR\n\n"
+    "Supervises the VM described in DIR/vm.json: runs the container with an OCI\n"
+    "runtime, restarts it, stores its log, and accepts commands on the socket\n"
+    "DIR/ctl. flynode starts one keeper for each VM.\n\n"
+    "flykeeper returns once the socket is ready. With --clean, flykeeper starts\n"
+    "nothing and removes all that a killed keeper left, except the files in DIR.\n\n"
+    "Exit codes: 64: invalid DIR or vm.json; 75: a keeper is already running in DIR;\n"
+    "1: system error.\n";
 
 static _Noreturn void give_up(int code, const char *text)
 {
@@ -47,7 +46,7 @@ static void lock_folder(void)
     }
     for (int tries = 0; fcntl(fd, F_OFD_SETLK, &all) != 0; tries++) {
         if (tries == LOCK_TRIES) {
-            give_up(EXIT_AGAIN, "a keeper runs in this folder already");
+            give_up(EXIT_AGAIN, "a keeper is already running in this directory");
         }
         (void)poll(NULL, 0, LOCK_WAIT_MS);
     }
@@ -153,7 +152,7 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     if (geteuid() != 0) {
-        give_up(EXIT_FAILURE, "only root can make a VM's users and limits");
+        give_up(EXIT_FAILURE, "only root can set up a VM's users and limits");
     }
     if (chdir(folder) != 0) {
         (void)fprintf(stderr, "flykeeper: %s: %s\n", folder, strerror(errno));

@@ -147,7 +147,7 @@ void directory_clock_text(const struct directory *d, const struct gossip_member 
         span_text(apart_s, span);
         (void)snprintf(out, DIRECTORY_CLOCK_SIZE, "its clock is %s %s %s", span,
                        ahead_ms < 0 ? "behind" : "ahead of",
-                       d->clocks >= 3 ? "the others'" : "that of the node that answers");
+                       d->clocks >= 3 ? "the other nodes" : "the responding node");
     }
 }
 

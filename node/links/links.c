@@ -261,7 +261,7 @@ void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now
     }
     if (k != NULL) {
         if (kind == MAIL_LINK_CLOSED) {
-            (void)fly_error_set(&a->error, FLY_UNAVAILABLE, "the connection broke");
+            (void)fly_error_set(&a->error, FLY_UNAVAILABLE, "the connection was lost");
         }
         const struct fly_error error = a->error;
         link_failed(l, k, &error, now_ms);

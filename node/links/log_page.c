@@ -154,7 +154,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         got = recv(page->fd, page->text + page->size, sizeof page->text - page->size, 0);
         page->size += got > 0 ? (size_t)got : 0;
         if (got > 0 && !page->headed && !take_head(page)) {
-            finish_unavailable(page, "the VM's keeper does not tell its log");
+            finish_unavailable(page, "the VM's keeper did not return the log");
             return;
         }
         if (page->headed && page->starts != NULL) {
@@ -164,7 +164,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     bool over = status != 0 || got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
     bool all = page->size > 0 && (!page->want.stats || page->text[page->size - 1] == '\n');
     if (over && (!page->headed || (page->want.stats && !all))) {
-        finish_unavailable(page, "the VM's keeper ended");
+        finish_unavailable(page, "the VM's keeper exited");
     } else if (over || (page->headed && (all || page->want.deletes))) {
         finish(page, NULL);
     }
@@ -175,7 +175,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 static void dial(struct page *page)
 {
     if (!page->all->config.open(page->all->config.user, page->want.vm, page->ticket)) {
-        finish_unavailable(page, "too many logs are being read here: try again");
+        finish_unavailable(page, "too many concurrent log reads on this host: try again");
     }
 }
 
@@ -188,7 +188,7 @@ static void on_time(uv_timer_t *timer)
     } else if (page->want.wait && page->starts == NULL) {
         finish(page, NULL);
     } else {
-        finish_unavailable(page, "the VM's keeper does not answer");
+        finish_unavailable(page, "the VM's keeper is not responding");
     }
 }
 

@@ -102,7 +102,7 @@ enum fly_status own_address_wait(const struct config_run *run, int64_t timeout_m
     }
     list_addresses(has);
     return fly_error_set(error, FLY_UNAVAILABLE,
-                         "%s is not an address of this host, which has: %s; if it has moved, start "
-                         "with --advertise ADDR",
+                         "%s is not an address of this host, which has: %s; if the address "
+                         "changed, start with --advertise ADDR",
                          missing->host, has);
 }

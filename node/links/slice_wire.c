@@ -21,7 +21,7 @@ const char *text_intern(const char *text)
         }
     }
     if (count == INTERN_MAX) {
-        return "the owner refused";
+        return "the slice owner rejected the request";
     }
     (void)fly_copy_string(kept[count], INTERN_SIZE, cut);
     return kept[count++];
@@ -87,7 +87,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
 
 static enum fly_status bad(struct fly_error *error, const char *field)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "the call's %s makes no sense", field);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "the call's %s is invalid", field);
 }
 
 /* Which kinds name a key. */
@@ -252,8 +252,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
         !fly_copy_string(vm.machine, sizeof vm.machine, pb->machine) ||
         !fly_copy_string(vm.subject, sizeof vm.subject, pb->subject) ||
         !labels_read(pb->labels, vm.labels)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the owner told a VM that makes no sense");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner returned an invalid VM");
     }
     vm.number = vmid_number(vm.id);
     *out = vm;
@@ -289,7 +288,8 @@ static enum fly_status others_read(const Fly__V1__SliceCallReply *pb, struct own
     enum fly_status status = FLY_OK;
 
     if (a->code != OWNER_VM || pb->n_others > FLY_ARRAY_COUNT(others)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the owner tells VMs beside none");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the slice owner returned unexpected additional VMs");
     }
     for (size_t i = 0; i < pb->n_others && status == FLY_OK; i++) {
         status = vm_read(pb->others[i], &others[i], error);
@@ -307,13 +307,14 @@ enum fly_status slice_answer_read(const Fly__V1__SliceCallReply *pb, enum owner_
     enum fly_status status = FLY_OK;
 
     if (pb->code < OWNER_VM || pb->code > OWNER_UNKNOWN || !hold_read(pb->hold, &a.hold)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the owner's answer makes no sense");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the slice owner's response is invalid");
     }
     a.code = (enum owner_code)pb->code;
     bool needs_hold = a.code == OWNER_HELD || a.code == OWNER_BOUND || a.code == OWNER_VM_ELSEWHERE;
     if ((needs_hold && a.hold.slice == 0) || (a.code == OWNER_VM && pb->vm == NULL) ||
         (a.code == OWNER_REFUSED && (pb->status == FLY_OK || pb->status > FLY_UNAUTHENTICATED))) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the owner's answer lacks a part");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the slice owner's response is incomplete");
     }
     if (a.code == OWNER_VM) {
         status = vm_read(pb->vm, &a.vm, error);

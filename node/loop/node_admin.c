@@ -86,8 +86,8 @@ static void fill_credential(struct member_message *m, const struct credential *c
     m->pb.credential_expires_at_ms = c->expires_ms;
     if (left_ms < (c->expires_ms - c->issued_ms) / 4) {
         fly_time_format(c->expires_ms, until);
-        (void)snprintf(m->credential, sizeof m->credential, "its credential %s at %s, not renewed",
-                       left_ms > 0 ? "runs out" : "ran out", until);
+        (void)snprintf(m->credential, sizeof m->credential, "credential %s at %s, not renewed",
+                       left_ms > 0 ? "expires" : "expired", until);
     }
     add_note(m, m->credential);
 }
@@ -111,7 +111,7 @@ static void fill_leader(struct member_message *m, const struct directory *d,
         from->credential.slice_tag != 0 ? directory_owner(d, from->credential.slice_tag) : NULL;
 
     if (leader != NULL && leader != from && from->meta.shares && directory_serves(leader)) {
-        (void)snprintf(m->leader, sizeof m->leader, "%s leads its slice meanwhile",
+        (void)snprintf(m->leader, sizeof m->leader, "slice is currently led by %s",
                        leader->credential.name);
     }
     add_note(m, m->leader);
@@ -121,7 +121,7 @@ static void fill_foreign(struct member_message *m, const struct gossip_member *f
 {
     if (from->foreign_slice != 0) {
         (void)snprintf(m->foreign, sizeof m->foreign,
-                       "claims slice %06x of another node, and is not believed: is its key stolen?",
+                       "claims slice %06x of another node (ignored): its key may be stolen",
                        from->foreign_slice);
     }
     add_note(m, m->foreign);
@@ -134,7 +134,7 @@ static void fill_disk(struct member_message *m, const struct gossip_member *from
                        from->meta.sync_ms);
     }
     add_note(m, from->meta.member_fails
-                    ? "its etcd does not start: see etcd/log in its state folder"
+                    ? "etcd fails to start: see etcd/log in the node's state directory"
                     : m->disk);
 }
 
@@ -243,7 +243,7 @@ static void refuse_forgetting(struct rpc_call *call, enum fly_status status, con
     struct refusal r;
 
     refusal_set(&r, status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s %.63s%s",
-                status == FLY_NOT_FOUND ? "no member is called" : "node", name, words);
+                status == FLY_NOT_FOUND ? "no member is named" : "node", name, words);
     refusal_turn_away(call, &r);
 }
 
@@ -271,7 +271,7 @@ static void forget_member(struct node *n, struct rpc_call *call)
         rpc_call_reply(call, &reply.base);
     } else if (up) {
         refuse_forgetting(call, FLY_FAILED_PRECONDITION, q->name,
-                          " is there: only one that is dead, or has left, can be forgotten");
+                          " is alive: only a node that is dead or has left can be forgotten");
     } else {
         refuse_forgetting(call, FLY_NOT_FOUND, q->name, "");
     }
@@ -299,21 +299,21 @@ static void judge(struct node *n, const struct stream *st, const struct gossip_m
         pb->state = atomic_load(&n->serving) ? pb->state : (char *)"starting";
     } else if (owner == NULL || owner->state == GOSSIP_DEAD || owner->state == GOSSIP_LEFT) {
         pb->state = (char *)"unreachable";
-        pb->reason = owner == NULL                 ? (char *)"nobody is known to lead it"
-                     : owner->state == GOSSIP_LEFT ? (char *)"its owner has left"
-                                                   : (char *)"its owner is dead";
+        pb->reason = owner == NULL                 ? (char *)"no known leader"
+                     : owner->state == GOSSIP_LEFT ? (char *)"the owner has left"
+                                                   : (char *)"the owner is dead";
     } else if (!owner->meta.serving) {
         bool told = owner->meta.note[0] != '\0';
         pb->state = told ? (char *)"quarantined" : (char *)"starting";
-        pb->reason = told ? (char *)owner->meta.note : (char *)"its owner does not serve";
+        pb->reason = told ? (char *)owner->meta.note : (char *)"the owner is not serving";
     } else if (owner->state == GOSSIP_SUSPECT) {
         pb->state = (char *)"unreachable";
-        pb->reason = (char *)"its owner does not answer";
+        pb->reason = (char *)"the owner is not responding";
     } else if (!stream_live(st, now_ms)) {
         pb->state = (char *)"stale";
-        pb->reason = (char *)"this node is behind its events";
+        pb->reason = (char *)"this node is behind on the slice's events";
     } else if (owner->credential.slice_tag != st->tag) {
-        pb->reason = (char *)"its own node does not lead it: no new VMs on its machines";
+        pb->reason = (char *)"not led by its home node: no new VMs on its machines";
     }
 }
 
@@ -379,10 +379,11 @@ void node_refuse_admission(struct node *n, struct rpc_call *call)
         other = admits && !m->self ? m : other;
     }
     if (other != NULL) {
-        (void)snprintf(hint, sizeof hint, "ask node %s, which does", other->credential.name);
+        (void)snprintf(hint, sizeof hint, "use node %s, which has the admit role",
+                       other->credential.name);
     }
     refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false, hint,
-                "this node admits nobody: it has no admission key");
+                "this node cannot admit other nodes: it has no admission key");
     refusal_turn_away(call, &r);
 }
 

@@ -308,7 +308,7 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
     n->meta.https = n->meta.http_port != 0 && n->http->https;
     (void)fly_copy_string(n->meta.region, sizeof n->meta.region, n->region);
     if (!address_of(n->run->advertise, n->run->gossip.port, &n->meta.address)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "--advertise %s is not a numeric address",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "--advertise %s is not an IP address",
                              n->run->advertise);
     }
     config.gossip = (struct gossip_config){.members_max = DIRECTORY_MEMBERS_MAX,
@@ -349,7 +349,8 @@ enum fly_status node_open_admission(struct node *n, struct fly_error *error)
     config.gossip_address = gossip;
     if (!join_address_from(&rpc, &config.address)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "--advertise %s: joiners could not use it", n->run->advertise);
+                             "--advertise %s: joining nodes cannot use this address",
+                             n->run->advertise);
     }
     return admitting_create(&n->admitting, &config, error);
 }
@@ -388,8 +389,9 @@ static void tell_foreign(const struct gossip_member *m, const struct gossip_memb
         (was == NULL || was->foreign_slice == 0 || was->generation != m->generation)) {
         slice_format(m->foreign_slice, slice);
         fly_log_warn("member.foreign_slice", F_STR("node", m->credential.name),
-                     F_STR("slice", slice), F_STR("effect", "none: the slice is another node's"),
-                     F_STR("hint", "its node key may be stolen: stop it"));
+                     F_STR("slice", slice),
+                     F_STR("effect", "none: the slice belongs to another node"),
+                     F_STR("hint", "the node's key may be stolen: stop that node"));
     }
 }
 
@@ -517,19 +519,20 @@ static void cordon_duplicates(struct node *n, struct owner_now now)
         char elder[SLICE_TEXT_SIZE];
         slice_format(c->elder, elder);
         if (reconcile_set_cordon(&n->reconcile, c->name, c->cordon, now) && c->cordon) {
-            fly_log_warn("machine.twice", F_STR("machine", c->name), F_STR("older_slice", elder),
-                         F_STR("effect", "cordoned here: the older slice keeps it"));
+            fly_log_warn(
+                "machine.twice", F_STR("machine", c->name), F_STR("older_slice", elder),
+                F_STR("effect", "cordoned on this node: the older slice keeps the machine"));
         } else {
             fly_log_info("machine.once", F_STR("machine", c->name),
-                         F_STR("effect", "uncordoned here"));
+                         F_STR("effect", "uncordoned on this node"));
         }
     }
     if (n->standing_applied == STANDING_SERVE) {
         n->note[0] = '\0';
         if (n->duplicate.count > 0) {
             (void)snprintf(n->note, sizeof n->note,
-                           "%u machines cordoned: slice %06x has them too (%.24s)",
-                           n->duplicate.count, n->duplicate.elder, n->duplicate.name);
+                           "%u machines cordoned: also in slice %06x (%.24s)", n->duplicate.count,
+                           n->duplicate.elder, n->duplicate.name);
         }
     }
 }

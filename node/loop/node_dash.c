@@ -189,7 +189,7 @@ enum fly_status node_dash_open(struct node *n, struct fly_error *error)
     drop(d);
     if (status == FLY_UNAVAILABLE && !n->http->told) {
         fly_log_warn("dash.refused", F_STR("error", error->text),
-                     F_STR("effect", "this node runs without a dashboard: --http ADDR:PORT"));
+                     F_STR("effect", "this node runs without a dashboard: set --http ADDR:PORT"));
         return FLY_OK;
     }
     return fly_error_wrap(error, "http");

@@ -54,7 +54,7 @@ static void wait_for_disk(struct node *n, struct rpc_call *call, bool admin)
             return;
         }
     }
-    refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls wait for this node's disk",
+    refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls are waiting for this node's disk",
            "try again in a moment");
 }
 
@@ -71,10 +71,10 @@ static void answer_waiting(struct node *n, int64_t now_ms)
             reply(w);
             let_go(n, w);
         } else if (now_ms >= w->until_ms) {
-            rpc_call_fail(w->call, FLY_UNAVAILABLE,
-                          "the word that the slice is lost is not on this node's disk yet: its "
-                          "disk does not answer",
-                          (struct fly_bytes){.size = 0});
+            rpc_call_fail(
+                w->call, FLY_UNAVAILABLE,
+                "the lost-slice declaration is not saved yet: this node's disk is not responding",
+                (struct fly_bytes){.size = 0});
             let_go(n, w);
         }
     }
@@ -123,13 +123,13 @@ void node_forget_word(struct node *n, struct rpc_call *call)
     struct fly_error error;
 
     if (n->peers_file == NULL) {
-        refuse(call, FLY_FAILED_PRECONDITION, "this is a cluster of one", "");
+        refuse(call, FLY_FAILED_PRECONDITION, "this is a single-node cluster", "");
     } else if (forget_verify((struct fly_bytes){.data = q->word.data, .size = q->word.len},
                              n->identity.record.id, n->identity.record.ca, fly_clock_wall_ms(),
                              &word, &error) != FLY_OK) {
         refuse(call, error.status, error.text, "");
     } else if (!take(n, &word, q->word.data, q->word.len, call)) {
-        refuse(call, FLY_RESOURCE_EXHAUSTED, "this node can keep no more lost slices", "");
+        refuse(call, FLY_RESOURCE_EXHAUSTED, "this node has reached its limit of lost slices", "");
     } else {
         wait_for_disk(n, call, false);
     }
@@ -158,25 +158,25 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
     uint32_t tag = 0;
 
     if (!slice_parse(q->slice, &tag)) {
-        refuse(call, FLY_INVALID_ARGUMENT, "a slice is named by six hex digits, such as 0a1b2c",
-               "");
+        refuse(call, FLY_INVALID_ARGUMENT, "a slice id must be six hex digits, such as 0a1b2c", "");
         return 0;
     }
     const struct gossip_member *owner = directory_owner(&n->directory, tag);
     if (tag == 0 || (owner == NULL && streams_find(n->streams, tag) == NULL &&
                      !seen_find(n->seen, tag, NULL, NULL, NULL))) {
-        refuse(call, FLY_NOT_FOUND, "this node knows no such slice", "`flyrpc slice list`");
+        refuse(call, FLY_NOT_FOUND, "no such slice is known to this node",
+               "list slices with `flyrpc slice list`");
         return 0;
     }
     if (in_use(n, tag)) {
-        refuse(call, FLY_FAILED_PRECONDITION, "the slice is not lost: its owner lives",
-               "destroy its VMs and stop its node first");
+        refuse(call, FLY_FAILED_PRECONDITION, "the slice is not lost: its owner is alive",
+               "destroy the slice's VMs and stop its node first");
         return 0;
     }
     if (tag == n->identity.record.root_tag && owner != NULL && directory_serves(owner)) {
         refuse(call, FLY_FAILED_PRECONDITION,
-               "the slice is not lost: another peer leads it, and the cluster's settings are in it",
-               "leave it there");
+               "the slice is not lost: another peer leads it, and it holds the cluster's settings",
+               "leave the slice on that peer");
         return 0;
     }
     return tag;
@@ -201,7 +201,7 @@ void node_forget_admin(struct node *n, struct rpc_call *call)
     if (take(n, &word, bytes, size, call)) {
         wait_for_disk(n, call, true);
     } else {
-        refuse(call, FLY_RESOURCE_EXHAUSTED, "this node can keep no more lost slices", "");
+        refuse(call, FLY_RESOURCE_EXHAUSTED, "this node has reached its limit of lost slices", "");
     }
 }
 

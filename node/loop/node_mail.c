@@ -8,7 +8,7 @@
 static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now now)
 {
     if (rpc_call_cancelled(call)) {
-        rpc_call_turn_away(call, FLY_CANCELLED, "given up before it was begun",
+        rpc_call_turn_away(call, FLY_CANCELLED, "the call was abandoned before it started",
                            (struct fly_bytes){.size = 0});
     } else {
         front_call(n->front, call, now);

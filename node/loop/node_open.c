@@ -71,13 +71,14 @@ static enum fly_status bring_this(struct node *n, struct fly_error *error)
     const char *missing = told ? NULL : node_agent_missing(&agent);
     enum fly_status status = FLY_OK;
     if (!config_take_code(c->region[0] != '\0' ? c->region : "SIN", run.region)) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "region '%.32s' is none", c->region);
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid region '%.32s'", c->region);
     } else if (missing == NULL) {
         status = config_take_host_cores(c, &run.host_cores, error);
         status = status == FLY_OK ? bring_host(&n->inventory, &run, error) : status;
     }
     if (!told && (missing != NULL || status != FLY_OK)) {
-        fly_log_info("host.left_out", F_STR("effect", "VMs are allocations, nothing runs in them"),
+        fly_log_info("host.left_out",
+                     F_STR("effect", "VMs are allocations only and run no programs"),
                      F_STR("reason", missing != NULL ? missing : error->text));
         return FLY_OK;
     }
@@ -232,8 +233,9 @@ void node_make_ingress(struct node *n)
     (void)fly_copy_string(config.haproxy.vm_host, sizeof config.haproxy.vm_host,
                           directory_vm_host(host));
     if ((names->on || names->hosts) && ingress_create(&n->ingress, &config, &error) != FLY_OK) {
-        fly_log_warn("names.refused", F_STR("error", error.text),
-                     F_STR("effect", "VMs are reached by their addresses, not by name here"));
+        fly_log_warn(
+            "names.refused", F_STR("error", error.text),
+            F_STR("effect", "VMs are reachable by address, but not by name through this node"));
     }
 }
 

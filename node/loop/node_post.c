@@ -23,7 +23,8 @@ static void shed(struct rpc_call *call)
     struct refusal r;
 
     refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                "try again in a moment", "this node has too many calls waiting: nothing was done");
+                "try again in a moment",
+                "this node has too many calls waiting: nothing was changed");
     refusal_turn_away(call, &r);
 }
 
@@ -149,8 +150,9 @@ static enum fly_status open_door(struct node *n, const struct rpc_tls *tls, stru
         .url = url, .tls = tls, .server = inside, .connections_max = n->shares.door};
     status = door_create(&n->door, &config, error);
     if (status == FLY_UNAVAILABLE && !nng.told) {
-        fly_log_warn("nng.refused", F_STR("error", error->text),
-                     F_STR("effect", "programs cannot call this node over nng: --nng ADDR:PORT"));
+        fly_log_warn(
+            "nng.refused", F_STR("error", error->text),
+            F_STR("effect", "programs cannot call this node over nng: set --nng ADDR:PORT"));
         return FLY_OK;
     }
     return status == FLY_OK ? FLY_OK : fly_error_wrap(error, "nng");
@@ -195,7 +197,8 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
     status = rpc_server_create(&n->server, &config, error);
     if (status == FLY_UNAVAILABLE) {
         const struct fly_error why = *error;
-        return fly_error_set(error, status, "%s; --rpc ADDR:PORT names another port", why.text);
+        return fly_error_set(error, status, "%s; choose another port with --rpc ADDR:PORT",
+                             why.text);
     }
     if (status == FLY_OK) {
         folder_tell(&n->identity.folder, rpc_server_url(n->server, 0));

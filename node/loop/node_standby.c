@@ -85,8 +85,9 @@ static void on_ready(void *user)
     slice_format(s->tag, slice);
     fly_log_warn("slice.stands_in", F_STR("slice", slice), F_U64("term", sum->term),
                  F_U64("vms", sum->vms_started),
-                 F_STR("reason", host_now().boot_ms < s->asked_ms ? "it was moved here"
-                                                                  : "its own node is gone"));
+                 F_STR("reason", host_now().boot_ms < s->asked_ms
+                                     ? "the slice was moved to this node"
+                                     : "the slice's home node is down"));
     s->leads = true;
     s->asked_ms = 0;
     s->leads_ms = host_now().boot_ms;
@@ -272,14 +273,14 @@ const char *node_standby_lead(void *user, uint32_t tag, bool here)
     struct standby *s = find(n, tag);
 
     if (n->host == NULL || n->phase != SERVING || streams_find(n->streams, tag) == NULL) {
-        return "a node that has a part in this does not serve yet";
+        return "a node involved in the move is not serving yet";
     }
     if (tag == n->tag && here) {
         take_back(n);
     } else if (!n->told.shares) {
-        return "only peers that keep copies for each other lead each other's slices";
+        return "a slice can only move between peers that store their logs in etcd";
     } else if (tag == n->tag && !may_yield(n)) {
-        return "programs run on the slice's own node, which must lead it for them: drain that "
+        return "the slice's home node must lead the slice while it runs programs: drain that node "
                "first";
     } else if (tag == n->tag) {
         n->yields_ms = now_ms + MOVE_MS;
@@ -287,7 +288,7 @@ const char *node_standby_lead(void *user, uint32_t tag, bool here)
     } else if (here && (s == NULL || !s->leads || directory_led_by_another(&n->directory, tag))) {
         if ((node_standby_leads(n) == STANDBY_LEADS_MAX && (s == NULL || !s->leads)) ||
             (s == NULL && (s = follow(n, tag)) == NULL)) {
-            return "that node leads as many slices as a node can";
+            return "that node already leads the maximum number of slices";
         }
         s->asked_ms = now_ms + MOVE_MS;
         n->look_ms = now_ms;

@@ -90,17 +90,17 @@ static void apply_verdict(struct node *n, bool again)
         owner_quarantine(owner, FLY_FAILED_PRECONDITION, text_intern(standing_text(&n->standing)));
         (void)snprintf(n->note, sizeof n->note, "slice %06x: %.80s", n->tag,
                        standing_text(&n->standing));
-        fly_log_error(
-            "slice.quarantined", F_STR("reason", standing_text(&n->standing)),
-            F_STR("hint", standing_forgotten(&n->standing)
-                              ? "for good: join again with a new folder"
-                              : "restore the newer folder, or `flynode accept-loss` here"));
+        fly_log_error("slice.quarantined", F_STR("reason", standing_text(&n->standing)),
+                      F_STR("hint", standing_forgotten(&n->standing)
+                                        ? "this is permanent: join again with a new state directory"
+                                        : "restore the newer state directory, or run `flynode "
+                                          "accept-loss` on this node"));
         if (standing_forgotten(&n->standing) && !n->orphans_told) {
             tell_orphans(n, owner);
         }
     } else {
         owner_quarantine(owner, FLY_UNAVAILABLE,
-                         "the slice's owner is asking the other nodes what they saw of its log");
+                         "the slice's owner is verifying its log with the other nodes");
     }
     n->standing_applied = state;
 }
@@ -113,9 +113,9 @@ static void take_word(struct node *n, const struct standing_log *log)
     n->loss_allowed =
         word->tag == n->tag && word->incarnation == log->incarnation && word->seq == log->seq;
     if (word->tag != 0 && !n->loss_allowed) {
-        fly_log_warn("slice.loss_word_void",
-                     F_STR("reason", "the log is not the one that it was said of: " ACCEPT_LOSS_FILE
-                                     " counts for nothing"));
+        fly_log_warn(
+            "slice.loss_word_void",
+            F_STR("reason", ACCEPT_LOSS_FILE " was written for a different log and is ignored"));
     }
 }
 

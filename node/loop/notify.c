@@ -45,10 +45,10 @@ void notify_node(const struct node *n, bool serves)
         return;
     }
     if (state == STATE_STARTING || state == STATE_SERVING) {
-        what = state == STATE_SERVING ? "serving at " : "starting, and says so at ";
+        what = state == STATE_SERVING ? "serving at " : "starting, listening at ";
         detail = rpc_server_url(n->server, 0);
     } else if (state == STATE_SILENT) {
-        what = "its slice does not serve: the log says why";
+        what = "the slice is not serving: see the node's log";
     } else if (state == STATE_QUARANTINED) {
         what = "quarantined: ";
         detail = standing_text(&n->standing);

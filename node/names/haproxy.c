@@ -81,7 +81,7 @@ static bool take_wanted(struct haproxy *h)
         if (h->plan->lost > 0 && !h->full) {
             fly_log_warn("names.full", F_U64("names", PLAN_NAMES_MAX),
                          F_U64("vms", PLAN_COPIES_MAX),
-                         F_STR("effect", "further ones are reached by their address alone"));
+                         F_STR("effect", "additional VMs are reachable only by address"));
         }
         h->full = h->plan->lost > 0;
         free(wanted);
@@ -107,10 +107,11 @@ static void enter(struct haproxy *h, enum haproxy_state state, const char *words
         fly_log_info("names.serving", F_STR("address", address),
                      F_STR("by", state == HAPROXY_SHARED ? "another node" : "this node"));
     } else {
-        fly_log_warn("names.refused", F_STR("address", address), F_STR("error", words),
-                     F_STR("effect", h->config.names.on
-                                         ? "VMs are reached by their addresses, not by name here"
-                                         : "other nodes reach VMs here without TLS"));
+        fly_log_warn(
+            "names.refused", F_STR("address", address), F_STR("error", words),
+            F_STR("effect", h->config.names.on
+                                ? "VMs are reachable by address, but not by name through this node"
+                                : "other nodes connect to this host's VMs without TLS"));
     }
 }
 
@@ -135,8 +136,8 @@ static bool has_address(struct haproxy *h, pid_t old)
     names->hosts = h->hosts && haproxy_can_bind(&names->hosts_address);
     if (had && !names->hosts) {
         fly_log_warn("names.hosts_refused", F_U64("port", names->hosts_address.port),
-                     F_STR("error", "another process has this port"),
-                     F_STR("effect", "other nodes reach VMs here without TLS"));
+                     F_STR("error", "another process is using this port"),
+                     F_STR("effect", "other nodes connect to this host's VMs without TLS"));
     }
     return names->on ? haproxy_can_bind(&names->address) : names->hosts;
 }
@@ -151,7 +152,7 @@ static void start(struct haproxy *h, int64_t now_ms)
     if (!has_address(h, old)) {
         bool ours =
             h->config.names.on && haproxy_is_ours(&h->config.names.address, h->config.cluster);
-        enter(h, ours ? HAPROXY_SHARED : HAPROXY_TAKEN, "another process has this address");
+        enter(h, ours ? HAPROXY_SHARED : HAPROXY_TAKEN, "another process is using this address");
         pause_first(h, now_ms);
         return;
     }
@@ -182,7 +183,7 @@ static void look_after(struct haproxy *h, int64_t now_ms)
         (void)unlinkat(h->dir, h->socket, 0);
         haproxy_first_alert(h->dir, words, sizeof words);
         if (!has_lost_race(h)) {
-            enter(h, HAPROXY_FAILED, !h->ready && words[0] != '\0' ? words : "HAProxy has ended");
+            enter(h, HAPROXY_FAILED, !h->ready && words[0] != '\0' ? words : "HAProxy exited");
         }
         pause_first(h, now_ms);
     } else if (!h->ready && haproxy_is_ready(h->dir, h->socket)) {

@@ -119,15 +119,15 @@ static const char names_rules[] =
     "padding:0 1rem}</style>\n<h1>" title "</h1>\n" text "\n</html>\n"
 
 /* url_enc: the name is anybody's text. */
-static const char not_found[] =
-    PAGE("No program has this name",
-         "<p>Nothing runs here as <b>%[var(txn.host),url_enc]</b>. <code>flyrpc list</code> shows "
-         "what runs; names have the letters a to z, digits and hyphens.</p>");
+static const char not_found[] = PAGE(
+    "App not found",
+    "<p>No app or VM is running at <b>%[var(txn.host),url_enc]</b>. Run <code>flyrpc list</code> "
+    "to see what is running. Names consist of the letters a to z, digits and hyphens.</p>");
 
 static const char not_healthy[] =
-    PAGE("The program does not answer",
-         "<p>There is a VM with this name, and no answer came from its program. "
-         "<code>flyrpc status NAME</code> and <code>flyrpc logs NAME</code> say more.</p>");
+    PAGE("The app is not responding",
+         "<p>A VM with this name exists, but its program did not respond. Run <code>flyrpc status "
+         "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
 
 static FILE *begin(int dir, const char *name)
 {

@@ -239,15 +239,16 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
     const struct config_names *names = &i->config.haproxy.names;
     const char *other = ingress_other(i, vm->name, vm->subject);
     if (other != NULL) {
-        (void)snprintf(out->lack, sizeof out->lack,
-                       "the name %s belongs to %s: launch it with another --name", vm->name, other);
+        (void)snprintf(out->lack, sizeof out->lack, "the name %s belongs to %s: use another name",
+                       vm->name, other);
         return;
     }
     config_address_format(names->address.host, names->address.port, address);
     if (names->domain_count == 0 && !is_localhost(&names->address)) {
-        (void)snprintf(out->lack, sizeof out->lack,
-                       "%s serves names at %s: --domain D names a domain that leads there",
-                       i->config.node, address);
+        (void)snprintf(
+            out->lack, sizeof out->lack,
+            "%s serves names at %s: set a domain that resolves to it with `flynode run --domain D`",
+            i->config.node, address);
         return;
     }
     switch (state) {
@@ -256,13 +257,14 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
                        i->config.node);
         break;
     case HAPROXY_TAKEN:
-        (void)snprintf(out->lack, sizeof out->lack,
-                       "on %s another process has %s: --names ADDR:PORT names another address",
-                       i->config.node, address);
+        (void)snprintf(
+            out->lack, sizeof out->lack,
+            "on %s another process is using %s: change it with `flynode run --names ADDR:PORT`",
+            i->config.node, address);
         break;
     case HAPROXY_FAILED:
         (void)snprintf(out->lack, sizeof out->lack,
-                       "HAProxy does not run on %s: the node's log says why", i->config.node);
+                       "HAProxy is not running on %s: see the node's log", i->config.node);
         break;
     case HAPROXY_STARTS:
     case HAPROXY_SERVES:

@@ -47,7 +47,7 @@ void keep_load_answer(struct replica *r, const struct replica_answer *answer)
     struct fly_error error;
 
     if (answer->page.size != page_size(r, r->floor.size)) {
-        replica_end(r, FLY_UNAVAILABLE, "a newer snapshot took the place of that of entry %llu",
+        replica_end(r, FLY_UNAVAILABLE, "a newer snapshot replaced the snapshot of entry %llu",
                     (unsigned long long)r->floor.index);
         return;
     }
@@ -58,7 +58,7 @@ void keep_load_answer(struct replica *r, const struct replica_answer *answer)
         return;
     }
     if (memcmp(r->digest, r->floor.digest, sizeof r->digest) != 0) {
-        replica_end(r, FLY_DATA_LOSS, "the snapshot of entry %llu is not what was written",
+        replica_end(r, FLY_DATA_LOSS, "the snapshot of entry %llu does not match what was written",
                     (unsigned long long)r->floor.index);
         return;
     }
@@ -176,7 +176,7 @@ void keep_answer(struct replica *r, const struct replica_answer *answer)
     }
     r->keep.ask.id = 0;
     if (r->leaves && ask.kind == REPLICA_FLOOR) {
-        replica_end(r, FLY_CANCELLED, "the slice's log has left");
+        replica_end(r, FLY_CANCELLED, "the slice's log was moved out of the store");
     } else if (ask.kind == REPLICA_PAGE) {
         passed(r, ask.data);
     } else if (ask.kind == REPLICA_FLOOR) {

@@ -103,7 +103,7 @@ static bool read_entry(struct replica *r, const struct replica_entry *e)
     }
     sum_next(r, e->data.data, e->data.size, sum);
     if (memcmp(sum, e->data.data + sizeof(uint64_t), sizeof sum) != 0) {
-        replica_end(r, FLY_DATA_LOSS, "entry %llu does not follow the one before it",
+        replica_end(r, FLY_DATA_LOSS, "entry %llu does not follow the previous entry",
                     (unsigned long long)e->index);
         return false;
     }
@@ -121,7 +121,7 @@ static void read_for_founding(struct replica *r, const struct replica_answer *an
     }
     r->near = true;
     if (answer->entry_count > 0) {
-        replica_end(r, FLY_FAILED_PRECONDITION, "the store has a log of this slice");
+        replica_end(r, FLY_FAILED_PRECONDITION, "the store already has a log for this slice");
     }
 }
 
@@ -130,9 +130,9 @@ static void read_left(struct replica *r)
 {
     r->near = true;
     if (r->last > 0) {
-        replica_end(r, FLY_UNAVAILABLE, "the slice's log has left");
+        replica_end(r, FLY_UNAVAILABLE, "the slice's log was moved out of the store");
     } else if (r->state == REPLICA_CATCHES_UP) {
-        replica_end(r, FLY_CANCELLED, "the slice's log has left");
+        replica_end(r, FLY_CANCELLED, "the slice's log was moved out of the store");
     }
 }
 
@@ -164,7 +164,7 @@ static void read_entries(struct replica *r, const struct replica_answer *answer)
         return;
     }
     if (r->floor.index > r->last) {
-        replica_end(r, FLY_UNAVAILABLE, "entry %llu is not kept any more",
+        replica_end(r, FLY_UNAVAILABLE, "entry %llu is no longer stored",
                     (unsigned long long)r->last + 1);
     } else if (e < end) {
         replica_end(r, FLY_DATA_LOSS, "entry %llu is missing", (unsigned long long)r->last + 1);

@@ -54,7 +54,8 @@ const struct named_vm *tunnel_choose(const struct names *names, const char *subj
     }
     (void)find_well(names, first, UINT32_MAX, &count);
     if (count == 0) {
-        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "it does not run, or is not healthy");
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION,
+                            "the VM is not running or is not healthy");
         return NULL;
     }
     return find_well(names, first, chance % count, &count);

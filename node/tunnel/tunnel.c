@@ -159,7 +159,7 @@ static void move(struct tunnel *t)
         finish(t);
         return;
     case PUMP_BROKE:
-        fail_with(t, FLY_UNAVAILABLE, "the connection broke");
+        fail_with(t, FLY_UNAVAILABLE, "the connection was lost");
         return;
     }
 }
@@ -199,7 +199,7 @@ static void take_connection(struct tunnel *t, int fd)
         finish(t);
     } else if (!descriptors_spare(fd)) { /* the last ones are the log's */
         (void)close(fd);
-        fail_with(t, FLY_UNAVAILABLE, "the node has no descriptor left");
+        fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
     } else {
         relay_prepare(fd);
         stands.grants = PUMP_WINDOW;
@@ -227,11 +227,11 @@ static void on_keeper(struct end *end)
     const char *why = json_string_value(json_object_get(all, "error"));
     if (why != NULL && strncmp(why, "\"do\" must be", 12) == 0) { /* a keeper of 0.4.0 */
         fail_with(t, FLY_FAILED_PRECONDITION,
-                  "it was launched before its host was upgraded: launch it again");
+                  "the VM was launched before its host was upgraded: launch the VM again");
     } else if (why != NULL) {
         fail_with(t, FLY_FAILED_PRECONDITION, "%s", why);
     } else {
-        fail_with(t, FLY_UNAVAILABLE, "the VM has ended");
+        fail_with(t, FLY_UNAVAILABLE, "the VM has stopped");
     }
     json_decref(all);
 }
@@ -269,7 +269,7 @@ static void reach(struct tunnel *t, uint64_t vm, const char *subject)
     if (where_is(config, vm, subject, &t->stranger, &error) != FLY_OK) {
         fail(t, &error);
     } else if (!config->open(config->user, vm, t->id)) {
-        fail_with(t, FLY_UNAVAILABLE, "too much is being asked of the VMs there");
+        fail_with(t, FLY_UNAVAILABLE, "too many concurrent requests to VMs on the target host");
     }
 }
 
@@ -293,7 +293,7 @@ static void reach_away(struct tunnel *t, const struct tunnel_target *target)
         !links_stream_open(config->links, &target->owner->credential.id, &rpc_slice_dial, &options,
                            &t->there) ||
         rpc_stream_send(t->there.stream, &first.base, 0) != FLY_OK) {
-        fail_with(t, FLY_UNAVAILABLE, "node %s, which has it, cannot be reached now", t->node);
+        fail_with(t, FLY_UNAVAILABLE, "node %s, which runs the VM, is unreachable", t->node);
         return;
     }
     bell_ring(t->bell); /* a stream tells only who has looked */
@@ -306,7 +306,7 @@ static void hand_over(struct tunnel *t)
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0 ||
         !descriptors_spare(ends[0]) || !descriptors_spare(ends[1])) {
-        fail_with(t, FLY_UNAVAILABLE, "the node has no descriptor left");
+        fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
         for (int i = 0; i < 2 && ends[i] >= 0; i++) {
             (void)close(ends[i]);
         }
@@ -329,11 +329,11 @@ static void hear_away(struct tunnel *t)
         hand_over(t);
     } else if (next == RPC_NEXT_END && got.status == FLY_UNIMPLEMENTED) {
         fail_with(t, FLY_FAILED_PRECONDITION,
-                  "node %s, which has it, is older than this and cannot do it: upgrade it",
+                  "node %s, which runs the VM, is too old to support links: upgrade the node",
                   t->node);
     } else if (next == RPC_NEXT_END) {
         fail_with(t, got.status, "%s",
-                  got.text[0] != '\0' ? got.text : "the connection to its node broke");
+                  got.text[0] != '\0' ? got.text : "the connection to the VM's node was lost");
     }
     rpc_reply_fini(&got);
 }
@@ -425,7 +425,7 @@ static void hear_call(struct tunnel *t)
         t->granted = first->grants;
         reach(t, first->vm, first->subject);
     } else if (next == RPC_NEXT_END) {
-        fail_with(t, FLY_INVALID_ARGUMENT, "say which VM is meant");
+        fail_with(t, FLY_INVALID_ARGUMENT, "the request must name a VM");
     }
     rpc_reply_fini(&got);
 }
@@ -443,8 +443,7 @@ void tunnels_serve(struct tunnels *all, struct rpc_call *call)
 
     if (t == NULL) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
-                    "%d connections between VMs go through this node, which is all it does",
-                    TUNNELS_MAX);
+                    "this node has reached its limit of %d connections between VMs", TUNNELS_MAX);
         refusal_turn_away(call, &r);
         return;
     }
@@ -462,7 +461,7 @@ static void turn(void *tunnel)
     if (t->pump != NULL) {
         move(t);
     } else if (t->call != NULL && rpc_call_cancelled(t->call)) {
-        fail_with(t, FLY_CANCELLED, "the caller is gone");
+        fail_with(t, FLY_CANCELLED, "the caller disconnected");
     } else if (t->call != NULL && !t->asked) {
         hear_call(t);
     } else if (t->there.changed != NULL) {

@@ -37,7 +37,7 @@ static enum fly_status check(const Fly__V1__Volume *wanted, const Fly__V1__HostV
     if (wanted->size_bytes != 0 && has->size_bytes != 0 && wanted->size_bytes != has->size_bytes) {
         fly_size_format(has->size_bytes, size);
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "volume '%s' is there and has %s: leave its size out", has->name,
+                             "volume '%s' already exists with size %s: omit the size", has->name,
                              size);
     }
     return FLY_OK;
@@ -53,7 +53,7 @@ enum fly_status volumes_place(const Fly__V1__Workload *w, const char *region,
         const Fly__V1__HostVolume *has = find(told, w->owner, w->volumes[i]->name, region);
         if (has == NULL && told->n_unreachable > 0) {
             return fly_error_set(error, FLY_UNAVAILABLE,
-                                 "host %s cannot be asked, and may have volume '%s'",
+                                 "host %s is unreachable and may have volume '%s'",
                                  told->unreachable[0], w->volumes[i]->name);
         }
         if (has != NULL && check(w->volumes[i], has, region, error) != FLY_OK) {
@@ -62,8 +62,7 @@ enum fly_status volumes_place(const Fly__V1__Workload *w, const char *region,
         if (has != NULL && first != NULL && has->slice != first->slice) {
             return fly_error_set(
                 error, FLY_FAILED_PRECONDITION,
-                "volume '%s' is on machine %s, and '%s' on %s: a VM has only those "
-                "of one host",
+                "volume '%s' is on machine %s, and '%s' on %s: a VM's volumes must be on one host",
                 first->name, first->machine, has->name, has->machine);
         }
         first = first != NULL ? first : has;

@@ -39,14 +39,14 @@ PATH=$tmp/bin:$PATH
 
 step "without flyagent, it says what to do"
 start_node a --host --region SIN
-expect_text "$tmp/a/log" "start flynode with sudo, or flyagent"
+expect_text "$tmp/a/log" "start flynode with sudo, or run flyagent"
 stop_node a
 
 step "what it lacks, the node says; and a program runs as soon as nothing is missing"
 expect_exit 64 flyagent --user no-such-user
 start_agent --runtime /none
 start_node a --host --region SIN
-wait_for 30 "the node's word" grep -q 'there is no program at --runtime' "$tmp/a/log"
+wait_for 30 "the node's word" grep -q 'runtime does not point to an executable' "$tmp/a/log"
 stop_agent TERM
 refuse_text "$tmp/agent/log" agent.refused
 start_agent
@@ -82,7 +82,7 @@ settles '.state == "VM_STATE_STARTED" and .healthy and (.restarts // 0) == 0'
 step "flyagent is killed: the node tells the next one everything"
 stop_agent KILL
 answers || fail "it died with flyagent"
-wait_for 30 "the node's word" grep -q ' agent\.away .*has ended' "$tmp/a/log"
+wait_for 30 "the node's word" grep -q ' agent\.away .*has exited' "$tmp/a/log"
 run flyrpc rpc call --json fly.v1.Edge/Run "$(program true)"
 expect_text "$err" "try again"
 [ "$code" -ne 0 ] || fail "it was launched without flyagent"

@@ -18,9 +18,9 @@ expect_exit 0 flyrpc members
 step "a port or a folder that is taken: what to change is said"
 run flynode dev --state "$tmp/deep/er/state" --rpc "127.0.0.1:$port" --http off
 expect_equal "$code" 1 "exit code"
-expect_text "$err" "--rpc ADDR:PORT names another port"
+expect_text "$err" "choose another port with --rpc ADDR:PORT"
 run flynode dev --state "$tmp/empty/.flylight/state" --http off
-expect_text "$err" "name another --state"
+expect_text "$err" "use a different --state"
 
 step "the ancestor's command, with or without its name behind it"
 expect_exit 0 flyrpc --vm-region SIN --vm-memory 6 --vm-cores 4

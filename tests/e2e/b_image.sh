@@ -186,24 +186,24 @@ fails_with() {
     expect_text "$vm/state.json" "$1"
     end_keeper
 }
-fails_with "its image has no user 'nobody'" "{$(image 'user: "nobody"')}"
-fails_with "its image has no user '65536'" "{$(image 'user: "65536"')}"
+fails_with "the image has no user 'nobody'" "{$(image 'user: "nobody"')}"
+fails_with "the image has no user '65536'" "{$(image 'user: "65536"')}"
 fails_with "cannot run no-such: No such file" "{$(image), command: [\"no-such\"]}"
 fails_with "/no-such-layer: No such file" '{image: {layers: ["/no-such-layer"]}}'
-fails_with "cannot map users" '{image: {layers: ["/proc"]}}'
+fails_with "ID-mapped mounts are not supported" '{image: {layers: ["/proc"]}}'
 fails_with "/no-such-volume: No such file" '{volumes: [{source: "/no-such-volume", path: "/x"}]}'
 fails_with "/lib/x" "{volumes: [{source: \"$tmp\", path: \"/lib/x\"}]}"
 # where no disk of its own can be made, what it writes goes to the host's folder, which must be able to have it
 mkdir -p "$tmp"/over/{lower,upper,work}
 mount -t overlay -o "lowerdir=$tmp/over/lower,upperdir=$tmp/over/upper,workdir=$tmp/over/work" none "$vm"
-fails_with "not on an overlayfs itself" "{$(image)}"
+fails_with "not itself on overlayfs" "{$(image)}"
 umount "$vm"
 
 step "links of an image end at its root"
 mkdir "$tmp/outside" "$layers/out"
 echo host >"$tmp/outside/hosts"
 ln -s "$tmp/outside" "$layers/out/etc"
-fails_with "/etc of its image cannot be written to" "{image: {layers: [\"$layers/out\"]}}"
+fails_with "cannot write to /etc in the image" "{image: {layers: [\"$layers/out\"]}}"
 mkdir -p "$layers/0$tmp/outside"
 start_vm "{restart: \"no\", image: {layers: [\"$layers/0\", \"$layers/out\"]}, command: [\"cat\", \"$tmp/outside/hosts\"]}"
 settles '.state == "stopped"'

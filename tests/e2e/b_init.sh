@@ -42,9 +42,9 @@ folder_sum() { # the lock holds the pid of who looked last
 }
 before=$(folder_sum)
 expect_exit 1 flynode init --state "$a"
-expect_text "$err" "belongs to a cluster already"
+expect_text "$err" "already belongs to a cluster"
 expect_exit 1 flynode join --state "$a" "$token"
-expect_text "$err" "belongs to a cluster already"
+expect_text "$err" "already belongs to a cluster"
 expect_equal "$(folder_sum)" "$before" "the folder"
 
 step "as JSON"

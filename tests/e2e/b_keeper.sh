@@ -12,7 +12,7 @@ settles '.state == "started" and .healthy'
 expect_exit 0 curl -sS "http://127.0.0.1:$port/"
 expect_text "$out" "Directory listing"
 expect_exit 75 flykeeper "$vm"
-expect_text "$err" "runs in this folder already"
+expect_text "$err" "already running in this directory"
 
 step "commands: dial, exec, log, watch"
 expect_exit 0 python3 -c 'import os, socket, sys
@@ -148,7 +148,7 @@ end_vm="pid=\$(cat "$vm/bundle/pid"); kill -KILL \$pid; while grep -qs '^State:.
 for late in 'exit 1' 'exec sleep 100000'; do
     echo "$end_vm; $late" >"$tmp/exec"
     run_in_vm
-    expect_text "$out" "the VM ended, and the program with it"
+    expect_text "$out" "the VM stopped while the command was running"
     settles '.state == "failed"'
     ctl '{"do":"start"}'
     settles '.state == "started"'
@@ -165,7 +165,7 @@ fails_with() {
 }
 fails_with "exited with 7" '{command: ["sh", "-c", "exit 7"]}'
 fails_with "killed: over its 50 MB of memory" '{command: ["python3", "-c", "bytearray(200000000)"], memory_bytes: 50000000}'
-part="ended with 137 after a part of it was killed: over its 50 MB"
+part="exited with 137 after one of its processes was killed: over its 50 MB"
 [ ! -e /sys/fs/cgroup/cgroup.controllers ] || part="killed: over its 50 MB" # cgroup v2 kills all of it
 fails_with "$part" \
     '{command: ["sh", "-c", "python3 -c \"bytearray(200000000)\"; exit $?"], memory_bytes: 50000000}'
@@ -240,7 +240,7 @@ kill -CONT "$(cat "$vm/lock")"
 nothing_left
 expect_equal "$(cat <&"$held" 2>/dev/null)" "" "the answer"
 exec {held}>&-
-log_has "another host may start it" || fail "its log does not say why"
+log_has "another host may replace this VM" || fail "its log does not say why"
 ! log_has behind || fail "a request was passed on"
 
 step "the way out"
@@ -271,7 +271,7 @@ end_keeper
 start_vm '{out: true, restart: "no", command: ["true"]}' unshare --mount \
     sh -c 'mount --bind /dev/null "$(command -v slirp4netns)"; exec "$@"' -
 settles '.state == "stopped"'
-expect_log "there is no way out of this VM: slirp4netns is not installed"
+expect_log "this VM has no outbound network: slirp4netns is not installed"
 end_keeper
 
 step "its disk holds what it was promised and no more, and stays whole whoever is killed"
@@ -319,7 +319,7 @@ expect_log "the size of /data is not limited: mke2fs is not installed: apt insta
 expect_log "out kept"
 end_keeper
 expect_exit 0 flykeeper "$vm"
-expect_log "this VM was made without a limit; a new one has it"
+expect_log "this VM was created without a limit; relaunch it to apply one"
 wait_for 30 "its file to be there still" eval '[ "$(grep -c kept "$vm/data/word")" -eq 2 ]'
 end_keeper
 start_vm '{disk_bytes: 30000000, command: ["sleep", "1000"]}' \

@@ -99,9 +99,9 @@ expect_text "$err" MEL
 expect_exit 64 flyrpc launch --region SIN,,NRT --memory 6 --cores 4
 expect_exit 64 flyrpc launch --region any,SIN --memory 6 --cores 4
 expect_exit 2 flyrpc launch --region SIN,NRT --memory 100000 --cores 4
-expect_text "$err" "SIN has no machine so large, NRT has no machine so large"
+expect_text "$err" "SIN has no machine large enough, NRT has no machine large enough"
 expect_exit 2 flyrpc launch --region any --memory 100000 --cores 4
-expect_text "$err" "nor has any other region"
+expect_text "$err" "no other region has capacity"
 
 step "binpack fills the machine that is in use, spread takes another one"
 expect_exit 0 flyrpc launch --region MEL --memory 1 --cores 2 --json

@@ -18,7 +18,7 @@ done
 for i in "${calls[@]}"; do
     wait "$i" || true
 done
-grep -l "admin may change something 2 times a second" "$tmp"/call.* >"$out" || fail "none of 24 calls was refused"
+grep -l "admin may write 2 times per second" "$tmp"/call.* >"$out" || fail "none of 24 calls was refused"
 FLYRPC_TOKEN=$ada run flyrpc rpc call fly.v1.Edge/Launch '{"region":"SIN"}'
 refuse_text "$err" RATE
 expect_exit 0 flyrpc regions

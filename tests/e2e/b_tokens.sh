@@ -7,7 +7,7 @@ as() { FLYRPC_TOKEN=$1 "${@:2}"; }
 
 step "an admin makes one for ada, with no scope that he lacks"
 expect_exit 77 flyrpc token create --sub ada --scope exec
-expect_text "$err" "his own token lacks"
+expect_text "$err" "your own token lacks"
 expect_exit 0 flyrpc token create --sub ada --scope regions,read,launch --ttl 1d --json
 ada=$(json_get .token)
 expect_json '.subject == "ada" and .scope == "regions,launch,read"'
@@ -21,7 +21,7 @@ expect_exit 0 as "$part" flyrpc regions
 expect_exit 77 as "$part" flyrpc list
 expect_exit 77 as "$ada" flyrpc token create --scope regions,destroy
 expect_exit 77 as "$ada" flyrpc token create --scope regions --sub bob
-expect_text "$err" "for somebody else"
+expect_text "$err" "for another user"
 expect_exit 77 as "$ada" flyrpc token list
 expect_exit 77 as "$ada" flyrpc token revoke --subject admin
 

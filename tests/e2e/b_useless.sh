@@ -67,7 +67,7 @@ begin 5 # nobody waits for a first visit for more than five times as long
 page /
 expect_text "$out" 'content="86400; url=/again"'
 wait "$useless" || fail "it ended with $?"
-expect_text "$tmp/log" "good-bye, after this many visits: 1"
+expect_text "$tmp/log" "exiting; total visits: 1"
 expect_exit 64 env PORT=80000 flyuseless
 expect_text "$err" "PORT must be a number from 1 to 65535"
 expect_exit 64 env PORT=80 USELESS_SECONDS=1x flyuseless

@@ -51,7 +51,7 @@ expect_equal "$id" "$first"
 put keyed data
 [ "$id" != "$first" ] || fail "equal data gave one job"
 expect_exit 1 flyrpc work put keyed --data other --key k1
-expect_text "$err" 'has this key'
+expect_text "$err" 'already uses this key'
 
 step "exit 65 fails for good, with the last line of the program; a retry lets it wait again"
 put bad x
@@ -75,7 +75,7 @@ expect_exit 1 flyrpc work cancel "$id"
 
 step "bad names and numbers are refused, with what to do"
 expect_exit 64 flyrpc work put 'my photos' --data x
-expect_text "$err" 'call it my-photos'
+expect_text "$err" 'try the name my-photos'
 expect_exit 1 flyrpc work status nothing
 expect_exit 64 flyrpc work put up --attempts 0 --data x
 head -c 1100000 /dev/zero | flyrpc work put up >"$out" 2>"$err" && fail "more than it takes"

@@ -77,7 +77,7 @@ expect_equal "$code" 400
 step "what is wrong is refused, with what to do"
 ask POST '/v1/work/my%20photos' -d x
 expect_equal "$code" 400
-expect_text "$out" 'call it my-photos'
+expect_text "$out" 'try the name my-photos'
 head -c 1000001 /dev/zero >"$tmp/more"
 ask POST /v1/work/raw --data-binary @"$tmp/more"
 expect_equal "$code" 413

@@ -51,7 +51,7 @@ trouble() {
         wait_for 20 "the node to end" node_stopped a
         node_ended a
         expect_equal "$code" 1 "exit code"
-        logged slice.refused "start the node again"
+        logged slice.refused "restart the node"
         mv "$tmp/a/log" "$tmp/a/log.ended"
         start_node a
     fi

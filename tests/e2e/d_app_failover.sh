@@ -58,7 +58,7 @@ expect_exit 0 flyrpc deploy "$tmp/beat" --name stays --region "$region" --memory
 step "its slice cannot be moved away from it"
 expect_exit 0 flyrpc list --name beat --json
 expect_exit 1 flyrpc slice move "$(json_get '.[0].slice')" "$second"
-expect_text "$err" "drain that first"
+expect_text "$err" "drain that node first"
 
 step "a program starts, though its entry took so long that another node might have led"
 kill -STOP "${etcd_pid[0]}"
@@ -69,7 +69,7 @@ expect_exit 0 flyrpc destroy late
 step "its node is killed: it ends by itself, and then runs on the other host, with its secret"
 kill -KILL "${node_pid[$first]}"
 wait_for 60 "it to run on $second" only_on "$second"
-grep -aq 'another host may start it' "$tmp/$first"/state/vms/*/log.? || fail "its log does not say why it ended"
+grep -aq 'another host may replace this VM' "$tmp/$first"/state/vms/*/log.? || fail "its log does not say why it ended"
 copies stays "length == 1 and .[0].node == \"$first\"" || fail "an app without failover was moved"
 note_lives
 
@@ -95,7 +95,7 @@ step "nobody leads while etcd is away: the copy pauses, and goes on where it is"
 wait_for 30 "it to run on $first alone" only_on "$first"
 vm=$(json_get '.[0].id')
 etcd_stop 0
-has_paused() { grep -aq 'another host may start it' "$(vms_of "$first")/$vm"/log.?; }
+has_paused() { grep -aq 'another host may replace this VM' "$(vms_of "$first")/$vm"/log.?; }
 wait_for 30 "it to end" has_paused
 etcd_start 0
 wait_for 60 "it to run again" copies beat "length == 1 and .[0].id == \"$vm\" and .[0].restarts > 0"

@@ -52,8 +52,8 @@ wait_for "$ready_s" "all to be alive" members_are alive a b c d
 step "every node says who is wrong"
 for name in a b c d; do
     use_edges launch,read,admin "$name"
-    wait_for 30 "$name to know c's clock" noted c "10 min behind the others'"
-    wait_for 30 "$name to know d's clock" noted d "2 h ahead of the others'"
+    wait_for 30 "$name to know c's clock" noted c "10 min behind the other nodes"
+    wait_for 30 "$name to know d's clock" noted d "2 h ahead of the other nodes"
     wait_for 30 "$name to know that a's and b's are right" right a b
 done
 
@@ -93,9 +93,9 @@ step "a node that is gone gives its name back"
 use_edges launch,read,admin a
 wait_for 30 "d to be dead" members_are dead d
 expect_exit 1 flyrpc members forget a
-expect_text "$err" "is there"
+expect_text "$err" "is alive"
 expect_exit 1 flyrpc members forget nobody
-expect_text "$err" "no member is called nobody"
+expect_text "$err" "no member is named nobody"
 peer 0 b
 use_edges launch,read,admin b
 wait_for "$ready_s" "b to be alive" members_are alive a b
@@ -103,7 +103,7 @@ expect_exit 0 flyrpc members forget c # b has never heard of it, and a has
 stop_node b
 use_edges launch,read,admin a
 expect_exit 1 flyrpc members forget c
-expect_text "$err" "no member is called c"
+expect_text "$err" "no member is named c"
 rm -r "$tmp/d/state"
 expect_exit 0 flyrpc join-token create --json
 join_token=$(json_get .token)

@@ -76,15 +76,15 @@ expect_json 'length == 4'
 step "state folders are told apart"
 stop_node a
 expect_exit 0 flynode check --state "$tmp/a/state"
-expect_text "$out" "its log is in etcd, at $etcd_urls"
+expect_text "$out" "the log is in etcd, at $etcd_urls"
 expect_exit 1 flynode accept-loss --state "$tmp/a/state"
-expect_text "$err" "has its log in etcd: what is there counts"
+expect_text "$err" "stores its log in etcd, which is authoritative"
 etcd_stop 0 1 2
 rm -rf "$tmp"/etcd[012]
 etcd_start 0 1 2
 peer launch_member --etcd "$etcd_urls"
 wait_for 30 "it to end" node_stopped a
-expect_text "$tmp/a/log" "etcd has no log of this slice, and had one: restore its data"
+expect_text "$tmp/a/log" "log has disappeared from etcd: restore the etcd data"
 etcd_stop 0 1 2
 
 step "etcd with TLS asks for certificates, and shows one"

@@ -151,7 +151,7 @@ kill9_node host
 wait_for 30 "the client's end" ended
 wait "$client"
 expect_equal "$?" 75 "its exit code"
-expect_text "$tmp/words" "broke"
+expect_text "$tmp/words" "was lost"
 wait_for 30 "its end" gone "${mark}3"
 start_member host --host --roles peer,admit
 wait_for 60 "the VM to be reached again" again
@@ -172,12 +172,12 @@ expect_exit 0 flyrpc stop "$vm"
 wait_for 30 "the client's end" ended
 wait "$client"
 expect_equal "$?" 1 "its exit code"
-expect_text "$tmp/words" "the VM ended"
+expect_text "$tmp/words" "the VM stopped"
 settles '.state == "VM_STATE_STOPPED"'
 expect_exit 1 flyrpc exec "$vm" -- true
-expect_text "$err" "the VM does not run"
+expect_text "$err" "the VM is not running"
 expect_exit 1 script -qec "flyrpc exec $vm" /dev/null
-expect_text "$out" "the VM does not run"
+expect_text "$out" "the VM is not running"
 expect_exit 0 flyrpc destroy "$vm"
 wait_for 60 "the VM's end" nothing_left host
 stop_node edge

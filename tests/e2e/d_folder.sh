@@ -102,7 +102,7 @@ FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/edge/state" --scope run --sub e
     run flyrpc rpc call --json fly.v1.Edge/Run "{\"workload\":\"$workload\",\"launch\":{
         \"region\":\"SIN\",\"cores\":1,\"memory_bytes\":100000000,\"key\":\"$(new_key)\"}}"
 [ "$code" -ne 0 ] || fail "eve has it"
-expect_text "$err" "nobody sent it with your token"
+expect_text "$err" "not uploaded with your token"
 
 step "what cannot be sent is refused with its name"
 mkdir "$tmp/bad"

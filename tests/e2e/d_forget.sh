@@ -61,7 +61,7 @@ use_edges "$all" p1
 expect_exit 1 flyrpc slice forget "$slice" --yes
 expect_text "$err" "not lost"
 expect_exit 1 flyrpc slice forget ffffff --yes
-expect_text "$err" "knows no such slice"
+expect_text "$err" "no such slice is known"
 use_edges regions,launch,read p1
 expect_exit 77 flyrpc slice forget "$slice" --yes
 use_edges "$all" e1
@@ -140,7 +140,7 @@ expect_exit 1 flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --jso
 launches "$tmp/kept"
 stop_node p3
 expect_exit 1 flynode accept-loss --state "$tmp/p3/state"
-expect_text "$err" "cannot be taken back"
+expect_text "$err" "cannot be undone"
 : >"$tmp/p3/log"
 serving_seen[p3]=0
 peer launch_member p3 3

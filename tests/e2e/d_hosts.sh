@@ -146,7 +146,7 @@ start_member a --machines "$tmp/rows.csv"
 renamed=$([ "$machine" = one ] && echo zwei || echo eins)
 wait_for 30 "the machines to be $machine and $renamed" of_a \
     '(map(select(.region == "NRT") | .name) | sort) == ([$machine, $renamed] | sort)'
-expect_text "$tmp/a/log" "is machine $machine here, which has VMs and keeps its name"
+expect_text "$tmp/a/log" "is already machine $machine, which has VMs and cannot be renamed"
 stop_node a
 stop_node b
 stop_node c
@@ -166,7 +166,7 @@ wait_for 30 "both hosts" machines_are 'length == 2 and all(.[]; .host != null)'
 arch=$(json_get '.[0].host.arch')
 size=$(jq -r 'map(.memory_bytes / 1000000 | floor) | min' "$out")MB
 expect_exit 2 runs 10MB -- no-such-program
-expect_text "$err" "lacks the program 'no-such-program', and others of the region do not suit either"
+expect_text "$err" "lacks the program 'no-such-program', and no other machine in the region is suitable"
 expect_exit 2 runs 10MB -- /usr/bin/no-such-program
 expect_exit 2 runs 10MB --arch "un$arch" -- sleep 1000
 expect_text "$err" "is $arch, not un$arch"
@@ -180,7 +180,7 @@ wait_for 60 "it to run" vm_is '.state == "VM_STATE_STARTED"'
 
 step "nor to one whose memory others use"
 expect_exit 2 runs "$size" -- sleep 1000
-expect_text "$err" "are free: other programs use the rest"
+expect_text "$err" "are free; other programs use the rest"
 for node in able bare; do
     stop_node "$node"
 done

@@ -31,7 +31,7 @@ wait_for 30 "an invite" invite ada
 expect_exit 0 as_ada login "$word"
 expect_exit 0 as_ada regions
 expect_exit 77 as_ada login "$word"
-expect_text "$err" "used already"
+expect_text "$err" "already used"
 
 step "the key holder applies the user's own permissions"
 expect_exit 0 as_ada token create --sub ada --scope read

@@ -168,7 +168,7 @@ for open in "" --open; do
         wait_for 30 "it to be reached" says eve eves 5432 echo
     else
         vm=$web
-        words="another user's, who has not launched it with --open"
+        words="belongs to another user and was not launched with"
         not_allowed() { refused eves 5432 echo && log_has "$words"; }
         wait_for 30 "a refusal" not_allowed
     fi
@@ -189,7 +189,7 @@ wait_for 30 "the first connection" connected "$near" web 1
 wait_for 30 "the second one" connected "$near" NRT 1
 wait_for 30 "the third one" connected "$far" web 1
 kill9_node one
-wait_for 30 "a refusal" grep -q "no connection to db:5432: the node of this host is down" "$(vms_of one)/$near/log.0"
+wait_for 30 "a refusal" grep -q "no connection to db:5432: this host's node is down" "$(vms_of one)/$near/log.0"
 start_member one --host --host-reserve 0/0
 wait_for 60 "the third one again" connected "$far" web 2
 expect_text "$out" "reset by peer"

@@ -47,7 +47,7 @@ expect_exit 0 at 4 curl -fsS -o /dev/null --cacert "$(echo "$tmp/home4/.config/f
 
 step "the word was good once, at any of the cluster's nodes"
 expect_exit 77 at 4 flyrpc login "$word"
-expect_text "$err" "used already"
+expect_text "$err" "already used"
 
 step "a browser's dashboard takes an invite too, once, and refuses what is none"
 expect_exit 0 at 1 flyrpc invite carol --json
@@ -62,7 +62,7 @@ expect_equal "$(tail -n 1 "$out")" 200 "the first time"
 expect_equal "$(flyrpc token inspect "$(head -n 1 "$out" | jq -r .token)" --json 2>/dev/null | jq -r .subject)" carol \
     "whose token it is"
 expect_exit 0 login_at_dash "$tmp/word"
-expect_text "$out" "used already"
+expect_text "$out" "already used"
 expect_equal "$(tail -n 1 "$out")" 401 "the second time"
 echo '{"invite":"fly-invite-1.x"}' >"$tmp/word"
 expect_exit 0 login_at_dash "$tmp/word"
@@ -84,9 +84,9 @@ kill9_node h1
 service 1
 wait_for "$ready_s" "the founder to serve again" serves 1 2
 expect_exit 77 at 4 flyrpc login "$word"
-expect_text "$err" "used already"
+expect_text "$err" "already used"
 expect_exit 77 at 4 flyrpc login "$founders"
-expect_text "$err" "used already"
+expect_text "$err" "already used"
 
 step "a word of another cluster, a cut one, one that has expired"
 expect_exit 0 at 1 flyrpc invite eve --life 1s --json

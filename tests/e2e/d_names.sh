@@ -12,7 +12,7 @@ cluster_join edge --roles edge
 start_member edge --names "$at" --domain Example.LAN
 use_edges regions,launch,run,read,destroy edge
 wait_for 30 "HAProxy" answers shop.localhost 404
-expect_text "$out" "No program has this name"
+expect_text "$out" "App not found"
 launch shop # with --wait, which waits for the name too
 first=$vm
 comes_to shop.localhost "$first" || fail "the name: $(cat "$out")"
@@ -23,10 +23,10 @@ start_member other --names "$at"
 wait_for 30 "the word about the port" grep -q "names.serving.*another node" "$tmp/other/log"
 stop_node other # or it would take the port when that is free for a moment
 start_member other --names "127.0.0.1:${node_port[host]}"
-wait_for 30 "the word about the port" grep -q "names.refused.*another process has this address" "$tmp/other/log"
+wait_for 30 "the word about the port" grep -q "names.refused.*another process is using this address" "$tmp/other/log"
 expect_exit 0 env -u DISPLAY -u WAYLAND_DISPLAY flyrpc open "$first" --addr "127.0.0.1:${node_port[other]}"
 expect_text "$out" "http://127.0.0.2:"
-expect_text "$err" "on other another process has 127.0.0.1:${node_port[host]}"
+expect_text "$err" "on other another process is using 127.0.0.1:${node_port[host]}"
 stop_node other
 
 step "requests travel over TLS, by way of the host's HAProxy"
@@ -120,7 +120,7 @@ wait_for 30 "the name" comes_to shop.localhost "$first"
 step "a VM that is stopped keeps its name, and one that is gone does not"
 expect_exit 0 flyrpc stop "$first"
 wait_for 30 "the page" answers shop.localhost 503
-expect_text "$out" "The program does not answer"
+expect_text "$out" "The app is not responding"
 expect_exit 0 flyrpc start "$first"
 wait_for 60 "the name" comes_to shop.localhost "$first"
 expect_exit 0 flyrpc destroy "$first"
@@ -136,7 +136,7 @@ freeze edge # HAProxy goes on with what it knows
     wait_for 30 "the VM's end" nothing_left host
     launch other
     ! answers shop.localhost 200 || fail "somebody answered: $(cat "$out")"
-    expect_text "$out" "The program does not answer"
+    expect_text "$out" "The app is not responding"
 )
 thaw edge
 wait_for 30 "the name's end" answers shop.localhost 404

@@ -25,7 +25,7 @@ expect_exit 0 flyrpc destroy "$(json_get .id)"
 expect_exit 77 launch --region DEN
 expect_exit 77 launch --region SIN,DEN
 expect_exit 77 flyrpc destroy "$elsewhere"
-expect_text "$err" "for region SIN alone"
+expect_text "$err" "only for region SIN"
 
 step "nothing makes more of it"
 expect_exit 77 flyrpc token create --scope launch --addr "127.0.0.1:${node_port[a]}"

@@ -89,9 +89,9 @@ cp -a "$tmp/old" "$tmp/p2/state"
 mark_log p2
 peer launch_member p2 2
 wait_for "$ready_s" "the log to say so" log_says p2 slice.quarantined
-log_says p2 "an old copy of the state folder?" || fail "it does not say why"
+log_says p2 "the state directory may be an old copy" || fail "it does not say why"
 wait_for 30 "the edge to say so" slice_state quarantined
-expect_json 'any(.[]; .slice == $slice and (.reason | test("saw event [0-9]+ of this log")))' \
+expect_json 'any(.[]; .slice == $slice and (.reason | test("saw event [0-9]+, but the local log")))' \
     --arg slice "$slice"
 expect_exit 0 flyrpc members --json
 expect_json 'any(.[]; .name == "p2" and .state == "stalled" and (.serving | not) and

@@ -17,8 +17,8 @@ chmod +x "$tmp/bin/flynode"
 PATH=$tmp/bin:$PATH
 three_peers
 expect_exit 0 flyrpc members
-expect_text "$out" "Each node keeps its slice alone"
-expect_text "$out" "Three nodes with etcd"
+expect_text "$out" "Slices are not replicated"
+expect_text "$out" "Replication needs three nodes with etcd"
 ln -s "$program" "$tmp/bin/etcd"
 
 step "launches go on while their logs move"
@@ -49,7 +49,7 @@ expect_json '(.replicas | length) == 3 and all(.slices[]; .together) and .summar
 expect_exit 0 flyrpc members
 expect_text "$out" "Any one node may die."
 expect_exit 1 flyrpc replicas local
-expect_text "$err" "node p1 decides about copies, at tcp://127.0.0.1:${node_port[p1]}"
+expect_text "$err" "node p1 manages the etcd members, at tcp://127.0.0.1:${node_port[p1]}"
 expect_exit 0 flyrpc replicas local --addr "tcp://127.0.0.1:${node_port[p1]}"
 wait_for 60 "their logs to be at home" shared 0
 expect_exit 0 launch

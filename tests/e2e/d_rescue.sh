@@ -15,7 +15,7 @@ for ((i = 0; i < 20; i++)); do
     expect_exit 0 launch --key "key-$i"
 done
 expect_exit 1 flyrpc replicas rescue --yes --addr "tcp://127.0.0.1:${node_port[p2]}"
-expect_text "$err" "3 of 3 copies are there: nothing has to be rescued"
+expect_text "$err" "3 of 3 etcd members are up: no rescue is needed"
 
 step "two are lost"
 kill9_node p1
@@ -24,14 +24,14 @@ rm -rf "$tmp/p3"
 wait_for 30 "two to be silent" copies 1
 expect_exit 75 launch --timeout 3s
 expect_exit 0 flyrpc replicas
-expect_text "$out" "Slices wait"
+expect_text "$out" "Slices are unavailable"
 
 step "the third one counts, though it has started again and knows of no others"
 kill9_node e
 kill9_node p2
 peer launch_member 2
 start_member e --roles edge
-waits() { flyrpc replicas --addr "tcp://127.0.0.1:${node_port[p2]}" 2>"$err" </dev/null | grep -q "Slices wait"; }
+waits() { flyrpc replicas --addr "tcp://127.0.0.1:${node_port[p2]}" 2>"$err" </dev/null | grep -q "Slices are unavailable"; }
 wait_for 20 "it to say that slices wait" waits
 expect_exit 64 flyrpc replicas rescue --addr "tcp://127.0.0.1:${node_port[p2]}"
 expect_exit 0 flyrpc replicas rescue --yes --addr "tcp://127.0.0.1:${node_port[p2]}"

@@ -73,7 +73,7 @@ wait_for 60 "the edges to miss the others" says_unheard "$strict"
 wait_for 60 "the edges to miss the others" says_unheard "$lax"
 expect_exit 0 as "$lax" "$token" flyrpc token list
 expect_text "$err" "has not heard from another node for"
-unsure() { run as "$strict" "$token" flyrpc regions --timeout 5s; [ "$code" -eq 75 ] && grep -q "was not told for" "$err"; }
+unsure() { run as "$strict" "$token" flyrpc regions --timeout 5s; [ "$code" -eq 75 ] && grep -q "has had no update for" "$err"; }
 wait_for 60 "the strict edge to refuse" unsure
 
 step "a restart does not make the strict one forget that it was not told"
@@ -81,7 +81,7 @@ stop_node "h$strict"
 service "$strict" --revocation strict
 wait_for "$ready_s" "the strict edge to serve" serves "$strict" 2
 expect_exit 75 as "$strict" "$token" flyrpc token list --timeout 2s
-expect_text "$err" "was not told since it started"
+expect_text "$err" "has had no update since it started"
 
 step "their cables are back: both know"
 mend "$strict"

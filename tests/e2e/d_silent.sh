@@ -57,10 +57,10 @@ not_denied() {
     expect_exit 64 flyrpc cancel "$id"
     expect_text "$err" "flyrpc destroy $id"
     refused "" flyrpc logs "$id" --follow --timeout 2s
-    refused "cannot be asked" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s -- true
+    refused "is unreachable" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s -- true
     expect_exit 75 flyrpc list --json
     expect_text "$err" "$slice"
-    refused "cannot be asked" flyrpc status "$id" --timeout 2s
+    refused "is unreachable" flyrpc status "$id" --timeout 2s
     refused "" flyrpc status "${id:0:3}" --timeout 2s
     refused "" flyrpc destroy "$id" --timeout 2s
 }
@@ -122,7 +122,7 @@ told '[.[] | select(.machines > 0) | {code, machines, unreachable}] | sort_by(.c
 step "SIN is not full while beta was not asked, nor too small"
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 4 --timeout 10s
 for cores in 4 16; do
-    refused "beta cannot be asked" flyrpc launch --region SIN --memory 1 --cores "$cores" --timeout 2s
+    refused "beta is unreachable" flyrpc launch --region SIN --memory 1 --cores "$cores" --timeout 2s
 done
 expect_exit 2 flyrpc launch --region SIN --memory 1 --cores 17 --timeout 10s
 expect_text "$err" "the largest has 16"
@@ -134,7 +134,7 @@ stop_node e1
 launch_member e1 --roles edge
 wait_for "$ready_s" "e1 to answer" slices_known 3
 not_denied
-refused "cannot be asked" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s
+refused "is unreachable" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s
 refused "" flyrpc launch --region LAB77 --memory 1 --cores 1 --timeout 2s
 expect_exit 64 flyrpc launch --region DNE --memory 1 --cores 1 --timeout 2s
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --timeout 10s
@@ -178,7 +178,7 @@ expect_exit 0 flyrpc list --json
 step "all owners of a region are down"
 kill9_node gamma
 wait_for 30 "gamma to be dead" members_are dead gamma
-refused "gamma cannot be asked" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s
+refused "gamma is unreachable" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s
 for name in e1 e2 alpha; do
     stop_node "$name"
 done

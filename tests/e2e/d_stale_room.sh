@@ -55,7 +55,7 @@ step "a region that only --not-with rules out is not called full"
 expect_exit 0 flyrpc destroy "$(json_get .id)"
 expect_exit 0 flyrpc launch --region NRT --memory 1 --cores 1 --label db
 expect_exit 2 flyrpc launch --region NRT,SIN --memory 1 --cores 2 --not-with db
-expect_text "$err" "NRT has room only beside a VM of --not-with, SIN is full"
+expect_text "$err" "NRT has capacity only on machines excluded by --not-with, SIN is full"
 for node in c b a; do
     stop_node "$node"
 done

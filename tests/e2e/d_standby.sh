@@ -78,14 +78,14 @@ kill -STOP "${etcd_pid[@]}"
 peer launch_member 2
 FLYRPC_ADDR=127.0.0.1:${node_port[p1]} wait_for "$ready_s" "p1 to hear of p2" members_are stalled p2
 expect_exit 1 flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}"
-expect_text "$err" "its owner lives"
+expect_text "$err" "its owner is alive"
 kill -CONT "${etcd_pid[@]}"
 wait_for "$ready_s" "all to serve" members_are alive p1 p2 p3
 wait_for 20 "p2 to lead $slice" leads p2 "$slice"
 
 step "a slice whose node will not return is forgotten, though another leads it"
 expect_exit 1 flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}"
-expect_text "$err" "its owner lives"
+expect_text "$err" "its owner is alive"
 expect_exit 0 flyrpc slice move "$slice" p3
 stop_node p2
 forgotten() { flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}" >"$out" 2>"$err" </dev/null; }

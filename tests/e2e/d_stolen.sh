@@ -29,7 +29,7 @@ cat "$tmp/forged" >"$tmp/stolen/cluster.json"
 expect_exit 0 flyrpc token create --state "$tmp/stolen" --scope admin
 forged=$(cat "$out")
 FLYRPC_TOKEN=$forged expect_exit 77 flyrpc members
-expect_text "$err" "its issuer's key is not one of this cluster"
+expect_text "$err" "the issuer key does not belong to this cluster"
 rm "$tmp/stolen/issuer.key"
 cp "$tmp/x/state/cluster.json" "$tmp/stolen/"
 

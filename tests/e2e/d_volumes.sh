@@ -61,9 +61,9 @@ expect_exit 0 flyrpc exec "$vm" -- rm /srv/db/large
 launch two data:/srv true
 [ "$code" != 75 ] || launch two data:/srv true # the host was slow: the first try was in doubt
 expect_equal "$code" 2 "the exit code of a second VM"
-expect_text "$err" "VM one has the volume"
+expect_text "$err" "VM one is using the volume"
 launch two data:/srv:70MB true
-expect_text "$err" "leave its size out"
+expect_text "$err" "omit the size"
 
 step "copied while its VM runs, restored when that is stopped"
 expect_exit 0 flyrpc volume snapshot data
@@ -71,9 +71,9 @@ expect_text "$out" "snapshot 1"
 expect_exit 0 e2fsck -fn "$(where)/snapshot-1" # whole, though its VM writes
 says 'echo new >/srv/db/word; cat /srv/db/word' new
 expect_exit 1 flyrpc volume restore data
-expect_text "$err" "stop that first"
+expect_text "$err" "stop the VM first"
 expect_exit 1 flyrpc volume remove data
-expect_text "$err" "destroy that first"
+expect_text "$err" "destroy the VM first"
 expect_exit 1 flyrpc volume restore data 7
 expect_text "$err" "no snapshot 7"
 expect_exit 1 flyrpc volume snapshot date

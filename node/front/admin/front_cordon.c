@@ -161,7 +161,7 @@ static void finish(struct front_cordons *c)
 static void fail(struct front_cordons *c, const char *text)
 {
     front_refuse(c->call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
-                 "ask again: that does no harm", "%s", text);
+                 "the request is safe to retry", "%s", text);
     c->call = NULL;
 }
 
@@ -208,8 +208,8 @@ static void begin(struct front *f, struct rpc_call *call, const char *machine, b
 
     if (owner == NULL || owner_quarantined(owner) != NULL || c->call != NULL) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY, true, "try again",
-                        c->call != NULL ? "another cordon is under way there"
-                                        : "the slice of these machines does not serve now");
+                        c->call != NULL ? "another cordon is in progress on that node"
+                                        : "the slice of these machines is unavailable");
         return;
     }
     c->call = call;
@@ -228,7 +228,7 @@ static void propose(struct front *f, struct owner_now now)
     const uint64_t last = front_slot_take(&f->directs, c->call);
 
     if (last == 0) {
-        fail(c, "too many calls are under way at this node");
+        fail(c, "too many calls are in progress on this node");
         return;
     }
     c->proposed = true;
@@ -251,7 +251,7 @@ void front_cordons_turn(struct front *f, struct owner_now now)
     }
     if (c->file != NULL && late_file_durable(c->file) < c->version) {
         if (now.boot_ms >= c->until_ms) {
-            fail(c, "this node's disk does not take it");
+            fail(c, "cannot write the change to this node's disk");
         }
     } else if (c->changed_count == 0 || f->host == NULL) {
         finish(c);
@@ -285,7 +285,7 @@ static void front_cordon_answer(struct front *f, struct rpc_call *call,
                      F_U64("count", c->changed_count), F_STR("first", c->changed[0].text));
         finish(c);
     } else {
-        fail(c, answer->text != NULL ? answer->text : "the slice's log did not take it");
+        fail(c, answer->text != NULL ? answer->text : "cannot write the change to the slice's log");
     }
 }
 
@@ -313,8 +313,8 @@ static bool look_up(const struct front *f, struct rpc_call *call, const char *na
         return true;
     }
     front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                    "'flyrpc members' and 'flyrpc machines' list them",
-                    "no node that brought machines, and no machine, is called that");
+                    "list nodes with 'flyrpc members' and machines with 'flyrpc machines'",
+                    "no machine, or node that owns machines, has that name");
     return false;
 }
 
@@ -332,8 +332,8 @@ static void ask_away(struct front *f, struct rpc_call *call, uint32_t slice, con
     q.cordon = cordon;
     if (!front_forward(f, call, remote, front_relay)) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again; while it is down it takes no new VMs anyway",
-                        "the node of these machines cannot be reached: nothing was done");
+                        "try again; a node that is down receives no new VMs",
+                        "the node that owns these machines is unreachable: nothing was changed");
     }
 }
 

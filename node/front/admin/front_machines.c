@@ -260,7 +260,8 @@ static void front_list_machines(struct front *f, const struct front_request *in)
     }
     if (q->after[0] != '\0' && !place_parse(q->after, &from)) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                     NULL, "'%.64s' is not what a page's `next` said", q->after);
+                     NULL, "invalid page cursor '%.64s': use `next` from the previous page",
+                     q->after);
         return;
     }
     struct page page = {.catalog = f->config.catalog,

@@ -45,7 +45,7 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
     const struct gossip_member *to = NULL;
 
     if (!slice_parse(q->slice, slice) || streams_find(f->config.streams, *slice) == NULL) {
-        refuse(call, FLY_NOT_FOUND, "'flyrpc slice list' shows them", "there is no such slice");
+        refuse(call, FLY_NOT_FOUND, "list slices with 'flyrpc slice list'", "no such slice");
         return NULL;
     }
     for (uint32_t i = 0; i < d->member_count; i++) {
@@ -54,10 +54,11 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
     }
     const struct gossip_member *host = directory_host(d, *slice);
     if (to == NULL || (to->credential.roles & to->meta.roles & NODE_ROLE_PEER) == 0) {
-        refuse(call, FLY_NOT_FOUND, "'flyrpc members' lists them", "no peer of that name is alive");
+        refuse(call, FLY_NOT_FOUND, "list nodes with 'flyrpc members'",
+               "no peer of that name is alive");
     } else if (to != host && (!to->meta.shares || (host != NULL && !host->meta.shares))) {
-        refuse(call, FLY_FAILED_PRECONDITION, "'flyrpc replicas' says what is needed for copies",
-               "only peers that keep copies for each other lead each other's slices");
+        refuse(call, FLY_FAILED_PRECONDITION, "'flyrpc store' shows what replication requires",
+               "a slice can only move between peers that store their logs in etcd");
     } else {
         return to;
     }
@@ -75,7 +76,7 @@ static void ask(struct front *f, struct rpc_call *call, const struct gossip_memb
     q.here = here;
     if (!front_forward(f, call, remote, answered)) {
         refuse(call, FLY_UNAVAILABLE, "try again",
-               here ? "that node cannot be reached" : "the slice's own node cannot be reached");
+               here ? "the target node is unreachable" : "the slice's home node is unreachable");
     }
 }
 

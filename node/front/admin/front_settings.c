@@ -74,19 +74,19 @@ static const char *read_region(const Fly__V1__Region *r, struct catalog_region *
     }
     if (!config_take_code(r->code, out->code) || strcmp(r->code, out->code) != 0 ||
         region_is_any(r->code)) {
-        return "a region's code has 2 to 8 letters and digits, and is not ANY";
+        return "a region code must be 2 to 8 letters and digits, and cannot be ANY";
     }
     if (!fly_copy_string(out->city, sizeof out->city, r->city) || has_control(r->city) ||
         !fly_copy_string(out->country, sizeof out->country, r->country) ||
         has_control(r->country)) {
-        return "a region's name and its country are one line of at most 63 bytes each";
+        return "a region's name and country must each be one line of at most 63 bytes";
     }
     if (!known || !fly_copy_string(out->status, sizeof out->status, r->status)) {
-        return "a region is operational, degraded, maintenance or offline";
+        return "region status must be operational, degraded, maintenance or offline";
     }
     return fabs(r->latitude) <= 90 && fabs(r->longitude) <= 180
                ? NULL
-               : "a latitude is from -90 to 90, and a longitude from -180 to 180";
+               : "latitude must be from -90 to 90, and longitude from -180 to 180";
 }
 
 void front_settings_turn(struct front *f)
@@ -128,7 +128,7 @@ static const char *note_quota(const Fly__V1__Quota *q, struct token_note *note)
     Fly__V1__Use max = FLY__V1__USE__INIT;
 
     if (!fly_name_ok(q->subject)) {
-        return "a subject has 1 to 63 of a-z, 0-9 and -";
+        return "a subject must be 1 to 63 characters from a-z, 0-9 and -";
     }
     if (q->max != NULL) {
         max.vms = q->max->vms;
@@ -165,9 +165,10 @@ static void front_set(struct front *f, const struct front_request *in)
     const Fly__V1__SetRequest *q = in->message;
     const struct gate_peer by = *in->user;
     struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
-    const char *wrong = (q->quota == NULL) == (q->region == NULL) ? "set a quota, or a region"
-                        : q->quota != NULL                        ? note_quota(q->quota, &note)
-                                                                  : note_region(q->region, &note);
+    const char *wrong = (q->quota == NULL) == (q->region == NULL)
+                            ? "the request must set either a quota or a region"
+                        : q->quota != NULL ? note_quota(q->quota, &note)
+                                           : note_region(q->region, &note);
 
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,

@@ -71,7 +71,7 @@ static void ended(struct front *f, struct succession *s, struct owner_now now)
     } else if (result->code == OWNER_ELSEWHERE && !s->waits) {
         s->waits = true;
         fly_log_warn("failover.waits", F_STR("app", s->launch.spec.name), F_STR("vm", lost),
-                     F_STR("reason", "no host with room has its release"));
+                     F_STR("reason", "no host with free capacity has the app's release"));
     }
 }
 

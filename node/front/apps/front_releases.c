@@ -60,7 +60,7 @@ static bool make(struct question *out, struct rpc_call *call, const struct gate_
     out->q.ask = &out->ask;
     if (fly__v1__slice_releases_request__get_packed_size(&out->q) > sizeof out->packed ||
         (drop != NULL && drop->app[0] == '\0')) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "this is no name of an app",
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "invalid app name",
                            (struct fly_bytes){.size = 0});
         return false;
     }

@@ -46,8 +46,8 @@ static bool may_issue(struct rpc_call *call, const struct gate_peer *user)
 {
     if (user->narrowed) {
         front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
-                        "`flyrpc token narrow` passes on a part of it",
-                        "a token that was narrowed makes no others");
+                        "use `flyrpc token narrow` to delegate some of its permissions",
+                        "a narrowed token cannot create other tokens");
         return false;
     }
     return true;
@@ -103,15 +103,15 @@ static bool read_invite_request(const struct front *f, struct rpc_call *call,
     const char *wrong = NULL;
 
     if (!fly_name_ok(q->subject)) {
-        wrong = "a subject has 1 to 63 of a-z, 0-9 and -";
+        wrong = "a subject must be 1 to 63 characters from a-z, 0-9 and -";
     } else if (!token_scopes_parse(q->scope, ' ', &out->scopes)) {
-        wrong = "an invite needs scopes that exist";
+        wrong = "an invite needs valid scopes";
     } else if (life_ms > INVITE_LIFE_MAX_MS) {
-        wrong = "an invite is good for 23 hours at the most";
+        wrong = "an invite can be valid for at most 23 hours";
     } else if (session_ms < INVITE_SESSION_MIN_MS || session_ms > INVITE_SESSION_MAX_MS) {
-        wrong = "who signs in stays so for 1 minute to 365 days";
+        wrong = "the session lifetime must be 1 minute to 365 days";
     } else if (!edge_url(f, rpc_call_peer(call), q->edge, out->edges)) {
-        wrong = "this edge does not know its own address: tell it";
+        wrong = "this edge cannot determine its own address: specify the edge address";
     }
     if (wrong != NULL) {
         refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, wrong, NULL);
@@ -119,7 +119,7 @@ static bool read_invite_request(const struct front *f, struct rpc_call *call,
     }
     if ((out->scopes & ~user->scopes) != 0) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
-               "nobody can give scopes that his own token lacks", NULL);
+               "cannot grant scopes that your own token lacks", NULL);
         return false;
     }
     (void)fly_copy_string(out->subject, sizeof out->subject, q->subject);
@@ -163,7 +163,7 @@ static void reply_token(struct front *f, struct rpc_call *call, const struct tok
 
     if (!front_token_made(f, claims)) {
         refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL,
-               "too many tokens are good at this time", "revoke some: flyrpc token list");
+               "too many active tokens", "revoke unused tokens; see flyrpc token list");
         return;
     }
     if (token_claims_sign(claims, &f->issuer, f->config.identity->record.id, text, &error) !=
@@ -205,10 +205,10 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
         refuse(call, error.status, FLY__V1__REASON__REASON_TOKEN_INVALID, error.text, NULL);
     } else if (!invite_sealed_by(out, &f->issuer)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "the invite is not of this cluster", NULL);
+               "the invite does not belong to this cluster", NULL);
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
-               "the invite has expired", "ask for another one: flyrpc invite");
+               "the invite has expired", "ask for a new invite code: flyrpc invite");
     } else {
         return true;
     }
@@ -240,7 +240,7 @@ static void login(struct front *f, const struct front_request *in)
                             in->now)) {
         refuse(front_slot_give(&f->directs, claim.ticket), FLY_UNAVAILABLE,
                FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
-               "the owner of the cluster's first slice cannot be reached: the invite was not used",
+               "the owner of the cluster's first slice is unreachable: the invite was not used",
                "try again; `flyrpc slice list` shows why");
     }
     sodium_memzero(token, sizeof token);
@@ -255,14 +255,14 @@ static void front_login_answer(struct front *f, struct rpc_call *call, const str
 
     if (a->code != OWNER_CANCELLED) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                     "try again; if the invite is used up then, ask for another one",
-                     "whether the invite was used before cannot be told now");
+                     "try again; if the invite is then reported as used, ask for a new one",
+                     "cannot check whether the invite was already used");
         return;
     }
     if (a->replayed) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "the invite was used already: it is good for one sign-in",
-               "ask for another one: flyrpc invite");
+               "the invite was already used: an invite is valid for one sign-in",
+               "ask for a new invite code: flyrpc invite");
         return;
     }
     if (!read_login(f, call, wall_ms, &invite)) {
@@ -291,7 +291,7 @@ static void renew(struct front *f, const struct front_request *in)
     /* it was verified when it was shown */
     if (text == NULL || !token_claims_peek(text, &claims) || claims.renew_s == 0) {
         refuse(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "this token is not one that can be renewed", NULL);
+               "this token cannot be renewed", NULL);
         return;
     }
     claims.issued_ms = claims.not_before_ms = wall_ms;
@@ -311,7 +311,8 @@ static bool make_part(struct rpc_call *call, const struct gate_peer *own,
     int size = snprintf(id, sizeof id, "%s.%.*s", own->id, PART_SIZE - 2, claims->id);
     if (size >= TOKEN_ID_SIZE) {
         refuse(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "this token was passed on too often: make it from an earlier one", NULL);
+               "this token's delegation chain is too long: use an earlier token in the chain",
+               NULL);
         return false;
     }
     memcpy(claims->id, id, (size_t)size + 1);
@@ -333,14 +334,15 @@ static void create_token(struct front *f, const struct front_request *in)
     if (!fly_name_ok(q->subject) || !token_scopes_parse(q->scope, ' ', &scopes) ||
         life_ms > INVITE_SESSION_MAX_MS) {
         refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
-               "a token needs a subject of a-z, 0-9 and -, scopes that exist, and 365 days at most",
+               "a token needs a subject (a-z, 0-9 and -), valid scopes, and a lifetime of at most "
+               "365 days",
                NULL);
     } else if ((scopes & ~own->scopes) != 0) {
         refuse(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
-               "nobody can give scopes that his own token lacks", NULL);
+               "cannot grant scopes that your own token lacks", NULL);
     } else if ((own->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(own->subject, q->subject) != 0) {
         refuse(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
-               "a token for somebody else needs the scope admin", NULL);
+               "creating a token for another user needs the scope admin", NULL);
     } else {
         struct token_claims claims =
             claims_for(q->subject, scopes, front_wall_ms(f, in->now), life_ms);

@@ -92,9 +92,10 @@ bool front_tokens_doubtful(const struct front *f, struct rpc_call *call, int64_t
     if (!returning) {
         (void)snprintf(since, sizeof since, "for %lld s", (long long)(ms / 1000));
     }
-    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "ask another edge; this one refuses by --revocation strict",
-                    "this edge was not told %s which tokens were revoked", since);
+    front_turn_away(
+        call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+        "use another edge; this edge was started with `flynode run --revocation strict`",
+        "this edge has had no update %s on which tokens were revoked", since);
     return true;
 }
 
@@ -116,9 +117,10 @@ static void answer_waiting(struct front *f, int64_t now_ms, bool ends)
             rpc_call_reply(w->call,
                            rpc_call_method(w->call) == &rpc_edge_set ? &set.base : &revoked.base);
         } else {
-            rpc_call_fail(w->call, FLY_UNAVAILABLE,
-                          "it counts, but this edge's disk did not take that yet: try again",
-                          (struct fly_bytes){.size = 0});
+            rpc_call_fail(
+                w->call, FLY_UNAVAILABLE,
+                "the change is in effect, but is not yet saved on this edge's disk: try again",
+                (struct fly_bytes){.size = 0});
         }
         w->call = NULL;
         t->waiting_count--;
@@ -171,7 +173,7 @@ bool front_tokens_note(struct front *f, struct rpc_call *call, const struct toke
     }
     if (!token_note_down(t, note)) {
         front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, false,
-                        sets ? "a quota that is removed makes room after a month"
+                        sets ? "a removed quota frees its entry after a month"
                              : "revoke all tokens of a subject with one entry: --subject",
                         "the list of %s is full", sets ? "quotas and regions" : "revoked tokens");
         return false;
@@ -217,7 +219,7 @@ static void void_tokens(struct front *f, const struct front_request *in)
 
     if (!fly_copy_string(note.value, sizeof note.value, q->value) || !token_note_ok(&note)) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                        NULL, "that is no id, subject or key of tokens");
+                        NULL, "invalid token id, subject or issuer key");
         return;
     }
     if (front_tokens_note(f, in->call, &note, in->now)) {

@@ -259,10 +259,11 @@ static void look_unheard(struct front *f, int64_t now_ms)
     if (t->unheard != (ms >= TOKEN_UNHEARD_MS)) {
         t->unheard = !t->unheard;
         if (t->unheard) {
-            fly_log_warn("tokens.unheard", F_I64("since_s", ms / 1000),
-                         F_STR("effect", f->config.strict
-                                             ? "users are refused until another node is heard"
-                                             : "what was revoked since then is still taken"));
+            fly_log_warn(
+                "tokens.unheard", F_I64("since_s", ms / 1000),
+                F_STR("effect", f->config.strict
+                                    ? "user requests are rejected until another node is reachable"
+                                    : "tokens revoked since then are still accepted"));
         } else {
             fly_log_info("tokens.heard", F_STR("node", f->config.node_name));
         }

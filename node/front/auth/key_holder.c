@@ -112,19 +112,18 @@ static void refuse(const struct key_search *s)
 
     if (old != NULL) { /* on REASON_ROLE, flyrpc asks the admitting nodes directly */
         front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_ROLE, false,
-                        "upgrade that node, or connect to the node that founded the cluster",
+                        "upgrade that node, or connect to the cluster's first node",
                         "this edge lacks %s, and node %s is too old to accept forwarded calls", key,
                         old->credential.name);
     } else if (s->unreachable || s->count > 0) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "the node that founded the cluster has the key; `flyrpc members` shows "
-                        "whether it is running",
+                        "the cluster's first node has the key; `flyrpc members` shows whether that "
+                        "node is running",
                         "no node with %s is reachable", key);
     } else {
-        front_turn_away(
-            call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-            "start the node that founded the cluster, with the key in its state directory",
-            "no running node has %s", key);
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "start the cluster's first node, with the key in its state directory",
+                        "no running node has %s", key);
     }
 }
 

@@ -137,7 +137,7 @@ void front_turn_away(struct rpc_call *call, enum fly_status status, Fly__V1__Rea
 void front_refuse_overloaded(struct rpc_call *call, const char *what)
 {
     front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                 "try again in a moment", "too many %s are under way at this edge", what);
+                 "try again in a moment", "too many concurrent %s on this edge", what);
 }
 
 bool front_is_here(const struct front *f, uint64_t vm)
@@ -169,7 +169,7 @@ const struct gossip_member *front_owner_away(struct front *f, const struct rpc_c
 void front_refuse_away(struct rpc_call *call)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL,
-                    "the node that runs this VM cannot be asked now");
+                    "the node that runs this VM is unreachable");
 }
 
 struct front_request front_request_of(struct rpc_call *call, struct owner_now now)

@@ -128,7 +128,7 @@ bool front_has_host(const struct front *f, const char *region)
 /* What to do: "other regions with one: NRT, FRA". `has`: `region` has one too. */
 static void find_hint(const struct front *f, const char *region, bool has, char *out, size_t max)
 {
-    static const char begin[] = "other regions with one:";
+    static const char begin[] = "other regions with a host:";
     const struct directory *d = f->config.directory;
     const bool dev = d->member_count == 0 && f->config.logs != NULL; /* without gossip */
     size_t size = sizeof begin - 1;
@@ -150,8 +150,8 @@ static void find_hint(const struct front *f, const char *region, bool has, char 
     }
     if (size == sizeof begin - 1) {
         (void)fly_copy_string(out, max,
-                              has ? "ask for less, or destroy a VM of that machine"
-                                  : "`flynode run --host`, as root, brings one");
+                              has ? "request a smaller VM, or destroy a VM on the region's host"
+                                  : "add a host by running `flynode run --host` as root");
     }
 }
 
@@ -198,17 +198,17 @@ static const char *region_with(const struct front *f, const struct launch *l, co
 
 static const char *others_of(const struct host_lack *lack)
 {
-    return lack->others ? ", and others of the region do not suit either" : "";
+    return lack->others ? ", and no other machine in the region is suitable" : "";
 }
 
 static void say_arch(const struct front *f, const struct launch *l, const struct host_lack *lack,
                      struct refusal *r)
 {
     const char *region = region_with(f, l, NULL);
-    char hint[REFUSAL_TEXT_SIZE] = "`flyrpc machines` shows what hosts are";
+    char hint[REFUSAL_TEXT_SIZE] = "`flyrpc machines` shows each host's architecture";
 
     if (region[0] != '\0') {
-        (void)snprintf(hint, sizeof hint, "region %s has one that is", region);
+        (void)snprintf(hint, sizeof hint, "region %s has a host with that architecture", region);
     }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
                 "machine %s is %s, not %s%s", lack->machine, lack->what, l->spec.arch,
@@ -224,11 +224,12 @@ static void say_program(const struct front *f, const struct launch *l, const str
     const char *region = region_with(f, l, program);
     char hint[REFUSAL_TEXT_SIZE];
 
-    int used = package != NULL ? snprintf(hint, sizeof hint, "`apt install %s` there", package)
-                               : snprintf(hint, sizeof hint, "install it there");
+    int used = package != NULL
+                   ? snprintf(hint, sizeof hint, "run `apt install %s` on that machine", package)
+                   : snprintf(hint, sizeof hint, "install the program on that machine");
     if (region[0] != '\0') {
         (void)snprintf(hint + used, sizeof hint - (size_t)used,
-                       ", or launch in region %s, which has it", region);
+                       ", or launch in region %s, which has the program", region);
     }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
                 "machine %s lacks the program '%s'%s", lack->machine, lack->what, others_of(lack));
@@ -237,9 +238,9 @@ static void say_program(const struct front *f, const struct launch *l, const str
 static void say_volume(const struct host_lack *lack, struct refusal *r)
 {
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false,
-                "destroy that VM, or use another volume; `flyrpc volume list` shows them",
-                "VM %s has the volume, on machine %s: one VM has it at a time", lack->what,
-                lack->machine);
+                "destroy that VM, or use another volume; see `flyrpc volume list`",
+                "VM %s is using the volume on machine %s: a volume attaches to one VM at a time",
+                lack->what, lack->machine);
 }
 
 static void say_memory(const struct launch_spec *spec, const struct host_lack *lack,
@@ -252,9 +253,10 @@ static void say_memory(const struct launch_spec *spec, const struct host_lack *l
     fly_size_format(spec->memory_bytes, asked);
     fly_size_format(lack->memory_bytes, all);
     fly_size_format(lack->memory_free_bytes, left);
-    refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                "machine %s cannot take %s now: %s of its %s are free: other programs use the rest",
-                lack->machine, asked, left, all);
+    refusal_set(
+        r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
+        "machine %s cannot allocate %s: only %s of its %s are free; other programs use the rest",
+        lack->machine, asked, left, all);
 }
 
 void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r)
@@ -269,19 +271,19 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
 
     fly_size_format(spec->memory_bytes, asked);
     if (room->folder_missing != 0) {
-        refusal_set(
-            r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_FOLDER_MISSING, false,
-            spec->image ? "`flyrpc launch --image` sends it" : "`flyrpc launch --dir` sends it",
-            spec->image
-                ? "the program's image, or a part of it, is not on its host"
-                : "the program's folder is not on its host: nobody sent it with your token");
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_FOLDER_MISSING, false,
+                    spec->image ? "upload the image with `flyrpc launch --image`"
+                                : "upload the directory with `flyrpc launch --dir`",
+                    spec->image ? "the image, or one of its layers, is not on the host"
+                                : "the program's directory is not on the host: it was not uploaded "
+                                  "with your token");
         r->slice = room->folder_missing;
         return;
     }
     if (room->disk_short) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                    "ask for less with --disk, or free some there",
-                    "machines of %s that run programs have too little free disk", region);
+                    "request less with --disk, or free disk space on a host",
+                    "the hosts in %s have too little free disk space", region);
         return;
     }
     if (room->lack.kind == HOST_LACKS_VOLUME) {
@@ -292,11 +294,11 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     /* of no region: only what was not heard yet, which may run programs anywhere */
     if (!has && catalog_region_sizes(f->config.catalog, "", 0, 0).silent == 0) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
-                    "no machine of region %s runs programs", region);
+                    "no machine in region %s runs programs", region);
     } else if (!has || l->result.full[l->result.region].silent != 0 || room->machines == 0) {
         refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc members` shows why",
-                    "a node of region %s that runs programs cannot be asked", region);
+                    "try again; `flyrpc members` shows why", "a host in region %s is unreachable",
+                    region);
     } else if (room->lack.kind == HOST_LACKS_MEMORY) {
         say_memory(spec, &room->lack, hint, r);
     } else if (room->lack.kind == HOST_LACKS_PROGRAM) {
@@ -306,15 +308,14 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     } else if (room->fits_empty) {
         fly_size_format(room->memory_free_max_bytes, most);
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "no machine of %s that runs programs has %u cores and %s free now; the freest "
-                    "has %u cores and %s",
+                    "no host in %s has %u cores and %s free; the most available is %u cores and %s",
                     region, spec->cores, asked, room->cores_free_max, most);
     } else {
         fly_size_format(room->memory_max_bytes, most);
-        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-                    "no machine of %s that runs programs could ever hold %u cores and %s: the "
-                    "largest has %u cores and %s",
-                    region, spec->cores, asked, room->cores_max, most);
+        refusal_set(
+            r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
+            "no host in %s is large enough for %u cores and %s: the largest has %u cores and %s",
+            region, spec->cores, asked, room->cores_max, most);
     }
 }
 
@@ -350,7 +351,7 @@ bool front_hosts_agree(const struct front *f, struct rpc_call *call, uint32_t ne
         return true;
     }
     front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "it works once all nodes know of it",
+                    "this feature is available once all nodes are upgraded",
                     "node %s runs Flylight %u.%u.%u: upgrade it first", m->credential.name,
                     m->meta.software >> 16, m->meta.software >> 8 & 0xff, m->meta.software & 0xff);
     return false;

@@ -18,7 +18,7 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     const struct catalog *c = f->config.catalog;
     const struct catalog_region *region = catalog_region_find(c, code);
     struct nearest_place places[PLACES_MAX];
-    char hint[REFUSAL_TEXT_SIZE] = "`flyrpc regions` lists them";
+    char hint[REFUSAL_TEXT_SIZE] = "list regions with `flyrpc regions`";
     size_t count = 0;
 
     if (region != NULL) {
@@ -33,7 +33,7 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
     if (sizes.silent != 0 && (near == NULL || sizes.changing)) {
         front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                      "try again; `flyrpc slice list` shows why",
-                     "region '%.32s' is not known here, and slice %06x cannot be asked", code,
+                     "region '%.32s' is unknown, but slice %06x is unreachable", code,
                      sizes.silent);
         return NULL;
     }
@@ -42,7 +42,7 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
                        near->city != NULL && near->city[0] != '\0' ? near->city : near->code);
     }
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_REGION_UNKNOWN, false, hint,
-                 "region '%.32s' is not known here", code);
+                 "unknown region '%.32s'", code);
     return NULL;
 }
 

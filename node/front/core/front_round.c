@@ -219,6 +219,6 @@ void front_ask_agent(struct front *f, struct rpc_call *call, enum agent_question
     } else if (f->config.fetch == NULL ||
                !fetch_ask(f->config.fetch, question, about, done, user, ticket)) {
         rpc_call_fail(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
-                      "this node runs no programs now", (struct fly_bytes){.size = 0});
+                      "this node cannot run programs at the moment", (struct fly_bytes){.size = 0});
     }
 }

@@ -23,8 +23,8 @@ bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const ch
         return true;
     }
     front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
-                    "a token with the scope admin may", "this VM is %s's, and the token %s's",
-                    subject, user->subject);
+                    "use a token with the scope admin",
+                    "this VM belongs to %s, but the token belongs to %s", subject, user->subject);
     return false;
 }
 
@@ -34,7 +34,7 @@ bool front_may_be_in(struct rpc_call *call, const struct gate_peer *user, const 
         return true;
     }
     front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false, NULL,
-                    "this token is for region %s alone%s%s", user->region,
+                    "this token is valid only for region %s%s%s", user->region,
                     region[0] != '\0' ? ", not for " : "", region);
     return false;
 }
@@ -54,7 +54,7 @@ static void refuse_not_leader(struct front *f, struct rpc_call *call, uint32_t t
     struct refusal r;
 
     refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NOT_LEADER, true, NULL,
-                "slice %06x is not led here", tag);
+                "this node does not lead slice %06x", tag);
     if (owner != NULL && !owner->self) {
         node_id_format(&owner->credential.id, r.leader);
     }

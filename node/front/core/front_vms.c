@@ -166,7 +166,7 @@ void front_tell_vms(struct rpc_call *call, struct owner *owner, const Fly__V1__S
                                    .label = q->label};
     uint32_t limit = q->limit == 0 || q->limit > FRONT_LIST_MAX ? FRONT_LIST_MAX : q->limit;
     if (q->prefix_digits > VMID_DIGITS) {
-        rpc_call_fail(call, FLY_INVALID_ARGUMENT, "a prefix has at most 12 digits",
+        rpc_call_fail(call, FLY_INVALID_ARGUMENT, "an id prefix must have at most 12 digits",
                       (struct fly_bytes){.size = 0});
         return;
     }

@@ -21,7 +21,7 @@ static enum fly_status known_may(const struct peer *peer, const struct rpc_metho
 {
     if (peer == NULL) {
         return deny(refusal, FLY_UNAUTHENTICATED, FLY__V1__REASON__REASON_TOKEN_MISSING,
-                    "%s needs a token, of any scope", method->name);
+                    "%s needs a token with any scope", method->name);
     }
     if (peer->kind == PEER_NODE) {
         return peer->node.expires_ms <= wall_ms ? node_expired(peer, refusal) : FLY_OK;
@@ -47,15 +47,15 @@ static enum fly_status node_may(const struct front_method *row, const struct pee
     if ((peer->node.roles & row->roles) == 0) {
         node_roles_format(row->roles, ',', roles);
         return deny(refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_ROLE,
-                    "this node's roles may not call the method: it needs one of %s", roles);
+                    "this node's roles do not allow the method, which needs one of %s", roles);
     }
     return FLY_OK;
 }
 
 static enum fly_status nobody_may(const struct rpc_method *method, struct gate_refusal *refusal)
 {
-    return deny(refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_ROLE, "nobody may call %s",
-                method != NULL ? method->name : "this method");
+    return deny(refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_ROLE,
+                "no caller may call %s", method != NULL ? method->name : "this method");
 }
 
 enum fly_status method_permits_builtin(const struct peer *peer, const struct front_method *row,

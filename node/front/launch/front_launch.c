@@ -44,8 +44,8 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
     case OWNER_ELSEWHERE:
         if (l->spec.name_of[0] != '\0') {
             refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN, false,
-                        "launch it with another --name", "the name %s belongs to %s", l->spec.name,
-                        l->spec.name_of);
+                        "launch the VM with another --name", "the name %s belongs to %s",
+                        l->spec.name, l->spec.name_of);
         } else if (l->spec.bounded && l->spec.allowed == 0) {
             front_quota_say(FLY_CONTAINER(l, struct launch_slot, launch)->quota, r);
         } else {
@@ -54,23 +54,23 @@ void front_launch_say(struct front *f, const struct launch *l, struct refusal *r
         return;
     case OWNER_KEY_REUSED:
         refusal_set(r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
-                    "use another key, or the first spec again",
+                    "use another key, or repeat the original launch unchanged",
                     "this key belongs to a launch with another region, size, name or program");
         return;
     case OWNER_KEY_EXPIRED:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_EXPIRED, true,
                     "launch again with a fresh key",
-                    "this key has expired: its launch is no longer known here");
+                    "this key has expired: the record of its launch is no longer kept");
         return;
     case OWNER_KEY_INVALID:
         refusal_set(r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, true,
                     "check this machine's clock",
-                    "this key was minted in the future, or for a slice that is not here");
+                    "this key has a future timestamp or belongs to an unknown slice");
         return;
     case OWNER_CANCELLED:
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_KEY_CANCELLED, false,
                     "launch again with a fresh key",
-                    "this key was cancelled: nothing will ever come of it");
+                    "this key was cancelled and can no longer launch a VM");
         return;
     case OWNER_VM:
     case OWNER_HELD:
@@ -97,7 +97,7 @@ void front_launch_say_unknown(const char *why, struct refusal *r)
 {
     refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
                 "try again with the same key", "the outcome is not known: %s",
-                why != NULL ? why : "an owner did not answer");
+                why != NULL ? why : "a slice owner did not respond");
 }
 
 static void reply_vm(const struct front *f, struct launch_slot *slot)
@@ -271,8 +271,8 @@ static bool take_key(struct rpc_call *call, ProtobufCBinaryData key, struct laun
         }
     }
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, false,
-                 "give the key as it was printed, or any text",
-                 "the key is not a well-formed key of %d bytes", FLY_KEY_SIZE);
+                 "pass the key exactly as printed, or use any text as a key",
+                 "invalid key: must be a well-formed key of %d bytes", FLY_KEY_SIZE);
     return false;
 }
 
@@ -280,9 +280,9 @@ static bool take_labels(struct rpc_call *call, const char *from, char out[static
 {
     if (from[0] != '\0' && !labels_ok(from)) {
         refuse_invalid(call,
-                       "labels are words of letters, digits and ._=/:-, with commas between "
-                       "them, each once and 63 characters in all",
-                       "such as --label db,prod");
+                       "labels must be unique, comma-separated, made of letters, digits and "
+                       "._=/:-, and at most 63 characters in total",
+                       "for example, --label db,prod");
         return false;
     }
     return fly_copy_string(out, FLY_LABELS_SIZE, from);
@@ -292,7 +292,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
                        struct launch_spec *spec)
 {
     if (q->cores < 1) {
-        refuse_invalid(call, "cores must be at least 1", "ask for --cores 1 or more");
+        refuse_invalid(call, "cores must be at least 1", "use --cores 1 or more");
         return false;
     }
     if (q->memory_bytes < SLICE_VM_MEMORY_MIN) {
@@ -300,23 +300,23 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         return false;
     }
     if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
-        refuse_invalid(call, "a name is 1 to 63 of a-z, 0-9 and -", "choose another --name");
+        refuse_invalid(call, "a name must be 1 to 63 of a-z, 0-9 and -", "choose another --name");
         return false;
     }
     if (!fly_copy_string(spec->arch, sizeof spec->arch, q->arch) ||
         (q->arch[0] != '\0' && !workload_given(&spec->workload))) {
-        refuse_invalid(call, "an architecture is a word such as arm64, and for programs only",
-                       "`flyrpc machines` shows what hosts are");
+        refuse_invalid(call, "an architecture applies only to programs and is a name such as arm64",
+                       "`flyrpc machines` shows each host's architecture");
         return false;
     }
     if (q->ttl_s > WORKLOAD_TTL_MAX_S || (q->ttl_s != 0 && workload_given(&spec->workload))) {
-        refuse_invalid(call, "an allocation may live for 366 days; a program tells its time itself",
-                       "ask for --ttl 10m or 2h");
+        refuse_invalid(call, "the TTL is at most 366 days; a program sets its TTL in the workload",
+                       "for example, --ttl 10m or --ttl 2h");
         return false;
     }
     if (q->packing < FLY__V1__PACKING__PACKING_NONE ||
         q->packing > FLY__V1__PACKING__PACKING_BINPACK) {
-        refuse_invalid(call, "this edge does not know such a packing", "--spread or --binpack");
+        refuse_invalid(call, "unknown placement strategy", "use --spread or --binpack");
         return false;
     }
     if (!take_labels(call, q->labels, spec->labels) ||
@@ -324,8 +324,8 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         return false;
     }
     if (strlen(q->labels) + strlen(q->name) > FLY_NAMED_MAX) {
-        refuse_invalid(call, "name and labels have at most 78 characters together",
-                       "choose shorter ones");
+        refuse_invalid(call, "name and labels are limited to 78 characters together",
+                       "shorten the name or the labels");
         return false;
     }
     if (((q->labels[0] != '\0' || q->not_with[0] != '\0') &&

@@ -95,7 +95,7 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
     for (const char *at = list; word_list_next(&at, word); words++) {
         const struct catalog_region *region = catalog_region_find(f->config.catalog, word);
         if (words == REGION_LIST_MAX) {
-            refuse(call, "a launch names at most 8 regions");
+            refuse(call, "a launch can list at most 8 regions");
             return false;
         }
         if (region == NULL && region_is_any(word)) {
@@ -107,7 +107,7 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
             return false;
         }
         if (spec->any) {
-            refuse(call, "`any` stands behind the regions that are named");
+            refuse(call, "`any` must come last in the list of regions");
             return false;
         }
         if (!front_may_be_in(call, user, region->code)) {

@@ -29,10 +29,10 @@ static void say_silent(const struct front *f, const struct launch *l, uint32_t s
 
     slice_format(silent, who + strlen(who));
     fly_size_format(spec->memory_bytes, asked);
-    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-                "%s cannot be asked, and nobody else has room for %u cores and %s in region %s",
-                owner != NULL ? owner->credential.name : who, spec->cores, asked,
-                launch_region(l)->code);
+    refusal_set(
+        r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
+        "%s is unreachable, and no other node has capacity for %u cores and %s in region %s",
+        owner != NULL ? owner->credential.name : who, spec->cores, asked, launch_region(l)->code);
 }
 
 /* No machine is large enough, as the catalog has them all. */
@@ -48,18 +48,18 @@ static void say_too_large(const struct launch *l, const struct catalog_sizes *si
     fly_size_format(sizes->memory_max_bytes, most);
     if (spec->memory_bytes > sizes->memory_max_bytes) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-                    "no machine of %s could ever hold %s of memory: the largest has %s", region,
+                    "no machine in %s is large enough for %s of memory: the largest has %s", region,
                     asked, most);
     } else if (spec->cores > sizes->cores_max) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-                    "no machine of %s could ever hold %u cores: the largest has %u", region,
+                    "no machine in %s is large enough for %u cores: the largest has %u", region,
                     spec->cores, sizes->cores_max);
     } else if (!placeable(spec)) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-                    "a VM has at most %d cores and 64 TB of memory", SLICE_CORES_MAX);
+                    "a VM can have at most %d cores and 64 TB of memory", SLICE_CORES_MAX);
     } else {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-                    "no single machine of %s could ever hold %u cores and %s together", region,
+                    "no single machine in %s is large enough for both %u cores and %s", region,
                     spec->cores, asked);
     }
 }
@@ -77,15 +77,15 @@ static void say_full(const struct launch *l, const char *hint, struct refusal *r
     fly_size_format(room->memory_free_max_bytes, most);
     if (room->fits_empty) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "region %s is full: no machine has %u cores and %s free now; the freest has %u "
-                    "cores and %s",
+                    "region %s is full: no machine has %u cores and %s free; the most available is "
+                    "%u cores and %s",
                     region, spec->cores, asked, room->cores_free_max, most);
     } else {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "region %s has no room for %u cores and %s now: the %s", region, spec->cores,
+                    "region %s has no capacity for %u cores and %s: the %s", region, spec->cores,
                     asked,
                     room->cordoned > 0 /* by their owners' word: the catalog may not have it yet */
-                        ? "machines that are large enough are cordoned, or full"
+                        ? "machines that are large enough are cordoned or full"
                         : "slices whose machines are large enough are full");
     }
 }
@@ -117,12 +117,12 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
         catalog_nearest_fit(f->config.catalog, region, spec->cores, spec->memory_bytes);
     const enum why why = why_full(spec, &l->result.full[l->result.region], &sizes);
     const char *hint = why == OF_SILENCE ? "try again; `flyrpc slice list` shows why"
-                                         : "ask for less: no region has that much";
+                                         : "request a smaller VM: no region has that much capacity";
     char place[REFUSAL_TEXT_SIZE];
 
     if (near != NULL) {
-        (void)snprintf(place, sizeof place, "the nearest region with room is %s (%s)", near->code,
-                       near->city[0] != '\0' ? near->city : near->code);
+        (void)snprintf(place, sizeof place, "the nearest region with capacity is %s (%s)",
+                       near->code, near->city[0] != '\0' ? near->city : near->code);
         hint = place;
     }
     switch (why) {
@@ -138,7 +138,7 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
         return;
     case OF_CORDONS:
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED, true, hint,
-                    "the machines of %s that could hold it are cordoned: they take no new VMs",
+                    "the machines in %s that are large enough are cordoned and accept no new VMs",
                     region);
         return;
     case OF_SIZE:
@@ -159,7 +159,7 @@ static const char *host_words(const struct front *f, const struct launch *l, uin
     *why = OF_VMS;
     if (has && (full->silent != 0 || full->machines == 0)) {
         *why = OF_SILENCE;
-        return "cannot be asked";
+        return "is unreachable";
     }
     if (full->disk_short) {
         return "has too little free disk";
@@ -174,18 +174,18 @@ static const char *host_words(const struct front *f, const struct launch *l, uin
     return !has                               ? "runs no programs"
            : full->lack == HOST_LACKS_ARCH    ? "has another architecture"
            : full->lack == HOST_LACKS_PROGRAM ? "lacks the program"
-                                              : "has no machine so large";
+                                              : "has no machine large enough";
 }
 
 static const char *room_words(const struct front *f, const struct launch *l, uint32_t region,
                               enum why *why)
 {
     static const char *const words[] = {
-        [OF_SILENCE] = "cannot be asked",
+        [OF_SILENCE] = "is unreachable",
         [OF_NO_MACHINES] = "has no machines",
         [OF_VMS] = "is full",
         [OF_CORDONS] = "is cordoned",
-        [OF_SIZE] = "has no machine so large",
+        [OF_SIZE] = "has no machine large enough",
     };
     const struct catalog_sizes sizes = catalog_region_sizes(
         f->config.catalog, l->spec.regions[region].code, l->spec.cores, l->spec.memory_bytes);
@@ -219,13 +219,14 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
         [OF_SILENCE] = {FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                         "try again; `flyrpc slice list` shows why"},
         [OF_NO_MACHINES] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, false,
-                            "name other regions; `flyrpc regions` shows them"},
+                            "choose other regions; see `flyrpc regions`"},
         [OF_VMS] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                    "ask for less, or try again when VMs have gone; `flyrpc why` says more"},
+                    "request a smaller VM, or try again when capacity is free; `flyrpc why` shows "
+                    "details"},
         [OF_CORDONS] = {FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_CORDONED, true,
-                        "name other regions; `flyrpc regions` shows them"},
+                        "choose other regions; see `flyrpc regions`"},
         [OF_SIZE] = {FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false,
-                     "ask for less; `flyrpc machines` shows what there is"},
+                     "request a smaller VM; `flyrpc machines` shows machine sizes"},
     };
     static const enum why hopes[] = {OF_SILENCE, OF_VMS, OF_CORDONS, OF_SIZE, OF_NO_MACHINES};
     char words[REFUSAL_TEXT_SIZE] = "";
@@ -236,7 +237,8 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
 
     for (uint32_t i = 0; i <= l->result.region; i++) {
         enum why why = OF_VMS;
-        const char *said = l->result.full[i].apart ? "has room only beside a VM of --not-with"
+        const char *said = l->result.full[i].apart
+                               ? "has capacity only on machines excluded by --not-with"
                            : workload_given(&l->spec.workload) ? host_words(f, l, i, &why)
                                                                : room_words(f, l, i, &why);
         met[why] = true;
@@ -252,17 +254,17 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
     }
     fly_size_format(l->spec.memory_bytes, asked);
     refusal_set(r, ends[end].status, ends[end].reason, ends[end].retryable, ends[end].hint,
-                "no room for %u cores and %s: %s%s", l->spec.cores, asked, words,
-                l->spec.any ? ", nor has any other region" : "");
+                "no capacity for %u cores and %s: %s%s", l->spec.cores, asked, words,
+                l->spec.any ? ", and no other region has capacity" : "");
 }
 
 void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r)
 {
     if (l->result.room.apart && l->result.room.folder_missing == 0) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
-                    "launch it without --not-with, or bring another machine",
-                    "each machine of %s with room has a VM labelled %s", launch_region(l)->code,
-                    l->spec.not_with);
+                    "launch without --not-with, or add another machine",
+                    "every machine in %s with capacity has a VM labelled %s",
+                    launch_region(l)->code, l->spec.not_with);
         return;
     }
     if ((l->spec.any || l->spec.region_count > 1) && l->result.room.folder_missing == 0) {

@@ -64,7 +64,7 @@ static void refuse_volumes(struct rpc_call *call, const struct fly_error *why)
                  silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
                         : FLY__V1__REASON__REASON_INVALID_SPEC,
                  silent,
-                 silent ? "try again; if that host is lost for good, `flyrpc slice forget` says so"
+                 silent ? "try again; if that host is permanently lost, use `flyrpc slice forget`"
                         : "`flyrpc volume list` shows where volumes are",
                  "%s", why->text);
 }
@@ -138,9 +138,10 @@ static bool failover_agrees(const struct front *f, struct rpc_call *call,
         return true;
     }
     if (workload->n_volumes > 0) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
-                           "a volume stays on its host: an app with one has no failover",
-                           (struct fly_bytes){.size = 0});
+        rpc_call_turn_away(
+            call, FLY_INVALID_ARGUMENT,
+            "an app with a volume has no failover, because a volume stays on its host",
+            (struct fly_bytes){.size = 0});
         return false;
     }
     return front_hosts_agree(f, call, SOFTWARE_FAILOVER);
@@ -183,7 +184,7 @@ void front_run(struct front *f, const struct front_request *in)
         spec.image = needs.image;
         if (needs.workload->n_volumes > 0 && spec.together > 1) {
             rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
-                               "a volume is one VM's: launch those that have one apart",
+                               "a volume attaches to one VM: launch VMs with volumes one at a time",
                                (struct fly_bytes){.size = 0});
             return;
         }

@@ -34,7 +34,7 @@ void front_launch_many(struct front *f, const struct front_request *in)
 
     if (q->count < 1 || q->count > TOGETHER_MAX || q->launch == NULL) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                     "ask for --count 1 to 1000", "one launch makes 1 to %d VMs", TOGETHER_MAX);
+                     "use --count 1 to 1000", "invalid VM count: must be 1 to %d", TOGETHER_MAX);
     } else if (q->workload.len > 0) {
         front_run(f, in);
     } else if (front_scope(f, in->call, in->user, TOKEN_SCOPE_LAUNCH, in->now)) {
@@ -157,10 +157,10 @@ static void say_how_many(struct together_run *run)
     char why[REFUSAL_TEXT_SIZE];
 
     memcpy(why, run->why.message, sizeof why);
-    (void)snprintf(run->why.message, sizeof run->why.message, "only %u of %u VMs have room: %s",
+    (void)snprintf(run->why.message, sizeof run->why.message, "only %u of %u VMs fit: %s",
                    run->t.made, run->t.wanted, why);
     (void)snprintf(run->why.hint, sizeof run->why.hint,
-                   "ask for fewer, or take what fits with --partial");
+                   "request fewer VMs, or launch as many as fit with --partial");
 }
 
 static void answer(struct front *f, struct launch_slot *slot)

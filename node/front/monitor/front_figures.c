@@ -57,7 +57,7 @@ static void put_members(struct text *t, const struct directory *d)
                   {GOSSIP_DEAD, "dead"},
                   {GOSSIP_LEFT, "left"}};
 
-    name(t, "flynode_members", "gauge", "Nodes of the cluster as this one sees them, by state.");
+    name(t, "flynode_members", "gauge", "Cluster nodes known to this node, by state.");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(states); i++) {
         uint32_t count = 0;
         for (uint32_t j = 0; j < d->member_count; j++) {
@@ -83,23 +83,23 @@ static void put_slice(struct text *t, const struct slice_state *s)
         memory[0] += m->memory_bytes - m->memory_used_bytes;
         memory[1] += m->memory_used_bytes;
     }
-    one(t, "flynode_vms", "gauge", "VMs that are not destroyed, on machines of this node.",
+    one(t, "flynode_vms", "gauge", "VMs on this node's machines, excluding destroyed VMs.",
         sum->vms_started);
-    name(t, "flynode_machines", "gauge", "Machines that this node brought.");
+    name(t, "flynode_machines", "gauge", "Machines owned by this node.");
     put(t, "flynode_machines{cordoned=\"no\"} %u\nflynode_machines{cordoned=\"yes\"} %u\n",
         sum->machines - cordoned, cordoned);
-    name(t, "flynode_cores", "gauge", "Cores of these machines.");
+    name(t, "flynode_cores", "gauge", "CPU cores of this node's machines.");
     put(t, "flynode_cores{use=\"free\"} %" PRIu64 "\nflynode_cores{use=\"vms\"} %" PRIu64 "\n",
         cores[0], cores[1]);
-    name(t, "flynode_memory_bytes", "gauge", "Memory of these machines.");
+    name(t, "flynode_memory_bytes", "gauge", "Memory of this node's machines, in bytes.");
     put(t,
         "flynode_memory_bytes{use=\"free\"} %" PRIu64 "\nflynode_memory_bytes{use=\"vms\"} %" PRIu64
         "\n",
         memory[0], memory[1]);
-    one(t, "flynode_log_memory_bytes", "gauge", "Memory that the slice's VMs and keys take.",
-        (double)slice_memory_used(s));
-    one(t, "flynode_log_memory_max_bytes", "gauge", "What they may take: --slice-memory.",
-        (double)sum->memory_max);
+    one(t, "flynode_log_memory_bytes", "gauge",
+        "Memory used by the slice's VM and key records, in bytes.", (double)slice_memory_used(s));
+    one(t, "flynode_log_memory_max_bytes", "gauge",
+        "Memory limit for VM and key records (--slice-memory), in bytes.", (double)sum->memory_max);
 }
 
 /* Tokens at the door, by what became of them. */
@@ -114,7 +114,7 @@ static void put_door(struct text *t, const struct gate_stats *stats)
                 {"rate", stats->refused_rate},       {"scope", stats->refused_scope},
                 {"revoked", stats->refused_revoked}};
 
-    name(t, "flynode_tokens_total", "counter", "Tokens that were shown, by what became of them.");
+    name(t, "flynode_tokens_total", "counter", "Tokens presented to this node, by result.");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
         put(t, "flynode_tokens_total{result=\"%s\"} %" PRIu64 "\n", rows[i].result, rows[i].count);
     }
@@ -124,18 +124,19 @@ static void put_self(struct text *t, const struct front *f, bool ready, struct o
 {
     struct credential own;
 
-    name(t, "flynode_info", "gauge", "Always 1.");
+    name(t, "flynode_info", "gauge", "Node information in labels. The value is always 1.");
     put(t, "flynode_info{version=\"%s\"} 1\n", FLY_VERSION);
-    one(t, "flynode_ready", "gauge", "Whether it serves: 0 or 1.", ready);
+    one(t, "flynode_ready", "gauge", "Whether the node is ready to serve (1) or not (0).", ready);
     renewal_credential(f->config.identity, &own);
-    one(t, "flynode_certificate_left_seconds", "gauge", "Until its certificate ends.",
+    one(t, "flynode_certificate_left_seconds", "gauge",
+        "Seconds until the node's certificate expires.",
         (double)(own.expires_ms - now.wall_ms) / 1000);
     one(t, "flynode_revocations_unheard_seconds", "gauge",
-        "Since another node told which tokens were revoked; 0: there is none.",
+        "Seconds since token revocations were synced; 0 without other nodes.",
         (double)front_tokens_unheard_ms(f, now.boot_ms) / 1000);
-    one(t, "flynode_launches_active", "gauge", "Launches under way at this edge.",
+    one(t, "flynode_launches_active", "gauge", "Launches in progress on this edge.",
         f->running_count);
-    one(t, "flynode_watchers", "gauge", "Streams of events to users.", f->watcher_count);
+    one(t, "flynode_watchers", "gauge", "Open event streams to clients.", f->watcher_count);
 }
 
 enum fly_status front_watch_node(struct front *f, const char *address, struct rpc_server *server,

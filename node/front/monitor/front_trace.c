@@ -233,7 +233,7 @@ static void trace_cluster(struct front *f, const struct front_request *in)
     (void)vmid_parse(q->vm, &vm);
     if (q->trace.len != (vm == 0 ? 16 : 0)) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                        NULL, "give a trace of 16 bytes, or the id of a VM");
+                        NULL, "a 16-byte trace id or a VM id is required");
     } else {
         everywhere(f, in->call, q, vm);
     }

@@ -85,7 +85,7 @@ static void serve(struct status_page *p, struct client *c)
     char path[32];
 
     if (sscanf(c->request, "GET %31[^ ?\r\n]", path) != 1) {
-        say(c, "405 Method Not Allowed", "only GET\n");
+        say(c, "405 Method Not Allowed", "only GET is allowed\n");
         return;
     }
     FLY_CHECK(pthread_mutex_lock(&p->lock) == 0);
@@ -94,14 +94,14 @@ static void serve(struct status_page *p, struct client *c)
     FLY_CHECK(pthread_mutex_unlock(&p->lock) == 0);
     if (strcmp(path, "/livez") == 0) {
         say(c, lives ? "200 OK" : "503 Service Unavailable",
-            lives ? "ok\n" : "the node's loop hangs\n");
+            lives ? "ok\n" : "the node's event loop is not responding\n");
     } else if (strcmp(path, "/readyz") == 0) {
         say(c, lives && ready ? "200 OK" : "503 Service Unavailable",
-            lives && ready ? "ok\n" : "the node does not serve\n");
+            lives && ready ? "ok\n" : "the node is not ready\n");
     } else if (strcmp(path, "/metrics") == 0) {
         tell_metrics(p, c);
     } else {
-        say(c, "404 Not Found", "/livez, /readyz and /metrics are here\n");
+        say(c, "404 Not Found", "not found: use /livez, /readyz or /metrics\n");
     }
 }
 
@@ -143,7 +143,7 @@ static void move(struct status_page *p, struct client *c)
         if (strstr(c->request, "\r\n\r\n") != NULL) {
             serve(p, c);
         } else if (c->request_size == REQUEST_MAX) {
-            say(c, "431 Request Header Fields Too Large", "too long\n");
+            say(c, "431 Request Header Fields Too Large", "request too large\n");
         }
         return;
     }

@@ -18,7 +18,7 @@ static void refuse_unreachable(struct rpc_call *call, uint32_t slice)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                     "try again; `flyrpc slice list` shows why",
-                    "the node that has this queue cannot be asked: slice %06x", slice);
+                    "the node that owns this queue is unreachable: slice %06x", slice);
 }
 
 static work_located on_located;
@@ -219,12 +219,13 @@ static void on_located(struct front_work *w, struct rpc_call *call, enum home_ou
     const uint32_t holders = holders_of(search, slices);
 
     if (outcome == HOME_UNREACHABLE) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "start its node; if the node is gone for good, use `flyrpc slice forget`",
-                        "slice %06x may hold this queue and cannot be asked", search->silent);
+        front_turn_away(
+            call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+            "start its node; if the node is permanently lost, use `flyrpc slice forget`",
+            "slice %06x may hold this queue and is unreachable", search->silent);
     } else if (outcome == HOME_CONFLICT) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again in a moment", "no slice can take this new queue yet");
+                        "try again in a moment", "no slice can accept this new queue yet");
     } else if (outcome == HOME_FULL) {
         work_refuse(call, WORK_QUEUE_FULL, 0);
     } else if (search->intent == HOME_LIST && search->parts != 1) {
@@ -291,12 +292,11 @@ static bool names_queue(struct rpc_call *call, const char *queue)
     if (work_name_ok(queue, nearest)) {
         return true;
     }
-    (void)snprintf(hint, sizeof hint, "call it %s", nearest);
-    front_turn_away(
-        call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
-        "a queue's name has 1 to %d letters, digits, '.', '_' and '-', and begins with none "
-        "of the last two",
-        WORK_NAME_SIZE - 1);
+    (void)snprintf(hint, sizeof hint, "try the name %s", nearest);
+    front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, hint,
+                    "a queue's name must be 1 to %d letters, digits, '.', '_' and '-', and cannot "
+                    "start with '_' or '-'",
+                    WORK_NAME_SIZE - 1);
     return false;
 }
 
@@ -310,7 +310,8 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
     if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_NONE ||
         changes != (q->kind < FLY__V1__WORK_KIND__WORK_KIND_GET) ||
         q->kind > FLY__V1__WORK_KIND__WORK_KIND_WORKERS) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "this method does nothing of this kind",
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                           "this method does not support the request kind",
                            (struct fly_bytes){.size = 0});
     } else if (!front_hosts_agree(w->front, call, SOFTWARE_WORK)) {
         return;
@@ -327,7 +328,7 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
         route_by_id(w, call, vmid_tag(id), in->now);
     } else {
         front_turn_away(call, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                        "`flyrpc work put` prints the id", "'%.32s' is no job's id", q->id);
+                        "`flyrpc work put` prints the id", "invalid job id '%.32s'", q->id);
     }
 }
 
@@ -340,7 +341,7 @@ static void serve_node(struct front *f, const struct front_request *in)
     char nearest[WORK_NAME_SIZE];
 
     if (q == NULL || (q->queue[0] != '\0' && !work_name_ok(q->queue, nearest))) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "there is no request in it",
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "the request is missing",
                            (struct fly_bytes){.size = 0});
         return;
     }

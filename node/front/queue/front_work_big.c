@@ -87,7 +87,7 @@ static void on_written(struct front_work *w, struct work_wait *wait, struct stor
     struct big *big = FLY_CONTAINER(wait, struct big, wait);
 
     if (!task->ok || w->front->stopping) {
-        refuse(big, "the disk does not take the job's data now");
+        refuse(big, "cannot write the job's data to disk");
         return;
     }
     const ProtobufCBinaryData data = work_request_of(big->call)->data;
@@ -167,7 +167,7 @@ static void on_fetched(struct work_copy *c, bool good, struct fly_bytes got)
     struct big *big = FLY_CONTAINER(c, struct big, copy);
 
     if (!good) {
-        refuse(big, "no node that can be asked now has the job's data");
+        refuse(big, "no reachable node has the job's data");
         return;
     }
     uint8_t *bytes = malloc(got.size + 1);

@@ -117,7 +117,8 @@ static void on_stored(struct front_work *w, struct work_wait *wait, struct store
 
     (void)w;
     if (!task->ok) {
-        rpc_call_fail(k->call, FLY_NOT_FOUND, "the disk here does not have it, or take it",
+        rpc_call_fail(k->call, FLY_NOT_FOUND,
+                      "cannot read or write the job's data on this node's disk",
                       (struct fly_bytes){.size = 0});
     } else {
         if (task->what != STORE_WRITE) {
@@ -162,7 +163,8 @@ void work_keep(struct front_work *w, struct rpc_call *call, struct owner_now now
         task->older_than_s = now.wall_ms / 1000 - WORK_UNUSED_S;
     } else {
         store_task_free(task);
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "there is nothing to keep in it",
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                           "the request contains no valid job data or digest",
                            (struct fly_bytes){.size = 0});
         return;
     }

@@ -81,7 +81,7 @@ static bool read_put(struct rpc_call *call, const char *user, const Fly__V1__Wor
                      struct work_command *c)
 {
     if (q->priority < -1 || q->priority > 1) {
-        refuse_request(call, NULL, "a priority is high, normal or low");
+        refuse_request(call, NULL, "priority must be high, normal or low");
         return false;
     }
     c->priority = (uint8_t)(WORK_NORMAL - q->priority);
@@ -101,14 +101,15 @@ static bool read_plan(struct rpc_call *call, const Fly__V1__WorkRequest *q, stru
     struct cron cron;
 
     if (!work_name_ok(q->plan, nearest)) {
-        refuse_request(call, NULL, "a plan's name is made as a queue's: call it %s", nearest);
+        refuse_request(call, NULL, "schedule names follow the rules for queue names: try %s",
+                       nearest);
         return false;
     }
     if (!fly_copy_string(c->times, sizeof c->times, q->times) || !cron_parse(c->times, &cron)) {
         refuse_request(call,
                        "minute, hour, day, month and day of the week, such as '0 3 * * *' or "
                        "'*/10 9-17 * * mon-fri'; or @hourly, @daily, @weekly, @monthly",
-                       "'%.64s' is no time that comes again", q->times);
+                       "invalid cron schedule '%.64s'", q->times);
         return false;
     }
     (void)fly_copy_string(c->plan, sizeof c->plan, q->plan);
@@ -147,21 +148,21 @@ static bool read_request(struct front_work *w, struct rpc_call *call, const stru
         c->number = vmid_number(id);
     }
     if (q->data.len > WORK_DATA_MAX) {
-        refuse_request(call, "store it elsewhere, and put where it is",
-                       "a job's data and its result may have %d bytes, and these are %zu",
-                       WORK_DATA_MAX, q->data.len);
+        refuse_request(call, "store the data elsewhere and pass a reference to it",
+                       "job data and results are limited to %d bytes, got %zu", WORK_DATA_MAX,
+                       q->data.len);
         return false;
     }
     if (q->attempts > WORK_ATTEMPTS_MAX ||
         (q->settings != NULL && q->settings->attempts > WORK_ATTEMPTS_MAX)) {
-        refuse_request(call, NULL, "a job has 1 to %d attempts", WORK_ATTEMPTS_MAX);
+        refuse_request(call, NULL, "a job must have 1 to %d attempts", WORK_ATTEMPTS_MAX);
         return false;
     }
     const Fly__V1__WorkSettings *set = q->settings;
     if (q->delay_ms > TIME_MAX_MS || q->lease_ms > TIME_MAX_MS ||
         (set != NULL && (set->lease_s > TIME_MAX_MS / 1000 || set->results_s > TIME_MAX_MS / 1000 ||
                          set->failed_s > TIME_MAX_MS / 1000))) {
-        refuse_request(call, NULL, "a year is the longest time here");
+        refuse_request(call, NULL, "durations are limited to one year");
         return false;
     }
     c->ms = q->delay_ms;
@@ -221,7 +222,8 @@ static void fail_all(struct front_work *w, struct work_desk *d)
     struct refusal r;
 
     refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
-                "the same call again settles it", "the queue's slice has another leader now");
+                "repeat the same call to learn the outcome",
+                "the leader of the queue's slice has changed");
     for (uint32_t i = 0; i < w->fresh && d->waiting > 0; i++) {
         if (w->slots[i].call != NULL && w->slots[i].slice == d->slice) {
             struct work_slot was;
@@ -299,7 +301,7 @@ void work_serve(struct front_work *w, struct rpc_call *call, uint32_t slice,
     }
     if (owner_quarantined(owner) != NULL) {
         front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_QUARANTINED, true, NULL,
-                        "the queue's slice may not speak: %s", owner_quarantined(owner));
+                        "the queue's slice is quarantined: %s", owner_quarantined(owner));
         return;
     }
     const struct work *work = slice_work(owner_state(owner));
@@ -429,7 +431,8 @@ static void answer(struct front_work *w, struct work_desk *d, struct owner *owne
     }
     if (a->lease != 0 && rpc_call_cancelled(call) && still_so(work, a)) {
         give_back(owner, a, now);
-        rpc_call_fail(call, FLY_CANCELLED, "the worker has gone", (struct fly_bytes){.size = 0});
+        rpc_call_fail(call, FLY_CANCELLED, "the worker disconnected",
+                      (struct fly_bytes){.size = 0});
         return;
     }
     if (!still_so(work, a)) {

@@ -104,7 +104,7 @@ static void on_complete(struct fanout *fan)
         limit_jobs(all, work_request_of(call));
         rpc_call_reply(call, &all->base);
     } else if (call != NULL) {
-        rpc_call_fail(call, FLY_INTERNAL, "the answers do not fit together",
+        rpc_call_fail(call, FLY_INTERNAL, "cannot merge the responses of the slices",
                       (struct fly_bytes){.size = 0});
     }
     fly__v1__work_reply__free_unpacked(all, NULL);

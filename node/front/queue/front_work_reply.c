@@ -225,37 +225,38 @@ void work_refuse(struct rpc_call *call, enum work_code code, uint64_t job)
     switch (code) {
     case WORK_KEY_REUSED:
         refusal_set(&r, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_KEY_REUSED, false,
-                    "another key makes another job", "job %s has this key, and other data", id);
+                    "use another key to create a new job",
+                    "job %s already uses this key with different data", id);
         break;
     case WORK_NOT_FOUND:
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
                     "results are kept for 24 hours, failed jobs for 14 days",
-                    "there is no job %s, or not any more", id);
+                    "job %s does not exist or has expired", id);
         break;
     case WORK_NOT_LEASED:
         refusal_set(&r, FLY_ABORTED, FLY__V1__REASON__REASON_NONE, false,
-                    "drop it: the job waits again, or another worker has it",
-                    "this lease of job %s has ended: the answer changes nothing", id);
+                    "discard the result: the job was requeued or leased to another worker",
+                    "this lease of job %s has ended: the request was ignored", id);
         break;
     case WORK_NOT_FAILED:
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    "`flyrpc work dead` lists those that did", "job %s has not failed", id);
+                    "`flyrpc work dead` lists failed jobs", "job %s has not failed", id);
         break;
     case WORK_OVER:
         refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false, NULL,
-                    "job %s has ended", id);
+                    "job %s has already finished", id);
         break;
     case WORK_QUEUE_FULL:
         refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_QUOTA, true,
                     "start more workers, or `flyrpc work set QUEUE --max N`",
-                    "the queue is full: nothing was put");
+                    "the queue is full: the job was not added");
         break;
     case WORK_FULL:
     case WORK_QUEUES_FULL:
         refusal_set(&r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_TABLE_FULL, true,
                     "start more workers, or cancel jobs: `flyrpc work stats` shows the queues",
-                    code == WORK_FULL ? "the queue's slice has no room for another job"
-                                      : "the slice has %d queues, and takes no other",
+                    code == WORK_FULL ? "the queue's slice has no capacity for another job"
+                                      : "the slice has reached its limit of %d queues",
                     WORK_QUEUES_MAX);
         break;
     case WORK_OK:
@@ -265,7 +266,7 @@ void work_refuse(struct rpc_call *call, enum work_code code, uint64_t job)
     case WORK_REFUSED:
     default:
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_JOURNAL, true,
-                    "try again in a moment", "the queue's slice takes nothing now");
+                    "try again in a moment", "the queue's slice is not accepting writes");
     }
     refusal_send(call, &r);
 }

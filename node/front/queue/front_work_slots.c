@@ -72,7 +72,7 @@ uint64_t work_slot_take(struct front_work *w, struct rpc_call *call, uint32_t sl
         at = w->free - 1;
         w->free = w->slots[at].next_free;
     } else if (at == WORK_CALLS_MAX) {
-        front_refuse_overloaded(call, "calls about queues");
+        front_refuse_overloaded(call, "queue requests");
         return 0;
     } else {
         w->fresh++;

@@ -280,8 +280,9 @@ void work_sweep_turn(struct front_work *w, struct owner_now now)
     }
     if (s->at >= work_slices(w, slices)) {
         if (s->missing > 0) {
-            fly_log_warn("work.data_missing", F_U64("files", s->missing),
-                         F_STR("effect", "their jobs wait for a node that has them"));
+            fly_log_warn(
+                "work.data_missing", F_U64("files", s->missing),
+                F_STR("effect", "affected jobs wait until a node with their data is reachable"));
             s->missing = 0;
         }
         s->due_ms = now.boot_ms + (s->again ? AGAIN_MS : SWEEP_MS);

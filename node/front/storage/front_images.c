@@ -100,7 +100,7 @@ static void front_layer(struct front *f, const struct front_request *in)
     struct agent_upload about = {.offset = q->offset};
 
     if (q->digest.len != sizeof about.digest.bytes) {
-        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "a layer has a digest of 32 bytes",
+        rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT, "a layer digest must be 32 bytes",
                            (struct fly_bytes){.size = 0});
         return;
     }

@@ -35,11 +35,11 @@ static void front_upload_take(struct front *f, struct rpc_call *call, const char
     if (q->digest.len != sizeof part.digest || q->size == 0 ||
         q->size > (q->layer ? WORKLOAD_LAYER_MAX : ARCHIVE_SIZE_MAX) ||
         q->bytes.len > ARCHIVE_PIECE_MAX) {
-        refuse(
-            call, FLY_INVALID_ARGUMENT,
-            q->layer
-                ? "a layer has a digest of 32 bytes, at most 32 GiB, and comes in parts of 64 KiB"
-                : "a folder has a digest of 32 bytes, at most 1 GB, and comes in parts of 64 KiB");
+        refuse(call, FLY_INVALID_ARGUMENT,
+               q->layer ? "a layer must have a 32-byte digest, be at most 32 GiB, and be sent in "
+                          "64 KiB chunks"
+                        : "a directory must have a 32-byte digest, be at most 1 GB, and be sent in "
+                          "64 KiB chunks");
         return;
     }
     memcpy(part.digest.bytes, q->digest.data, sizeof part.digest);
@@ -50,7 +50,7 @@ static void front_upload_take(struct front *f, struct rpc_call *call, const char
     } else if (!(q->layer ? fetch_upload(f->config.fetch, &part, on_layer, f, ticket)
                           : f->config.upload(f->config.agent_user, &part, ticket))) {
         refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
-               "the host takes no folder now: try again");
+               "the host cannot accept uploads at the moment: try again");
     }
 }
 
@@ -110,7 +110,7 @@ static void front_upload(struct front *f, const struct front_request *in)
         front_refuse_overloaded(in->call, "calls");
     } else if (!ask_away(f, in->call, ticket)) {
         refuse(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
-               "the host that is to have the folder cannot be asked: try again");
+               "the target host of the upload is unreachable: try again");
     }
 }
 

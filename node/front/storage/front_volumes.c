@@ -51,7 +51,7 @@ static bool pack(const Fly__V1__ChangeVolumeRequest *q, uint8_t out[static QUEST
 static void refuse_question(struct rpc_call *call)
 {
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false,
-                 "`flyrpc volume list` shows those there are", "this is no name of a volume");
+                 "list volumes with `flyrpc volume list`", "invalid volume name");
 }
 
 static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__ChangeVolumeRequest *q,

@@ -14,7 +14,7 @@ static void refuse_unreached(struct rpc_call *call)
 {
     front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
                     "try again; `flyrpc slice list` shows why",
-                    "the owner of %s cannot be reached: nothing was done",
+                    "the owner of %s is unreachable: nothing was changed",
                     rpc_call_method(call) == &rpc_edge_login ? "the cluster's first slice"
                                                              : "the VM's slice");
 }
@@ -124,7 +124,7 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
                     "no such VM");
     } else if (a->code == OWNER_UNKNOWN) {
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OUTCOME_UNKNOWN, true,
-                    destroys ? "destroy it again: that does no harm" : "ask for it again",
+                    destroys ? "destroying the VM again is safe" : "repeat the request",
                     "the outcome is not known: the slice's log failed");
     } else if (a->status == FLY_PERMISSION_DENIED) {
         refusal_set(&r, a->status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
@@ -132,11 +132,11 @@ static void answered(struct front *f, struct rpc_call *call, const struct owner_
                     a->text != NULL ? a->text : "the VM belongs to another user");
     } else if (a->status == FLY_FAILED_PRECONDITION && !destroys) { /* it will say so again */
         refusal_set(&r, a->status, FLY__V1__REASON__REASON_NONE, false, NULL, "%s",
-                    a->text != NULL ? a->text : "the owner refused");
+                    a->text != NULL ? a->text : "the slice owner rejected the request");
     } else {
         refusal_set(&r, a->status != FLY_OK ? a->status : FLY_UNAVAILABLE,
                     FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, NULL, "%s",
-                    a->text != NULL ? a->text : "the owner refused");
+                    a->text != NULL ? a->text : "the slice owner rejected the request");
     }
     refusal_send(call, &r);
 }

@@ -60,7 +60,7 @@ static void on_told(void *user, uint64_t context, const struct fly_error *error,
         rpc_call_fail(call, error->status, error->text, (struct fly_bytes){.size = 0});
     } else if (call != NULL && json_object_get(all, "samples") == NULL) {
         rpc_call_fail(call, FLY_FAILED_PRECONDITION,
-                      "the VM's keeper is older than this: stop and start the VM",
+                      "the VM's keeper is too old for this request: stop and start the VM",
                       (struct fly_bytes){.size = 0});
     } else if (call != NULL) {
         reply_with(call, all);

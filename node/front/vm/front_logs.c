@@ -136,7 +136,7 @@ bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *er
         (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nothing runs in this VM");
         return false;
     }
-    (void)fly_error_set(error, FLY_NOT_FOUND, "the VM was destroyed, with all that was in it");
+    (void)fly_error_set(error, FLY_NOT_FOUND, "the VM and its contents were destroyed");
     return false;
 }
 
@@ -151,7 +151,7 @@ static void ask(struct front *f, struct log_reader *r)
     } else if (here) {
         finish(f, r, &error);
     } else if (!ask_away(f, r)) {
-        (void)fly_error_set(&error, FLY_UNAVAILABLE, "the node that runs this VM cannot be asked");
+        (void)fly_error_set(&error, FLY_UNAVAILABLE, "the node that runs this VM is unreachable");
         finish(f, r, &error);
     }
 }
@@ -161,7 +161,7 @@ static void front_logs_begin(struct front *f, const struct front_request *in)
     const Fly__V1__LogsRequest *q = in->message;
 
     if (f->reader_count == FRONT_READERS_MAX) {
-        front_refuse_overloaded(in->call, "readers of logs");
+        front_refuse_overloaded(in->call, "log readers");
         return;
     }
     struct log_reader *r = calloc(1, sizeof *r);

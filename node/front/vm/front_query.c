@@ -96,27 +96,27 @@ static void refuse_vm(const struct query *q)
 
     if (q->count == 1) { /* of those that answered */
         vmid_format(q->vms[0].id, id);
-        (void)snprintf(hint, sizeof hint, "give the whole id: %s", id);
+        (void)snprintf(hint, sizeof hint, "use the full id: %s", id);
         refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-                    "'%s' may begin other VMs' ids too: slice %s cannot be asked", q->text,
+                    "id prefix '%s' may match other VMs too: slice %s is unreachable", q->text,
                     q->unreachable[0]);
     } else if (q->count > 0) {
-        size_t at = (size_t)snprintf(hint, sizeof hint, "among them:");
+        size_t at = (size_t)snprintf(hint, sizeof hint, "matches include:");
         for (uint32_t i = 0; i < q->count; i++) {
             vmid_format(q->vms[i].id, id);
             at += (size_t)snprintf(hint + at, sizeof hint - at, " %s", id);
         }
         refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NOT_FOUND, false, hint,
-                    "'%s' begins the ids of several VMs", q->text);
+                    "id prefix '%s' matches several VMs", q->text);
     } else if (q->unreachable_count > 0) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                    "try again; `flyrpc slice list` shows why",
-                    "no VM's id begins with '%s' in the slices that answered; slice %s cannot be "
-                    "asked",
-                    q->text, q->unreachable[0]);
+        refusal_set(
+            &r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+            "try again; `flyrpc slice list` shows why",
+            "no VM id starts with '%s' in the slices that responded; slice %s is unreachable",
+            q->text, q->unreachable[0]);
     } else {
         refusal_set(&r, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NOT_FOUND, false,
-                    "`flyrpc list` shows them", "no VM's id begins with '%s'", q->text);
+                    "list VMs with `flyrpc list`", "no VM id starts with '%s'", q->text);
     }
     refusal_turn_away(q->call, &r);
 }
@@ -321,7 +321,7 @@ static void front_list(struct front *f, const struct front_request *in)
     }
     if (!parse_prefix(request->id_prefix, &digits, &prefix)) {
         front_refuse(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
-                     NULL, "'%.16s' does not begin a VM's id", request->id_prefix);
+                     NULL, "invalid VM id prefix '%.16s'", request->id_prefix);
         return;
     }
     struct query *q = query_make(f, in->call, NULL, limit);

@@ -36,12 +36,12 @@ static bool read_request(struct front *f, struct rpc_call *call, struct wanted *
     *out = (struct wanted){.vm = 0};
     if (q->vm[0] != '\0' && !vmid_parse(q->vm, &out->vm)) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                     "'%.64s' is not the whole id of a VM", q->vm);
+                     "'%.64s' is not a full VM id", q->vm);
         return false;
     }
     if (q->before[0] != '\0' && !cursors_parse(q->before, before)) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
-                     NULL, "'%.64s' is not where a page ended", q->before);
+                     NULL, "invalid page cursor '%.64s'", q->before);
         return false;
     }
     if (q->region[0] != '\0' && (region = front_region(f, call, q->region)) == NULL) {
@@ -107,7 +107,7 @@ static void answer(const struct page *p, struct rpc_call *call)
     FLY_CHECK(h != NULL && events != NULL && pointers != NULL);
     if (!add_slices(p, h, &silent)) {
         front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, false, NULL,
-                     "there are more slices than a cursor can name");
+                     "too many slices to fit in a cursor");
     } else {
         Fly__V1__HistoryReply reply = FLY__V1__HISTORY_REPLY__INIT;
         char next[CURSORS_TEXT_SIZE];
@@ -259,7 +259,7 @@ static void front_slice_past(struct front *f, const struct front_request *in)
     } else if (f->history == NULL) {
         on_read(f, ticket, (struct fly_bytes){.size = 0});
     } else if (!history_store_read(f->history, q->incarnation, q->upto, on_read, f, ticket)) {
-        front_refuse_overloaded(front_slot_give(&f->served, ticket), "readers of the history");
+        front_refuse_overloaded(front_slot_give(&f->served, ticket), "history readers");
     }
 }
 

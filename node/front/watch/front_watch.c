@@ -96,7 +96,7 @@ bool watch_types(struct rpc_call *call, const Fly__V1__EventType *types, size_t 
     }
     if (unknown > 0) {
         front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                     "types: %zu of them are no event's type", unknown);
+                     "types: %zu unknown event types", unknown);
     }
     return unknown == 0;
 }
@@ -116,7 +116,7 @@ static bool read_filter(struct rpc_call *call, const Fly__V1__WatchRequest *q,
                     "pace_ms: %u is more than %d", q->pace_ms, WATCH_PACE_MAX_MS);
     } else if (!out->latest && q->policy != FLY__V1__WATCH_POLICY__WATCH_EVERY_EVENT) {
         refusal_set(&r, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL,
-                    "policy: %d is not known here", (int)q->policy);
+                    "policy: unknown value %d", (int)q->policy);
     } else {
         return true;
     }
@@ -131,7 +131,8 @@ static bool read_since(struct rpc_call *call, const char *text, struct cursors *
         return true;
     }
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
-                 "give it as `flyrpc watch` printed it", "'%.64s' %s", text, cursors_fault(text));
+                 "pass the cursor exactly as `flyrpc watch` printed it", "'%.64s' %s", text,
+                 cursors_fault(text));
     return false;
 }
 
@@ -178,7 +179,7 @@ static void front_watch(struct front *f, const struct front_request *in)
                           region != NULL ? region->code : q->region);
     if (f->watcher_count == FRONT_WATCHERS_MAX) {
         front_refuse(in->call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                     NULL, "%d watchers are connected already", FRONT_WATCHERS_MAX);
+                     NULL, "the limit of %d watchers is reached", FRONT_WATCHERS_MAX);
         return;
     }
     if (read_filter(in->call, q, &filter) && read_since(in->call, q->since, &since)) {
@@ -194,7 +195,7 @@ static bool note_sent(struct watcher *w, enum fly_status status, bool cursor)
 {
     w->blocked = status != FLY_OK;
     if (status == FLY_INVALID_ARGUMENT) {
-        w->refused = "a message of the watch is larger than the caller takes";
+        w->refused = "a watch message exceeds the caller's maximum message size";
     }
     if (status == FLY_OK && cursor) {
         w->tell = false;
@@ -380,9 +381,9 @@ void watch_place(struct watcher *w, struct watch_slice *ws, const struct stream 
     } else if (!st->local) {
         ws->mode = WATCH_CATCHUP;
     } else if (!same) {
-        watch_start_reset(ws, "it was founded anew since the cursor");
+        watch_start_reset(ws, "the slice was recreated after the cursor was issued");
     } else if (ws->next > last + 1) {
-        watch_start_reset(ws, "it has fewer events than the cursor counts: some were lost");
+        watch_start_reset(ws, "the cursor is ahead of the slice's log: some events were lost");
     } else {
         watch_start_reset(ws, "the events after the cursor are no longer kept");
     }
@@ -494,7 +495,7 @@ static void feed_slices(struct front *f, struct watcher *w, bool gated, int64_t 
         }
         struct watch_slice *ws = slice_of(w, st->tag);
         if (ws == NULL) {
-            w->refused = "there are more slices than a cursor can name";
+            w->refused = "too many slices to fit in a cursor";
             return;
         }
         feed_slice(f, w, ws, st, gated, now_ms);

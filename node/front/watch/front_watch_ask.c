@@ -79,11 +79,11 @@ static void replayed(void *user, uint64_t context, struct rpc_reply *reply)
         return;
     }
     if (r->incarnation != ws->incarnation) {
-        watch_start_reset(ws, "it was founded anew since the cursor");
+        watch_start_reset(ws, "the slice was recreated after the cursor was issued");
     } else if (r->below) {
         watch_start_reset(ws, "the events after the cursor are no longer kept");
     } else if (r->last + 1 < ws->next) {
-        watch_start_reset(ws, "it has fewer events than the cursor counts: some were lost");
+        watch_start_reset(ws, "the cursor is ahead of the slice's log: some events were lost");
     } else if (r->events.len > 0 &&
                event_message_decode(r->events.data, r->events.len, &message, &error) == FLY_OK &&
                message.slice == ws->tag && message.incarnation == ws->incarnation &&
@@ -125,7 +125,7 @@ static void listed(void *user, uint64_t context, struct rpc_reply *reply)
         return;
     }
     if (ws->reset_next != 0 && ws->reset_incarnation != r->incarnation) {
-        watch_start_reset(ws, "it was founded anew");
+        watch_start_reset(ws, "the slice was recreated");
     } else {
         bool last = r->next <= ws->reset_after; /* 0, or a place that leads nowhere */
         watch_send_reset(w, ws, r->incarnation, r->seq, r->vms, r->n_vms, r->next, last);

@@ -59,13 +59,13 @@ enum fly_status segment_wrap_decode(const uint8_t *data, size_t size, struct seg
                                     const uint8_t **out, size_t *out_size, struct fly_error *error)
 {
     if (size < SEGMENT_WRAP_SIZE) {
-        return fly_error_set(error, FLY_DATA_LOSS, "a command of %zu bytes has no wrap", size);
+        return fly_error_set(error, FLY_DATA_LOSS, "a command of %zu bytes has no envelope", size);
     }
     uint64_t inner = fly_load_u32(data + 24);
     if (fly_load_u32(data + 28) != 0 || inner == 0 || inner > size - SEGMENT_WRAP_SIZE ||
         segment_wrap_size((size_t)inner) != size ||
         !all_zero(data + SEGMENT_WRAP_SIZE + inner, size - SEGMENT_WRAP_SIZE - (size_t)inner)) {
-        return fly_error_set(error, FLY_DATA_LOSS, "the wrap of a command does not fit its size");
+        return fly_error_set(error, FLY_DATA_LOSS, "a command's envelope does not match its size");
     }
     wrap->index = fly_load_u64(data);
     wrap->term = fly_load_u64(data + 8);
@@ -88,14 +88,14 @@ static const char *batch_parse(const struct segment_crc *crc, const uint8_t *dat
 {
     size_t rest = size - at;
     if (rest < BATCH_HEAD) {
-        return "a batch is cut off in its head";
+        return "truncated batch header";
     }
     uint64_t count = fly_load_u64(data + at + 8);
     if (count == 0) {
-        return "a batch of no entries";
+        return "a batch has no entries";
     }
     if (count > (rest - BATCH_HEAD) / ENTRY_HEAD) {
-        return "a batch has more entries than the file has room for";
+        return "a batch has more entries than fit in the file";
     }
     out->count = (size_t)count;
     out->head_at = at + BATCH_HEAD;
@@ -110,7 +110,7 @@ static const char *batch_parse(const struct segment_crc *crc, const uint8_t *dat
         total += fly_load_u32(data + out->head_at + i * ENTRY_HEAD + 12);
     }
     if (total > room) {
-        return "a batch is cut off in its data";
+        return "truncated batch data";
     }
     out->end_at = out->data_at + (size_t)total;
     if (segment_crc_update(crc, 0, data + out->data_at, (size_t)total) !=
@@ -197,8 +197,8 @@ static enum fly_status walk_file_order(struct segment_walk *w, struct fly_error 
     }
     if (w->next_index != 0 && w->name.a != w->next_index && !walk_skip(w, w->name.a)) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "%s: offset 0: the log goes on at entry %" PRIu64
-                             ": a segment is missing or twice here",
+                             "%s: offset 0: the log continues at entry %" PRIu64
+                             ": a segment is missing or duplicated",
                              w->file, w->next_index);
     }
     if (w->next_index == 0 && w->name.a > w->snapshot_index + 1) {
@@ -248,21 +248,20 @@ enum fly_status segment_walk_file(struct segment_walk *w, const char *file, cons
     }
     if (w->torn_seen) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "%s: offset %" PRIu64 ": %s, and %s goes on behind it", w->torn.file,
-                             w->torn.offset, w->torn.reason, file);
+                             "%s: offset %" PRIu64 ": %s, but the log continues in %s",
+                             w->torn.file, w->torn.offset, w->torn.reason, file);
     }
     w->done = false;
     if (size < SEGMENT_HEAD_SIZE) {
-        return w->name.kind == SEGMENT_OPEN
-                   ? FLY_OK
-                   : refuse(error, w, 0, "a closed segment without its head");
+        return w->name.kind == SEGMENT_OPEN ? FLY_OK
+                                            : refuse(error, w, 0, "a closed segment has no header");
     }
     uint64_t format = fly_load_u64(data);
     if (format == 1) {
         w->offset = SEGMENT_HEAD_SIZE;
     } else if (format != 0 || w->name.kind == SEGMENT_CLOSED) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%s: offset 0: format %" PRIu64 " is not known",
-                             file, format);
+        return fly_error_set(error, FLY_DATA_LOSS, "%s: offset 0: unknown format %" PRIu64, file,
+                             format);
     }
     return FLY_OK;
 }
@@ -338,11 +337,12 @@ static enum fly_status walk_batch(struct segment_walk *w, struct fly_error *erro
     }
     if (w->name.kind == SEGMENT_CLOSED && w->next_index == w->name.b + 1) {
         w->done = true;
-        return w->offset == w->size ? FLY_OK
-                                    : refuse(error, w, w->offset, "bytes behind the last entry");
+        return w->offset == w->size
+                   ? FLY_OK
+                   : refuse(error, w, w->offset, "trailing bytes after the last entry");
     }
     if (w->offset < SEGMENT_HEAD_SIZE) {
-        return walk_broken(w, "the head of a segment is cut off", error);
+        return walk_broken(w, "truncated segment header", error);
     }
     struct batch batch;
     const char *reason = batch_parse(w->crc, w->data, w->size, w->offset, &batch);
@@ -357,7 +357,7 @@ static enum fly_status walk_batch(struct segment_walk *w, struct fly_error *erro
         }
     }
     if (w->name.kind == SEGMENT_CLOSED && batch.count > w->name.b - w->next_index + 1) {
-        return refuse(error, w, w->offset, "more entries than the file's name says");
+        return refuse(error, w, w->offset, "more entries than the file name indicates");
     }
     w->left = batch.count;
     w->head_at = batch.head_at;
@@ -399,8 +399,8 @@ static enum fly_status walk_entry_check(struct segment_walk *w, struct segment_e
     }
     if (wrap.index != entry->index || wrap.term != entry->term || wrap.acknowledged >= wrap.index) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "%s: offset %zu: entry %" PRIu64 " of term %" PRIu64
-                             " stands where entry %" PRIu64 " of term %" PRIu64 " should",
+                             "%s: offset %zu: found entry %" PRIu64 " of term %" PRIu64
+                             ", expected entry %" PRIu64 " of term %" PRIu64,
                              w->file, w->data_at, wrap.index, wrap.term, entry->index, entry->term);
     }
     return FLY_OK;
@@ -463,7 +463,8 @@ enum fly_status segment_walk_end(const struct segment_walk *w, struct fly_error 
     if (w->acknowledged > last) {
         return fly_error_set(error, FLY_DATA_LOSS,
                              "%s: offset %" PRIu64 ": the log ends at entry %" PRIu64
-                             ", but entry %" PRIu64 " was acknowledged: a file is missing or cut",
+                             ", but entry %" PRIu64
+                             " was acknowledged: a file is missing or truncated",
                              file, w->end_offset, last, w->acknowledged);
     }
     return FLY_OK;

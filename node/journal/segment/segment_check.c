@@ -22,8 +22,8 @@ enum fly_status segment_file_take(struct segment_file *file, const char *name, b
     *accept = strcmp(name, SEGMENT_ACCEPT_FILE) == 0;
     if (file->name.kind == SEGMENT_LOOKALIKE) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "%.80s: offset 0: libraft would take this file for its own, but never "
-                             "names one so: move it away",
+                             "%.80s: offset 0: libraft would load this file, but did not create "
+                             "it: move the file elsewhere",
                              name);
     }
     if (*wanted) {
@@ -72,10 +72,9 @@ static enum fly_status mark_read(struct segment_check *check, const struct segme
         }
         return fly_error_set(
             error, FLY_DATA_LOSS,
-            "mark: offset 0: missing, so nobody can say whether the log is whole. "
-            "Restore it with the folder's other files; or, to accept that "
-            "acknowledged entries may be lost, create the file " SEGMENT_ACCEPT_FILE
-            " beside them");
+            "mark: offset 0: missing, so the log cannot be verified as complete. Restore it with "
+            "the directory's other files; or, to accept that acknowledged entries may be lost, "
+            "create the file " SEGMENT_ACCEPT_FILE " there");
     }
     if (status != FLY_OK) {
         return status;

@@ -84,7 +84,7 @@ enum fly_status segment_mark_decode(const struct segment_crc *crc, const uint8_t
     }
     if (!found) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "mark: offset 0: no valid slot: the end of the log cannot be told");
+                             "mark: offset 0: no valid slot: cannot determine the end of the log");
     }
     return FLY_OK;
 }
@@ -113,16 +113,15 @@ enum fly_status segment_metadata_decode(unsigned number, const uint8_t *data, si
     }
     uint64_t format = fly_load_u64(data);
     if (format != 1) {
-        return fly_error_set(error, FLY_DATA_LOSS,
-                             "metadata%u: offset 0: format %" PRIu64 " is not known", number,
-                             format);
+        return fly_error_set(error, FLY_DATA_LOSS, "metadata%u: offset 0: unknown format %" PRIu64,
+                             number, format);
     }
     out->version = fly_load_u64(data + 8);
     out->term = fly_load_u64(data + 16);
     out->vote = fly_load_u64(data + 24);
     if (out->version == 0 || out->version % 2 != number % 2) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "metadata%u: offset 8: version %" PRIu64 " is never written there",
+                             "metadata%u: offset 8: version %" PRIu64 " is invalid for this file",
                              number, out->version);
     }
     return FLY_OK;
@@ -139,10 +138,10 @@ static enum fly_status differs(struct fly_error *error, unsigned number,
                                const struct segment_metadata *wanted)
 {
     if (file->version == 0) {
-        return fly_error_set(error, FLY_DATA_LOSS,
-                             "metadata%u: offset 0: missing or cut, the mark remembers version "
-                             "%" PRIu64,
-                             number, wanted->version);
+        return fly_error_set(
+            error, FLY_DATA_LOSS,
+            "metadata%u: offset 0: missing or truncated, the mark records version %" PRIu64, number,
+            wanted->version);
     }
     const char *what = file->version != wanted->version ? "version"
                        : file->term != wanted->term     ? "term"
@@ -151,8 +150,8 @@ static enum fly_status differs(struct fly_error *error, unsigned number,
     uint64_t have = at == 8 ? file->version : at == 16 ? file->term : file->vote;
     uint64_t want = at == 8 ? wanted->version : at == 16 ? wanted->term : wanted->vote;
     return fly_error_set(error, FLY_DATA_LOSS,
-                         "metadata%u: offset %u: %s %" PRIu64 ", the mark remembers %" PRIu64,
-                         number, at, what, have, want);
+                         "metadata%u: offset %u: %s %" PRIu64 ", the mark records %" PRIu64, number,
+                         at, what, have, want);
 }
 
 /* Which file holds a version: metadata1 the odd ones. */
@@ -200,8 +199,9 @@ static enum fly_status check_alone(const struct segment_metadata files[2],
     if (older->term > newest->term ||
         (older->term == newest->term && older->vote != 0 && older->vote != newest->vote)) {
         return fly_error_set(error, FLY_DATA_LOSS,
-                             "metadata%u: offset 16: term %" PRIu64 " goes back", at + 1,
-                             newest->term);
+                             "metadata%u: offset 16: term %" PRIu64
+                             " is lower than the previous term",
+                             at + 1, newest->term);
     }
     return FLY_OK;
 }

@@ -27,14 +27,14 @@ enum fly_status segment_snapshot_meta_check(const struct segment_crc *crc, const
                                             struct fly_error *error)
 {
     if (size < META_HEAD) {
-        return refuse(error, file, size, "a snapshot's meta file is cut off in its head");
+        return refuse(error, file, size, "truncated header in a snapshot's meta file");
     }
     if (fly_load_u64(data) != 1) {
-        return refuse(error, file, 0, "the format is not known");
+        return refuse(error, file, 0, "unknown format");
     }
     uint64_t length = fly_load_u64(data + 24);
     if (length == 0 || length != size - META_HEAD) {
-        return refuse(error, file, 24, "the configuration's length does not fit the file");
+        return refuse(error, file, 24, "the configuration's length does not match the file");
     }
     if (segment_crc_update(crc, 0, data + 16, size - 16) != fly_load_u64(data + 8)) {
         return refuse(error, file, 8, "the checksum of a snapshot's meta file is wrong");
@@ -64,13 +64,13 @@ enum fly_status segment_snapshot_decode(const struct segment_crc *crc, const cha
                                         struct fly_error *error)
 {
     if (size < SEGMENT_SNAPSHOT_HEAD) {
-        return refuse(error, file, size, "a snapshot is cut off in its head");
+        return refuse(error, file, size, "truncated snapshot header");
     }
     if (memcmp(data, head_magic, sizeof head_magic) != 0) {
-        return refuse(error, file, 0, "not a snapshot of ours");
+        return refuse(error, file, 0, "not a Flylight snapshot");
     }
     if (fly_load_u64(data + 8) != size - SEGMENT_SNAPSHOT_HEAD) {
-        return refuse(error, file, 8, "the snapshot's length does not fit the file");
+        return refuse(error, file, 8, "the snapshot's length does not match the file");
     }
     uint32_t sum = segment_crc_update(crc, 0, data, HEAD_CRC_AT);
     sum = segment_crc_update(crc, sum, data + SEGMENT_SNAPSHOT_HEAD, size - SEGMENT_SNAPSHOT_HEAD);
@@ -78,7 +78,7 @@ enum fly_status segment_snapshot_decode(const struct segment_crc *crc, const cha
         return refuse(error, file, HEAD_CRC_AT, "the snapshot's checksum is wrong");
     }
     if (fly_load_u64(data + 16) != index) {
-        return refuse(error, file, 16, "the snapshot's index is not the one in its name");
+        return refuse(error, file, 16, "the snapshot's index does not match its file name");
     }
     *out = data + SEGMENT_SNAPSHOT_HEAD;
     *out_size = size - SEGMENT_SNAPSHOT_HEAD;

@@ -108,24 +108,24 @@ static const char *find_fault(struct vm *vm, const struct numbers *n, const char
         bool ok;
         const char *rule;
     } rules[] = {
-        {fly_name_ok(vm->id), "id must be of a-z, 0-9 and -, at most 63"},
-        {fly_name_ok(vm->name), "name must be of a-z, 0-9 and -, at most 63"},
+        {fly_name_ok(vm->id), "id must be at most 63 characters from a-z, 0-9 and -"},
+        {fly_name_ok(vm->name), "name must be at most 63 characters from a-z, 0-9 and -"},
         {within(n->cores, 1, VM_CORES_MAX), "cores must be 1 to 1024"},
         {within(n->memory, VM_MEMORY_MIN, VM_MEMORY_MAX), "memory_bytes must be 1 MB to 64 TB"},
         {within(n->processes, 1, INT32_MAX), "processes_max must be at least 1"},
         {all_strings(vm->command) && json_array_size(vm->command) > 0,
-         "command must be a list of texts, the program first"},
-        {env_ok((json_t *)vm->env),
-         "env must have texts, with names that are not empty, without ="},
+         "command must be a list of strings, starting with the program"},
+        {env_ok((json_t *)vm->env), "env must have string values, and non-empty names without ="},
         {within(n->port, 0, UINT16_MAX), "port must be 1 to 65535"},
         {within(n->host_port, 0, UINT16_MAX), "host_port must be 1 to 65535"},
-        {n->host_port == 0 || n->port != 0, "host_port needs port: where the program listens"},
-        {address_ok(vm->bind), "bind must be a numeric address"},
+        {n->host_port == 0 || n->port != 0,
+         "host_port needs port: the port that the program listens on"},
+        {address_ok(vm->bind), "bind must be an IP address"},
         {strcmp(vm->health, "none") == 0 || strcmp(vm->health, "tcp") == 0 ||
              strcmp(vm->health, "any") == 0 ||
              (vm->health[0] == '/' && strcspn(vm->health, " \r\n") == strlen(vm->health)),
          "health must be none, tcp, any, or a path for HTTP such as /health"},
-        {strcmp(vm->health, "none") == 0 || n->port != 0, "health needs port: where to ask"},
+        {strcmp(vm->health, "none") == 0 || n->port != 0, "health needs port: the port to check"},
         {restart_parse(restart, &vm->restart), "restart must be no, on-failure or always"},
         {vm->folder == NULL || vm->folder[0] == '/', "folder must be an absolute path"},
         {vm->layers == NULL || (all_strings(vm->layers) && json_array_size(vm->layers) > 0),
@@ -133,13 +133,13 @@ static const char *find_fault(struct vm *vm, const struct numbers *n, const char
         {all_have(vm->volumes, "source", "/") && all_have(vm->volumes, "path", "/"),
          "volumes must have source and path, both absolute"},
         {all_have(vm->links, "name", "") && ports_ok(vm->links),
-         "links must have name and port, and be 16 at most"},
+         "links must have name and port, and at most 16 entries"},
         {vm->env_file == NULL || vm->env_file[0] == '/', "env_file must be an absolute path"},
         {n->disk == 0 || within(n->disk, VM_DISK_MIN, VM_DISK_MAX),
          "disk_bytes must be 10 MB to 10 TB"},
-        {within(n->turn, 0, UINT32_MAX), "turn must be a number of 32 bits"},
+        {within(n->turn, 0, UINT32_MAX), "turn must be a 32-bit number"},
         {within(n->ids, VM_IDS, UINT32_MAX - VM_IDS),
-         "ids must be the first of 65536 user ids that nobody has"},
+         "ids must be the first of 65536 unused user ids"},
     };
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rules); i++) {

@@ -55,7 +55,7 @@ static enum answer make(struct disk *disk)
         "/proc/self/fd/3", NULL};
 
     if (rmdir("data") != 0 && errno != ENOENT) {
-        return do_without(disk, "this VM was made without a limit; a new one has it");
+        return do_without(disk, "this VM was created without a limit; relaunch it to apply one");
     }
     disk->image = memfd_create("disk", MFD_CLOEXEC);
     const struct child_way way = {.argv = argv, .fds = {0, 0, 0, disk->image}};
@@ -63,7 +63,7 @@ static enum answer make(struct disk *disk)
         child_start(disk->children, &disk->make, &way)) {
         return NOT_YET;
     }
-    (void)say(disk, NEVER, "its disk cannot be made", strerror(errno));
+    (void)say(disk, NEVER, "cannot create the VM's disk", strerror(errno));
     drop_image(disk); /* nothing is in it: the next start makes another */
     return NEVER;
 }
@@ -195,7 +195,7 @@ bool disk_mount(const char *name, const char *target)
 static const char *words_of(int error)
 {
     if (error == EAGAIN || error == EBUSY) {
-        return "a process of its last run still has it, or one that looks at its files";
+        return "still in use by a process from the previous run, or one accessing its files";
     }
     return error == ENOENT || error == ENXIO
                ? "there are no loop devices: modprobe loop (for a container: docker run "
@@ -211,14 +211,14 @@ static enum answer mount_disk(struct disk *disk, bool used)
         (void)rmdir("data/lost+found");
         return used || rename("disk.new", "disk") == 0
                    ? THERE
-                   : say(disk, NEVER, "its disk cannot be made", strerror(errno));
+                   : say(disk, NEVER, "cannot create the VM's disk", strerror(errno));
     }
     if ((errno == EAGAIN || errno == EBUSY) && disk->tries++ < TRIES_MAX) {
         loop_set(disk->loop, &disk->again, AGAIN_MS);
         return NOT_YET;
     }
     if (used) {
-        return say(disk, NEVER, "its disk cannot be mounted", words_of(errno));
+        return say(disk, NEVER, "cannot mount the VM's disk", words_of(errno));
     }
     (void)unlink("disk.new");
     return do_without(disk, words_of(errno));
@@ -238,7 +238,7 @@ static enum answer prepare(struct disk *disk)
         return make(disk);
     }
     return put_file(disk) ? mount_disk(disk, false)
-                          : say(disk, NEVER, "its disk cannot be made", strerror(errno));
+                          : say(disk, NEVER, "cannot create the VM's disk", strerror(errno));
 }
 
 /* Its owner is the VM's user 0; what is in it stays as it is. */

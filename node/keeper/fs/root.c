@@ -79,10 +79,10 @@ static int open_ids(uint32_t ids)
 
 static enum fly_status refuse(struct fly_error *error, const char *what, const char *path)
 {
-    const char *why = errno == EINVAL || errno == ENOSYS
-                          ? "its file system or this kernel cannot map users: it takes Linux 5.19, "
-                            "and ext4, xfs or btrfs"
-                          : strerror(errno);
+    const char *why =
+        errno == EINVAL || errno == ENOSYS
+            ? "ID-mapped mounts are not supported: they require Linux 5.19, and ext4, xfs or btrfs"
+            : strerror(errno);
 
     return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s %s: %s", what, path, why);
 }
@@ -172,23 +172,24 @@ static enum fly_status mount_layers(const struct vm *vm, int ids, struct fly_err
         const char *source = json_string_value(json_array_get(vm->layers, i));
         (void)snprintf(target, sizeof target, UPPER_LAYER, i);
         if (!mount_mapped(source, target, ids, MOUNT_ATTR_RDONLY)) {
-            return refuse(error, "a layer of its image cannot be mounted:", source);
+            return refuse(error, "an image layer cannot be mounted:", source);
         }
         ok = ok && detour_make(vm, i);
     }
     if (ok && !detour_name_layers(count, options + used, sizeof options - used)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "its image has too many layers: %zu",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the image has too many layers: %zu",
                              count);
     }
     if (ok && upper_make(vm) &&
         mount("overlay", "bundle/" ROOT_FOLDER, "overlay", MS_NOSUID | MS_NODEV, options) == 0) {
         return FLY_OK;
     }
-    return fly_error_set(error, FLY_FAILED_PRECONDITION, "its image cannot be mounted: %s",
-                         errno == ENODEV   ? "this kernel has no overlayfs: modprobe overlay"
-                         : errno == EINVAL ? "overlayfs refuses: it takes Linux 5.19, and a state "
-                                             "folder that is not on an overlayfs itself"
-                                           : strerror(errno));
+    return fly_error_set(
+        error, FLY_FAILED_PRECONDITION, "the image cannot be mounted: %s",
+        errno == ENODEV ? "this kernel has no overlayfs: modprobe overlay"
+        : errno == EINVAL
+            ? "overlayfs requires Linux 5.19, and a state directory that is not itself on overlayfs"
+            : strerror(errno));
 }
 
 /* One file of the VM's own, instead of whatever the image has there. False: errno. */
@@ -238,8 +239,8 @@ static enum fly_status put_etc(int top, uint32_t ids, struct fly_error *error)
     }
     enum fly_status status =
         ok ? FLY_OK
-           : fly_error_set(error, FLY_FAILED_PRECONDITION,
-                           "/etc of its image cannot be written to: %s", strerror(errno));
+           : fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot write to /etc in the image: %s",
+                           strerror(errno));
     if (etc >= 0) {
         (void)futimens(etc, (const struct timespec[2]){info.st_atim, info.st_mtim});
         (void)close(etc);
@@ -346,7 +347,7 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
     enum fly_status status =
         ids >= 0 ? mount_volumes(root, vm->volumes, ids, error)
                  : fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                 "this kernel gives no user namespaces: %s", strerror(errno));
+                                 "cannot create a user namespace: %s", strerror(errno));
     if (status == FLY_OK && vm->folder != NULL && json_array_size(vm->volumes) > 0) {
         status = app_mounts_open(vm, error);
     }

@@ -56,7 +56,7 @@ static void judge(struct health *h)
     if (h->asked != h->port) { /* whatever speaks HTTP, and has not failed */
         const bool speaks = strncmp(h->head, "HTTP/1.", 7) == 0 && h->head[9] < '5';
         if (speaks || !ask_other(h)) {
-            answered(h, speaks ? NULL : "nothing that it listens on speaks HTTP");
+            answered(h, speaks ? NULL : "none of the program's ports responds to HTTP");
         }
         return;
     }
@@ -65,8 +65,8 @@ static void judge(struct health *h)
         answered(h, NULL);
         return;
     }
-    (void)snprintf(words, sizeof words, "its health check at port %u%.60s answers \"%.*s\"",
-                   h->port, h->how, (int)strcspn(h->head, "\r\n"), h->head);
+    (void)snprintf(words, sizeof words, "health check on port %u%.60s returned \"%.*s\"", h->port,
+                   h->how, (int)strcspn(h->head, "\r\n"), h->head);
     answered(h, words);
 }
 
@@ -75,7 +75,7 @@ static void on_late(struct loop_timer *timer)
     struct health *h = FLY_CONTAINER(timer, struct health, timer);
 
     if (h->size == 0 && h->asked == h->port) {
-        answered(h, "its health check gets no answer");
+        answered(h, "health check got no response");
     } else {
         judge(h);
     }
@@ -113,7 +113,7 @@ static void on_dialled(struct dial *dial, int fd, int error)
         return;
     }
     if (error != 0) {
-        (void)snprintf(text, sizeof text, "nothing answers at its port %u: %s", h->port,
+        (void)snprintf(text, sizeof text, "cannot connect to the VM's port %u: %s", h->port,
                        strerror(error));
         answered(h, text);
         return;
@@ -130,7 +130,7 @@ static void on_dialled(struct dial *dial, int fd, int error)
                         h->how[0] == '/' ? h->how : "/");
     if (!loop_watch(h->loop, &h->answer, fd, EPOLLIN) || size >= (int)sizeof request ||
         send(fd, request, (size_t)size, MSG_NOSIGNAL) != size) {
-        answered(h, "its health check cannot be asked");
+        answered(h, "health check request could not be sent");
         return;
     }
     h->size = 0;

@@ -87,8 +87,8 @@ static void on_answer(struct loop_watch *watch, uint32_t events)
     if (error != NULL) {
         refuse(dial, error);
     } else {
-        refuse_later(dial, again != NULL ? again
-                                         : "the node of this host has all connections that it can");
+        refuse_later(dial,
+                     again != NULL ? again : "this host's node has reached its connection limit");
     }
     json_decref(all);
 }
@@ -107,7 +107,7 @@ static void ask(struct dial *dial)
     if (fd < 0 || !loop_watch(dial->loop, &dial->watch, fd, EPOLLIN) ||
         connect(fd, (const struct sockaddr *)&to, sizeof to) != 0 ||
         !packet_send(fd, (struct fly_bytes){(const uint8_t *)text, strlen(text)}, -1)) {
-        refuse_later(dial, "the node of this host is down");
+        refuse_later(dial, "this host's node is down");
     } else {
         loop_set(dial->loop, &dial->timer, ANSWER_MS);
     }
@@ -123,7 +123,7 @@ static void on_time(struct loop_timer *timer)
     if (dial->watch.fd < 0) {
         ask(dial);
     } else {
-        refuse(dial, "the node of this host does not answer");
+        refuse(dial, "this host's node is not responding");
     }
 }
 

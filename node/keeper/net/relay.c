@@ -359,7 +359,8 @@ enum fly_status relay_listen(struct relay *relay, const char *address, uint16_t 
     int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
         bind(fd, (struct sockaddr *)&at, size) == 0 && listen(fd, SOMAXCONN) == 0) {
-        return relay_serve(relay, fd) ? FLY_OK : fly_error_set(error, FLY_UNAVAILABLE, "no memory");
+        return relay_serve(relay, fd) ? FLY_OK
+                                      : fly_error_set(error, FLY_UNAVAILABLE, "out of memory");
     }
     enum fly_status status = fly_error_set(
         error, FLY_UNAVAILABLE, "cannot listen on %s port %u: %s", address, port, strerror(errno));

@@ -69,7 +69,7 @@ static void handle_exit(struct slirp *slirp, const char *why)
     }
     if (!slirp->down) {
         slirp->down = true;
-        (void)snprintf(text, sizeof text, "there is no way out of this VM: %s", why);
+        (void)snprintf(text, sizeof text, "this VM has no outbound network: %s", why);
         output_say(slirp->output, text);
     }
     if (fly_clock_boot_ms() - slirp->started_ms > BACKOFF_MAX_MS) {
@@ -86,7 +86,7 @@ static void on_ended(struct child *child, int status)
 
     handle_exit(slirp, WIFEXITED(status) && WEXITSTATUS(status) == CHILD_NOT_RUN
                            ? "slirp4netns is not installed: apt install slirp4netns"
-                           : "slirp4netns has ended, and will be restarted");
+                           : "slirp4netns exited and will be restarted");
     slirp->changed(slirp);
 }
 

@@ -155,7 +155,7 @@ enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
 
     if (!find_beside("flyinit", init, sizeof init)) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "flyinit is missing: it belongs beside flykeeper");
+                             "flyinit is missing: install it beside flykeeper");
     }
     if (getcwd(folder, sizeof folder) == NULL || !put_root(vm) ||
         !app_mounts_choose(vm, &host.private_home)) {

@@ -217,7 +217,7 @@ void cgroup_missing(const struct cgroup_limits *limits, char out[static CGROUP_M
     }
     if (used > 0) {
         (void)snprintf(out + used, CGROUP_MISSING_SIZE - used,
-                       ": this kernel has no such cgroups%s",
+                       ": this kernel lacks the cgroup controllers%s",
                        limits->memory ? ""
                                       : " (on a Raspberry Pi, append cgroup_enable=memory "
                                         "cgroup_memory=1 to the line in "

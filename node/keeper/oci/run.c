@@ -50,7 +50,7 @@ static void on_late(struct loop_timer *timer)
 {
     struct run *run = FLY_CONTAINER(timer, struct run, late);
 
-    output_say(run->output, "the runtime hangs, and is killed");
+    output_say(run->output, "the runtime stopped responding and was killed");
     (void)kill(run->tool.pid, SIGKILL);
 }
 
@@ -107,7 +107,8 @@ static void refuse_as_told(struct run *run, const char *what, int status)
         return;
     }
     (void)snprintf(words, sizeof words, "%s %s: %s", run->vm->runtime, what,
-                   run->output->last[0] != '\0' ? run->output->last : "it failed without a word");
+                   run->output->last[0] != '\0' ? run->output->last
+                                                : "failed without an error message");
     refuse(run, words);
 }
 
@@ -223,9 +224,10 @@ static void judge(struct run *run, int status)
     }
     if (known && told.kind == TOLD_NO_USER) {
         run->is_refused = true;
-        (void)snprintf(run->words, sizeof run->words,
-                       "its image has no user '%.100s': name one that it has, or a number below %d",
-                       run->vm->user, VM_IDS);
+        (void)snprintf(
+            run->words, sizeof run->words,
+            "the image has no user '%.100s': use an existing user, or a numeric id below %d",
+            run->vm->user, VM_IDS);
         return;
     }
     if (!known) {
@@ -240,11 +242,12 @@ static void judge(struct run *run, int status)
             (void)snprintf(run->words, sizeof run->words, STATE_OVER_MEMORY "%s of memory", size);
         } else { /* a shell or a supervisor outlives what it started */
             (void)snprintf(run->words, sizeof run->words,
-                           "ended with %d after a part of it was " STATE_OVER_MEMORY "%s of memory",
+                           "exited with %d after one of its processes was " STATE_OVER_MEMORY
+                           "%s of memory",
                            told.number, size);
         }
     } else if (run->end.code != 0 && cgroup_forks_refused(run->cgroup) > 0) {
-        (void)snprintf(run->words, sizeof run->words, "ended with %d: " STATE_OVER_PROCESSES "%u",
+        (void)snprintf(run->words, sizeof run->words, "exited with %d: " STATE_OVER_PROCESSES "%u",
                        run->end.code, run->vm->processes_max);
     }
 }
@@ -397,7 +400,8 @@ void run_begin(struct run *run)
     run->words[0] = '\0';
     run->end = (struct life_end){.known = false};
     if (dev_null_repair()) {
-        output_say(run->output, "the host's /dev/null belonged to a VM; it belongs to root again");
+        output_say(run->output,
+                   "the host's /dev/null was owned by a VM; ownership was restored to root");
     }
     create(run);
 }

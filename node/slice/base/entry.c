@@ -404,12 +404,12 @@ enum fly_status batch_head_get(struct fly_reader *r, unsigned commands_max, stru
     out->boot = fly_get_u64(r);
     out->batch = fly_get_u64(r);
     if (r->failed || out->count < 1 || out->count > commands_max) {
-        return fly_error_set(error, FLY_DATA_LOSS, "batch head is cut or counts %u commands",
+        return fly_error_set(error, FLY_DATA_LOSS, "truncated batch header or bad count %u",
                              out->count);
     }
     if (out->wall_ms < 0 || out->wall_ms > SLICE_TIME_MAX || out->slice_ms < 0 ||
         out->slice_ms > SLICE_TIME_MAX) {
-        return fly_error_set(error, FLY_DATA_LOSS, "batch was made at no possible time");
+        return fly_error_set(error, FLY_DATA_LOSS, "batch has an invalid timestamp");
     }
     return FLY_OK;
 }
@@ -424,7 +424,7 @@ enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
         return fly_error_set(error, FLY_DATA_LOSS, "not a batch of slice commands");
     }
     if (version < ENTRY_VERSION_FIRST) {
-        return fly_error_set(error, FLY_DATA_LOSS, "no batch has version %u", version);
+        return fly_error_set(error, FLY_DATA_LOSS, "invalid batch version %u", version);
     }
     if (version > ENTRY_VERSION) {
         return fly_error_set(error, FLY_UNIMPLEMENTED,
@@ -444,13 +444,13 @@ static enum fly_status command_get(struct fly_reader *r, struct command *out,
     const uint8_t *body = fly_get_bytes(r, size);
 
     if (body == NULL) {
-        return fly_error_set(error, FLY_DATA_LOSS, "command is cut");
+        return fly_error_set(error, FLY_DATA_LOSS, "command is truncated");
     }
     struct fly_reader b = fly_reader_over(body, size);
     if (type == COMMAND_LAUNCH_NEXT) {
         if (out->type != COMMAND_LAUNCH && out->type != COMMAND_LAUNCH_FOR) {
-            return fly_error_set(error, FLY_DATA_LOSS, "command of type %u follows no launch",
-                                 type);
+            return fly_error_set(error, FLY_DATA_LOSS,
+                                 "command of type %u does not follow a launch", type);
         }
         follow_get(&b, out);
     } else if (type == COMMAND_LABELLED) {

@@ -310,14 +310,14 @@ static void answer_result(struct owner *o, const struct waiter *w, const struct 
         return;
     case SLICE_NO_ROOM:
         owner_answer_refused(o, w->ticket, w->kind, FLY_ABORTED,
-                             "the machine changed under the launch");
+                             "the machine changed during the launch");
         return;
     case SLICE_EXISTS:
     case SLICE_IN_USE:
     case SLICE_STALE:
     default:
         owner_answer_refused(o, w->ticket, w->kind, FLY_UNAVAILABLE,
-                             "another leader took over before this was applied");
+                             "another leader took over before the change was applied");
     }
 }
 
@@ -385,7 +385,7 @@ static enum fly_status apply(struct owner *o, const uint8_t *data, size_t size,
         return FLY_OK;
     }
     if (slice_totals(o->state)->tag != 0 && slice_totals(o->state)->tag != o->config.tag) {
-        return fly_error_set(error, FLY_DATA_LOSS, "the log is of slice %06x, not of %06x",
+        return fly_error_set(error, FLY_DATA_LOSS, "the log belongs to slice %06x, not %06x",
                              slice_totals(o->state)->tag, o->config.tag);
     }
     if (o->retain.last != seq_before) { /* the state came from a snapshot */

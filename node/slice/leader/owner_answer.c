@@ -42,7 +42,7 @@ struct flight *owner_propose(struct owner *o, const struct owner_call *c,
 
     if (f == NULL) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_RESOURCE_EXHAUSTED,
-                             "too many calls are under way at this owner");
+                             "too many calls are in progress on this slice owner");
         return NULL;
     }
     FLY_CHECK(flight_wait(f, c->ticket, c->kind));

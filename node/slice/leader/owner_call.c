@@ -129,7 +129,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
     uint32_t machine = too_large ? SLICE_NONE : choose(o, c);
 
     if (keeps && (c->description.size > 0 || c->host_status != FLY_OK)) {
-        refuse(o, c, FLY_UNAVAILABLE, "the host cannot keep anything now");
+        refuse(o, c, FLY_UNAVAILABLE, "the host cannot store data at the moment");
         return NULL;
     }
     if (machine == SLICE_NONE || c->folder_missing || c->disk_short ||
@@ -163,7 +163,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
     launch.machine = machine;
     struct flight *f = book_add(&o->book, &launch, state, &reserve);
     if (f == NULL) {
-        refuse(o, c, FLY_RESOURCE_EXHAUSTED, "too many calls are under way at this owner");
+        refuse(o, c, FLY_RESOURCE_EXHAUSTED, "too many calls are in progress on this slice owner");
         return NULL;
     }
     f->id = (struct hold_id){
@@ -279,13 +279,13 @@ static bool may_be_forgotten(const struct owner *o, const struct owner_call *c)
 static struct flight *live_hold(struct owner *o, const struct owner_call *c)
 {
     if (c->hold.slice != o->config.tag) {
-        refuse(o, c, FLY_INVALID_ARGUMENT, "this hold is of another slice");
+        refuse(o, c, FLY_INVALID_ARGUMENT, "this reservation belongs to another slice");
         return NULL;
     }
     /* After an accepted loss a later term may only mean that it is lost; no key that is too old by
      * the log can become anything, whoever leads. */
     if (c->hold.term > o->term && slice_totals(o->state)->lost_ms == 0 && !may_be_forgotten(o, c)) {
-        refuse(o, c, FLY_UNAVAILABLE, "a later leader made this hold");
+        refuse(o, c, FLY_UNAVAILABLE, "a later leader made this reservation");
         return NULL;
     }
     struct flight *f = book_find_hold(&o->book, &c->hold);
@@ -294,7 +294,7 @@ static struct flight *live_hold(struct owner *o, const struct owner_call *c)
         return NULL;
     }
     if (!key_equal(&f->command.key, &c->key) || strcmp(f->command.subject, c->subject) != 0) {
-        refuse(o, c, FLY_INVALID_ARGUMENT, "this hold is of another key");
+        refuse(o, c, FLY_INVALID_ARGUMENT, "this reservation belongs to another key");
         return NULL;
     }
     return f;
@@ -339,7 +339,8 @@ static void call_close(struct owner *o, const struct owner_call *c)
 static void call_bind(struct owner *o, const struct owner_call *c, struct owner_now now)
 {
     if (c->hold.slice == 0 || c->hold.slice == o->config.tag) {
-        refuse(o, c, FLY_INVALID_ARGUMENT, "a key is bound to a hold of another slice");
+        refuse(o, c, FLY_INVALID_ARGUMENT,
+               "a key can only be bound to a reservation in another slice");
         return;
     }
     if (!at_home(o, c) || !record_leaves_open(o, c, true)) {

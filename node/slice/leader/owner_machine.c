@@ -72,7 +72,7 @@ void owner_call_machine(struct owner *o, const struct owner_call *c)
         (void)owner_answer_new(o, c->ticket, c->kind, OWNER_NOT_FOUND);
     } else if (machine_changes(o, c->name)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_ABORTED,
-                             "another change of this machine is under way");
+                             "another change to this machine is in progress");
     } else if (reserve_loss(o, c, slot, &reserve)) {
         (void)owner_propose(o, c, &change, &reserve);
     }
@@ -89,8 +89,9 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
         (void)owner_answer_new(o, w->ticket, w->kind, OWNER_NOT_FOUND);
         return;
     case SLICE_EXISTS:
-        owner_answer_refused(o, w->ticket, w->kind, FLY_ALREADY_EXISTS,
-                             "a machine of this name is there with another size or region");
+        owner_answer_refused(
+            o, w->ticket, w->kind, FLY_ALREADY_EXISTS,
+            "a machine with this name already exists with a different size or region");
         return;
     case SLICE_IN_USE:
         owner_answer_refused(o, w->ticket, w->kind, FLY_FAILED_PRECONDITION,
@@ -98,7 +99,7 @@ void owner_answer_machine(struct owner *o, const struct waiter *w, enum slice_co
         return;
     case SLICE_TABLE_FULL:
         owner_answer_refused(o, w->ticket, w->kind, FLY_RESOURCE_EXHAUSTED,
-                             "the slice has no room for another machine");
+                             "the slice has no capacity for another machine");
         return;
     case SLICE_BOUND:
     case SLICE_DONE_ELSEWHERE:

@@ -32,7 +32,7 @@ void owner_call_run(struct owner *o, const struct owner_call *c)
                              "nothing runs in this VM: it was launched without a workload");
     } else if (want && (c->want < VM_WANT_RUN || c->want > VM_WANT_RESTART)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_INVALID_ARGUMENT,
-                             "a VM can be started, stopped and restarted");
+                             "the action must be start, stop or restart");
     } else if (!slice_vm_moves(r, &command)) {
         (void)owner_answer_record(o, c->ticket, c->kind, slot, true);
     } else {

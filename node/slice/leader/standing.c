@@ -17,7 +17,7 @@ static void wait(struct standing *s, int64_t now_ms)
     s->state = STANDING_WAIT;
     s->told_ms = now_ms;
     s->waited_ms = 0;
-    set_text(s, "asking the other nodes what they saw of this slice's log");
+    set_text(s, "verifying this slice's log with the other nodes");
 }
 
 void standing_init(struct standing *s, const struct standing_log *log, int64_t now_ms)
@@ -110,7 +110,7 @@ static void judge(struct standing *s, int64_t now_ms)
         serve(s);
         s->warned = answered == 0;
         if (s->warned) {
-            set_text(s, "no other node could be asked what it saw of this slice's log");
+            set_text(s, "no other node was reachable to verify this slice's log");
         }
     }
 }
@@ -173,15 +173,15 @@ void standing_evidence(struct standing *s, const char *who, const struct standin
             return;
         }
         (void)snprintf(text, sizeof text,
-                       "%s saw event %" PRIu64 " of this log, here it ends at %" PRIu64
-                       ": an old copy of the state folder?",
+                       "%s saw event %" PRIu64 ", but the local log ends at %" PRIu64
+                       ": the state directory may be an old copy",
                        who, seen->seq, s->log.seq);
     } else if (loss_accepted(s, seen->incarnation)) {
         return;
     } else {
         (void)snprintf(text, sizeof text,
                        "%s saw another log of this slice (%016" PRIx64 " to event %" PRIu64
-                       "), this one is %016" PRIx64,
+                       "); the local log is %016" PRIx64,
                        who, seen->incarnation, seen->seq, s->log.incarnation);
     }
     add_loss(s, seen);

@@ -274,18 +274,18 @@ static enum fly_status check(const struct work *w, uint16_t count, struct fly_re
             return status;
         }
         if (c.type == WORK_BOUND && (c.number < WORK_JOBS_MIN || c.number > WORK_JOBS_MAX)) {
-            return fly_error_set(error, FLY_DATA_LOSS, "no slice has such a bound of jobs");
+            return fly_error_set(error, FLY_DATA_LOSS, "invalid job limit for a slice");
         }
         if (c.type == WORK_BOUND && c.number > w->jobs_room) {
             return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                                 "the slice may have %llu jobs, and this memory %u",
+                                 "the slice allows %llu jobs, but this node has memory for %u",
                                  (unsigned long long)c.number, w->jobs_room);
         }
     }
-    return fly_reader_done(&r)
-               ? FLY_OK
-               : fly_error_set(error, FLY_DATA_LOSS, "batch has %zu bytes behind its commands",
-                               fly_reader_left(&r));
+    return fly_reader_done(&r) ? FLY_OK
+                               : fly_error_set(error, FLY_DATA_LOSS,
+                                               "batch has %zu trailing bytes after its commands",
+                                               fly_reader_left(&r));
 }
 
 enum fly_status work_apply(struct work *w, const struct batch_head *head, int64_t slice_ms,
@@ -298,7 +298,8 @@ enum fly_status work_apply(struct work *w, const struct batch_head *head, int64_
         return status;
     }
     if (w->effects == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "this memory has no room for jobs");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "this node has no memory reserved for jobs");
     }
     w->effects->count = head->count;
     for (unsigned i = 0; i < head->count; i++) {

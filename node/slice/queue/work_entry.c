@@ -203,7 +203,7 @@ enum fly_status work_entry_head_get(struct fly_reader *r, struct batch_head *out
 
     out->version = fly_get_u8(r);
     if (r->failed || magic != MAGIC || out->version == 0) {
-        return fly_error_set(error, FLY_DATA_LOSS, "not a batch of commands for queues");
+        return fly_error_set(error, FLY_DATA_LOSS, "not a batch of queue commands");
     }
     if (out->version > VERSION) {
         return fly_error_set(error, FLY_UNIMPLEMENTED,
@@ -222,7 +222,7 @@ enum fly_status work_command_get(struct fly_reader *r, struct work_command *out,
     const uint8_t *body = fly_get_bytes(r, size);
 
     if (body == NULL) {
-        return fly_error_set(error, FLY_DATA_LOSS, "command is cut");
+        return fly_error_set(error, FLY_DATA_LOSS, "command is truncated");
     }
     struct fly_reader b = fly_reader_over(body, size);
     *out = (struct work_command){.type = (enum work_command_type)type};

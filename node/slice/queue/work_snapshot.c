@@ -194,7 +194,7 @@ static enum fly_status get_queue(struct work *w, struct fly_reader *r, struct fl
             }
         }
     }
-    return r->failed ? damaged(error, "queue is cut") : FLY_OK;
+    return r->failed ? damaged(error, "queue is truncated") : FLY_OK;
 }
 
 enum fly_status work_snapshot_get(struct work *w, struct fly_reader *r, struct fly_error *error)
@@ -207,11 +207,11 @@ enum fly_status work_snapshot_get(struct work *w, struct fly_reader *r, struct f
 
     if (r->failed || jobs_max < WORK_JOBS_MIN || jobs_max > WORK_JOBS_MAX ||
         queues_used > WORK_QUEUES_MAX || queues > queues_used) {
-        return damaged(error, "head of the queues");
+        return damaged(error, "queue header");
     }
     if (jobs_max > w->jobs_room) {
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "the slice may have %u jobs, and this memory %u", jobs_max,
+                             "the slice allows %u jobs, but this node has memory for %u", jobs_max,
                              w->jobs_room);
     }
     w->core.totals.jobs_max = jobs_max;

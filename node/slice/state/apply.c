@@ -435,8 +435,9 @@ static enum fly_status batch_check(struct slice_state *s, const uint8_t *data, s
         }
     }
     if (status == FLY_OK && !fly_reader_done(&r)) {
-        status = fly_error_set(error, FLY_DATA_LOSS, "batch has %zu bytes behind its commands",
-                               fly_reader_left(&r));
+        status =
+            fly_error_set(error, FLY_DATA_LOSS, "batch has %zu trailing bytes after its commands",
+                          fly_reader_left(&r));
     }
     return status;
 }

@@ -359,7 +359,7 @@ static const char *take_record(struct slice_state *s, unsigned version,
     }
     if (in->kind == RECORD_VM && in->state != VM_DESTROYED &&
         !charge_machine(s, in, version < SNAPSHOT_MEMORY)) {
-        return "more is placed on a machine than it holds";
+        return "a machine's allocations exceed its capacity";
     }
     uint32_t slot = state_record_add(s, in->subject, &in->key);
     record_pack(s, slot, in);
@@ -424,7 +424,7 @@ static enum fly_status get_work(struct slice_state *s, struct fly_reader *r, uns
     const unsigned queues = version >= SNAPSHOT_SERIES ? fly_get_u8(r) : version == SNAPSHOT_WORK;
 
     if (queues > 1) {
-        return damaged(error, "head of the queues");
+        return damaged(error, "queue header");
     }
     return queues == 1 ? work_snapshot_get(&s->work, r, error) : FLY_OK;
 }
@@ -470,7 +470,7 @@ enum fly_status snapshot_decode(struct slice_state *s, const uint8_t *data, size
         status = get_work(s, &r, version, error);
     }
     if (status == FLY_OK && !fly_reader_done(&r)) {
-        status = damaged(error, "bytes behind the last record");
+        status = damaged(error, "trailing bytes after the last record");
     }
     state_loaded(s);
     return status;

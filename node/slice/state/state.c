@@ -319,8 +319,8 @@ enum fly_status state_fits(const struct slice_state *s, uint32_t machines_max, u
         return FLY_OK;
     }
     return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "the slice was founded for %u machines and %u records; this node has room "
-                         "for %u and %u",
+                         "the slice was created for %u machines and %u records; this node has "
+                         "capacity for %u and %u",
                          machines_max, records_max, s->config.machines_max, s->config.records_max);
 }
 
@@ -331,11 +331,11 @@ enum fly_status state_fits_memory(struct slice_state *s, uint64_t memory_max,
         return FLY_OK;
     }
     s->memory_wanted = memory_max;
-    return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "the slice may take %llu MB of memory for its VMs and keys; this node has "
-                         "%llu for it",
-                         (unsigned long long)(memory_max / 1000000),
-                         (unsigned long long)(s->config.memory_max / 1000000));
+    return fly_error_set(
+        error, FLY_RESOURCE_EXHAUSTED,
+        "the slice may use %llu MB of memory for its VMs and keys; this node allows %llu MB",
+        (unsigned long long)(memory_max / 1000000),
+        (unsigned long long)(s->config.memory_max / 1000000));
 }
 
 uint64_t slice_memory_wanted(const struct slice_state *s)

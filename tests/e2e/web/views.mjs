@@ -76,7 +76,7 @@ try {
   await one.locator('h1', { hasText: 'Welcome back, ada' }).waitFor()
   await one.locator('#token').fill(invite)
   await one.keyboard.press('Enter')
-  await one.locator('#token-error', { hasText: 'used already' }).waitFor()
+  await one.locator('#token-error', { hasText: 'already used' }).waitFor()
   check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
 } catch (error) {
   await failed(chrome, now, error)

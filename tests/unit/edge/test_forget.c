@@ -94,7 +94,7 @@ static void test_who_may_not(void **state)
     (void)state;
     size_t size = sign(&peer, cluster, NOW_MS, word);
     assert_int_equal(verify(&peer, word, size, NOW_MS, &error), FLY_PERMISSION_DENIED);
-    assert_non_null(strstr(error.text, "may admit"));
+    assert_non_null(strstr(error.text, "lacks the admit role"));
     size = sign(&foreign, cluster, NOW_MS, word);
     assert_int_equal(verify(&admits, word, size, NOW_MS, &error), FLY_PERMISSION_DENIED);
     size = sign(&admits, other_cluster, NOW_MS, word);
@@ -104,7 +104,7 @@ static void test_who_may_not(void **state)
     assert_non_null(strstr(error.text, "expired"));
     size = sign(&admits, cluster, NOW_MS + 3600000, word);
     assert_int_equal(verify(&admits, word, size, NOW_MS, &error), FLY_PERMISSION_DENIED);
-    assert_non_null(strstr(error.text, "time to come"));
+    assert_non_null(strstr(error.text, "in the future"));
     /* with the credential of one who may, and a key of one who may not */
     struct world thief = peer;
     thief.credential = admits.credential;

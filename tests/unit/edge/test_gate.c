@@ -123,10 +123,10 @@ static void test_who_gets_in(void **state)
         {"over a year", {.expires_ms = YEAR + 1}, 0, GATE_TOKEN_INVALID, "longer than a year"},
         {"other cluster", {.cluster = cluster_b}, 0, GATE_TOKEN_INVALID, "not signed"},
         {"damaged", {.damaged = true}, 0, GATE_TOKEN_INVALID, "not signed"},
-        {"unknown issuer", {.key = 3, .kid = 3}, 0, GATE_TOKEN_INVALID, "issuer's key"},
+        {"unknown issuer", {.key = 3, .kid = 3}, 0, GATE_TOKEN_INVALID, "issuer key"},
         {"other's kid", {.key = 3, .kid = 1}, 0, GATE_TOKEN_INVALID, "not signed"},
         {"our other issuer's kid", {.key = 1, .kid = 2}, 0, GATE_TOKEN_INVALID, "not signed"},
-        {"no footer", {.kid = 255}, 0, GATE_TOKEN_INVALID, "issuer's key"},
+        {"no footer", {.kid = 255}, 0, GATE_TOKEN_INVALID, "issuer key"},
         {"no claims", {.payload = "{}"}, 0, GATE_TOKEN_INVALID, "sub"},
         {"claims are no object", {.payload = "[]"}, 0, GATE_TOKEN_INVALID, "JSON"},
     };

@@ -133,8 +133,8 @@ static void test_lock(void **state)
     assert_int_equal(identity_open(folder->dir, now_ms, &identity, NULL), FLY_OK);
     assert_int_equal(identity_open(folder->dir, now_ms, &other, &error), FLY_FAILED_PRECONDITION);
     (void)snprintf(expected, sizeof expected,
-                   "%s: in use by process %d; for another node name another --state", folder->dir,
-                   (int)getpid());
+                   "%s: in use by process %d; to run another node, use a different --state",
+                   folder->dir, (int)getpid());
     assert_string_equal(error.text, expected);
     assert_int_equal(identity_lock(folder->dir, &fd, &error), FLY_FAILED_PRECONDITION);
     identity_close(&identity);
@@ -153,8 +153,8 @@ static void test_lock(void **state)
     assert_int_equal(read(pipe_fds[0], &byte, 1), 1);
     assert_int_equal(identity_open(folder->dir, now_ms, &other, &error), FLY_FAILED_PRECONDITION);
     (void)snprintf(expected, sizeof expected,
-                   "%s: in use by process %d; for another node name another --state", folder->dir,
-                   (int)child);
+                   "%s: in use by process %d; to run another node, use a different --state",
+                   folder->dir, (int)child);
     assert_string_equal(error.text, expected);
     assert_int_equal(kill(child, SIGKILL), 0);
     assert_int_equal(waitpid(child, NULL, 0), child);
@@ -241,7 +241,7 @@ static void test_refusals(void **state)
          "k4.secret."
          "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA7aie8zrakLWKjqNAqbw1zZTIVdx3iQ6Y6wEih"
          "i1naKQ\n",
-         0, FLY_DATA_LOSS, "not the issuer that cluster.json names"},
+         0, FLY_DATA_LOSS, "not the issuer named in cluster.json"},
         {"readable key", "issuer.key", "k4.secret.AAAA\n", 0640, FLY_FAILED_PRECONDITION,
          "chmod 600"},
         {"writable record", "cluster.json", "{}", 0602, FLY_FAILED_PRECONDITION, "mode 602"},

@@ -141,7 +141,7 @@ static void test_damaged(void **state)
     assert_int_equal(fclose(file), 0);
     assert_int_equal(chmod(path, 0600), 0);
     assert_int_equal(peers_file_load(dir, p, s, &error), FLY_DATA_LOSS);
-    assert_non_null(strstr(error.text, "/peers: damaged: the last line is not the sum"));
+    assert_non_null(strstr(error.text, "/peers: damaged: the checksum on the last line"));
     assert_non_null(strstr(error.text, "or remove it"));
     assert_int_equal(error.status, FLY_DATA_LOSS);
     assert_int_equal(chmod(path, 0622), 0);

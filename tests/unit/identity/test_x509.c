@@ -164,7 +164,7 @@ static void test_verify(void **state)
            x509_verify(other.ca.certificate, w.chain, &w.spki, false, now_ms, &error),
            FLY_UNAUTHENTICATED, &error, "does not verify");
     expect("another key", x509_verify(ca, w.chain, &other.spki, false, now_ms, &error),
-           FLY_UNAUTHENTICATED, &error, "another key");
+           FLY_UNAUTHENTICATED, &error, "does not match the key");
     expect("expired", x509_verify(ca, w.chain, &w.spki, false, now_ms + 11 * day_ms, &error),
            FLY_UNAUTHENTICATED, &error, "expired");
     expect("too early", x509_verify(ca, w.chain, &w.spki, false, now_ms - 2 * day_ms, &error),
@@ -175,7 +175,7 @@ static void test_verify(void **state)
     expect("at any time", x509_verify(ca, w.chain, &w.spki, false, X509_ANY_TIME, &error), FLY_OK,
            &error, "");
     expect("a node as an issuer", x509_verify(ca, w.chain, &w.spki, true, now_ms, &error),
-           FLY_UNAUTHENTICATED, &error, "may not sign");
+           FLY_UNAUTHENTICATED, &error, "not a CA certificate");
     expect("an issuer as a node",
            x509_verify(ca, w.issuer.certificate, &issuer, false, now_ms, &error),
            FLY_UNAUTHENTICATED, &error, "does not verify");

@@ -115,11 +115,11 @@ static void test_clocks(void **state)
         const char *last;
     } rows[] = {
         {"alone", 1, {0}, 0, "", ""},
-        {"nobody can tell", 2, {0, 10}, 0, "", "10 min ahead of that of the node that answers"},
-        {"the last is wrong", 3, {0, 0, -10}, 0, "", "10 min behind the others'"},
-        {"this one is wrong", 3, {0, 180, 180}, 180, "3 h behind the others'", ""},
-        {"two are wrong", 4, {0, 0, -10, 4320}, 0, "", "3 d ahead of the others'"},
-        {"half of them are", 4, {0, 10, 0, 10}, 0, "", "10 min ahead of the others'"},
+        {"nobody can tell", 2, {0, 10}, 0, "", "10 min ahead of the responding node"},
+        {"the last is wrong", 3, {0, 0, -10}, 0, "", "10 min behind the other nodes"},
+        {"this one is wrong", 3, {0, 180, 180}, 180, "3 h behind the other nodes", ""},
+        {"two are wrong", 4, {0, 0, -10, 4320}, 0, "", "3 d ahead of the other nodes"},
+        {"half of them are", 4, {0, 10, 0, 10}, 0, "", "10 min ahead of the other nodes"},
     };
     struct directory d;
     char text[DIRECTORY_CLOCK_SIZE];

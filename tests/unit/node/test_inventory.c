@@ -34,11 +34,10 @@ static const struct refusal bad_regions[] = {
     {"no rows", REGIONS_HEAD, "r.csv: has no regions"},
     {"no code", "city\nx\n", "r.csv:1: column 'code' is missing"},
     {"no city", "code\nSIN\n", "r.csv:1: column 'city' is missing"},
-    {"two forms", "code,city,location\n",
-     "r.csv:1: columns 'city' and 'location' say the same thing"},
-    {"column twice", "code,city,CODE\n", "r.csv:1: columns 'code' and 'code' say the same thing"},
+    {"two forms", "code,city,location\n", "r.csv:1: columns 'city' and 'location' are duplicates"},
+    {"column twice", "code,city,CODE\n", "r.csv:1: columns 'code' and 'code' are duplicates"},
     {"half a position column", "code,city,latitude\n",
-     "r.csv:1: columns 'latitude' and 'longitude' go together"},
+     "r.csv:1: columns 'latitude' and 'longitude' must be used together"},
     {"too few fields", REGIONS_HEAD "SIN,Singapore\n", "r.csv:2: 2 fields, the header has 6"},
     {"too many fields", "code,city\nSIN,Singapore,1\n", "r.csv:2: 3 fields, the header has 2"},
     {"code too short", "code,city\nS,x\n",
@@ -48,17 +47,17 @@ static const struct refusal bad_regions[] = {
     {"code with a dash", "code,city\nS-N,x\n",
      "r.csv:2: code: 'S-N' is not a region code (2 to 8 letters or digits)"},
     {"code empty", "code,city\n,x\n",
-     "r.csv:2: code is empty: if this row holds totals, take it out"},
+     "r.csv:2: code is empty: if this row holds totals, remove the row"},
     {"code twice, other case, blank line between", "code,city\nSIN,x\n\nsin,y\n",
-     "r.csv:4: code: 'sin' is on line 2 already"},
+     "r.csv:4: code: 'sin' is already on line 2"},
     {"city empty", "code,city\nSIN,\n", "r.csv:2: city: '' is empty"},
     {"city too long",
      "code,city\nSIN,0123456789012345678901234567890123456789012345678901234567890123\n",
      "r.csv:2: city: '0123456789012345678901234567890123456789...' is longer than 63 bytes"},
     {"city with an escape sequence", "code,city\nSIN,a\033[2Jb\n",
-     "r.csv:2: city: the value holds a control character"},
+     "r.csv:2: city: the value contains a control character"},
     {"city with a C1 control", "code,city\nSIN,a\302\233b\n",
-     "r.csv:2: city: the value holds a control character"},
+     "r.csv:2: city: the value contains a control character"},
     {"city in Latin-1", "code,city\nBOG,Bogot\341\n",
      "r.csv:2: city: the value is not valid UTF-8: save the file as \"CSV UTF-8\""},
     {"overlong UTF-8", "code,city\nBOG,\300\257\n",
@@ -66,7 +65,7 @@ static const struct refusal bad_regions[] = {
     {"a surrogate", "code,city\nBOG,\355\240\200\n",
      "r.csv:2: city: the value is not valid UTF-8: save the file as \"CSV UTF-8\""},
     {"latitude alone", REGIONS_HEAD "SIN,x,y,1.3,,\n",
-     "r.csv:2: latitude and longitude go together: one of them is empty"},
+     "r.csv:2: latitude and longitude must be set together: one is empty"},
     {"latitude past the pole", REGIONS_HEAD "SIN,x,y,90.1,0,\n",
      "r.csv:2: latitude: '90.1' is not a decimal number from -90 to 90"},
     {"longitude past the line", REGIONS_HEAD "SIN,x,y,0,-180.5,\n",
@@ -82,11 +81,11 @@ static const struct refusal bad_regions[] = {
     {"status", REGIONS_HEAD "SIN,x,y,1,0,sleepy\n",
      "r.csv:2: status: 'sleepy' is not one of operational, degraded, maintenance, offline"},
     {"quote in the middle", "code,city\nSIN,a\"b\n",
-     "r.csv:2: column 2: a quote that is not closed or not doubled"},
+     "r.csv:2: column 2: unclosed or unescaped quote"},
     {"quote never closed", "code,city\nSIN,\"ab\n",
-     "r.csv:2: column 2: a quote that is not closed or not doubled"},
+     "r.csv:2: column 2: unclosed or unescaped quote"},
     {"location without a city", "code,location\nSIN,\", Singapore\"\n",
-     "r.csv:2: location: ', Singapore' names no city"},
+     "r.csv:2: location: ', Singapore' contains no city"},
 };
 
 static const struct refusal bad_machines[] = {
@@ -96,7 +95,7 @@ static const struct refusal bad_machines[] = {
     {"no memory", "name,region,cores\n", "m.csv:1: column 'memory_bytes' is missing"},
     {"no name", "region,cores,memory_bytes\n", "m.csv:1: column 'name' is missing"},
     {"cores twice", "name,region,cores,cores_total,memory_bytes\n",
-     "m.csv:1: columns 'cores' and 'cores_total' say the same thing"},
+     "m.csv:1: columns 'cores' and 'cores_total' are duplicates"},
     {"cores with a letter", MACHINES_HEAD "a,SIN,3x,1GB\n",
      "m.csv:2: cores: '3x' is not a whole number from 1 to 4096"},
     {"cores zero", MACHINES_HEAD "a,SIN,0,1GB\n",
@@ -124,19 +123,18 @@ static const struct refusal bad_machines[] = {
      "m.csv:2: memory_total: 65536 bytes is less than the smallest VM; for megabytes write "
      "65536MB"},
     {"the same beside credentials", "name,region,token,cores,memory_bytes\na,SIN,t,1,64\n",
-     "m.csv:2: memory_bytes: the value is less than the smallest VM; for gigabytes write GB "
-     "behind it"},
+     "m.csv:2: memory_bytes: the value is less than the smallest VM; for gigabytes append GB"},
     {"more than there can be, with a unit", MACHINES_HEAD "a,SIN,1,101TB\n",
      "m.csv:2: memory_bytes: '101TB' is not from 1 to 100000000000000 bytes"},
     {"name with dots", MACHINES_HEAD "Node1.example.com,SIN,1,1GB\n",
-     "m.csv:2: name: 'node1.example.com' is not 1 to 63 of a-z, 0-9 and -, such as "
+     "m.csv:2: name: 'node1.example.com' must be 1 to 63 characters from a-z, 0-9 and -, such as "
      "node1-example-com"},
     {"name made a date", MACHINES_HEAD "01-Mar,SIN,1,1GB\n",
-     "m.csv:2: name: '01-Mar' is a date, which a spreadsheet made of a name"},
+     "m.csv:2: name: '01-Mar' is a date: a spreadsheet converted the name"},
     {"the same in Germany", MACHINES_HEAD "01.Mrz,SIN,1,1GB\n",
-     "m.csv:2: name: '01.Mrz' is a date, which a spreadsheet made of a name"},
+     "m.csv:2: name: '01.Mrz' is a date: a spreadsheet converted the name"},
     {"a city for its code", MACHINES_HEAD "a,Quito Norte,1,1GB\n",
-     "m.csv:2: region: 'Quito Norte' is a city: write QQQ"},
+     "m.csv:2: region: 'Quito Norte' is a city: use QQQ"},
     {"what TextEdit saves", "{\\rtf1\\ansi name,region}",
      "m.csv: is a text document, not a table: save it as CSV"},
     {"more YAML", "apiVersion: v1\nitems:\n- kind: Node\n",
@@ -144,7 +142,7 @@ static const struct refusal bad_machines[] = {
     {"kubectl get nodes", "NAME     STATUS   AGE\nfra-01   Ready    5d\n",
      "m.csv:1: column 'region' is missing"},
     {"memory without a unit", "name,region,cores,memory\na,SIN,1,64\n",
-     "m.csv:2: memory: '64' has no unit: write GB, MB or B behind it"},
+     "m.csv:2: memory: '64' has no unit: append GB, MB or B"},
     {"a workbook", "PK\3\4....", "m.csv: is a workbook, not a table: save it as CSV"},
     {"JSON", " [\n {\"name\":1}]", "m.csv: is JSON, not a table: save it as CSV"},
     {"a web page", "<!DOCTYPE html>\n<p>",
@@ -154,22 +152,22 @@ static const struct refusal bad_machines[] = {
     {"YAML", "all:\n  hosts:\n    fra-01:\n", "m.csv: is YAML, not a table: save it as CSV"},
     {"a forgotten region of a machine as large as the one above",
      MACHINES_HEAD "a,SIN,1,1GB\nb,,1,1GB\n",
-     "m.csv:3: region is empty: if this row holds totals, take it out"},
+     "m.csv:3: region is empty: if this row holds totals, remove the row"},
     {"no name, no region, no sum", MACHINES_HEAD "a,SIN,1,1GB\n,,2,1GB\n",
-     "m.csv:3: region is empty: if this row holds totals, take it out"},
+     "m.csv:3: region is empty: if this row holds totals, remove the row"},
     {"a terabyte or a gigabyte", "name\tregion\tcores\tmemory_gb\na\tSIN\t1\t1.024\n",
-     "m.csv:2: memory_gb: '1.024' is not one size: write it without marks, such as 64GB "
+     "m.csv:2: memory_gb: '1.024' is not a valid size: write it without separators, such as 64GB "
      "or 1500MB"},
     {"name empty", MACHINES_HEAD ",SIN,1,1GB\n",
-     "m.csv:2: name: '' is not 1 to 63 of a-z, 0-9 and -"},
+     "m.csv:2: name: '' must be 1 to 63 characters from a-z, 0-9 and -"},
     {"region empty", MACHINES_HEAD "a,,1,1GB\n",
-     "m.csv:2: region is empty: if this row holds totals, take it out"},
+     "m.csv:2: region is empty: if this row holds totals, remove the row"},
     {"name twice, CRLF",
      "name,region,cores,memory_bytes\r\na,SIN,1,1GB\r\nb,SIN,1,1GB\r\na,GRU,1,1GB\r\n",
-     "m.csv:4: name: 'a' is on line 2 already"},
+     "m.csv:4: name: 'a' is already on line 2"},
     {"address twice in a region",
      "name,region,address,cores,memory_bytes\na,SIN,h:1,1,1GB\nb,SIN,h:1,1,1GB\n",
-     "m.csv:3: address: 'h:1' is in region SIN on line 2 already"},
+     "m.csv:3: address: 'h:1' is already in region SIN on line 2"},
     {"address with a space", "name,region,address,cores,memory_bytes\na,SIN,h 1,1,1GB\n",
      "m.csv:2: address: 'h 1' is not a host and port"},
     {"more allocated than there is",
@@ -180,7 +178,7 @@ static const struct refusal bad_machines[] = {
      "m.csv:2: memory_allocated: '5GB' is not from 0 to 4000000000 bytes"},
     {"two addresses, one derived name",
      "region,address,cores,memory_bytes\nSIN,a.b,1,1GB\nSIN,a-b,1,1GB\n",
-     "m.csv:3: address: 'a-b' makes the name sin-a-b, which is taken"},
+     "m.csv:3: address: 'a-b' results in the name sin-a-b, which is taken"},
     {"no name, no address", "region,address,cores,memory_bytes\nSIN,,1,1GB\n",
      "m.csv:2: address: '' is empty"},
     {"a value is never shown beside credentials",
@@ -252,14 +250,14 @@ static void test_second_file(void **state)
     assert_int_equal(
         inventory_parse_regions(&inventory, "r2", bytes_of("code,city\nGRU,y\nSIN,x\n"), &error),
         FLY_INVALID_ARGUMENT);
-    assert_string_equal(error.text, "r2:3: code: 'SIN' is loaded already");
+    assert_string_equal(error.text, "r2:3: code: 'SIN' is already loaded");
     assert_int_equal(
         inventory_parse_machines(&inventory, "m1", bytes_of(MACHINES_HEAD "a,SIN,1,1GB\n"), &error),
         FLY_OK);
     assert_int_equal(
         inventory_parse_machines(&inventory, "m2", bytes_of(MACHINES_HEAD "a,SIN,1,1GB\n"), &error),
         FLY_INVALID_ARGUMENT);
-    assert_string_equal(error.text, "m2:2: name: 'a' is loaded already");
+    assert_string_equal(error.text, "m2:2: name: 'a' is already loaded");
     assert_int_equal(inventory.region_count, 1);
     assert_int_equal(inventory.machine_count, 1);
     inventory_fini(&inventory);
@@ -352,7 +350,7 @@ static void test_region_missing(void **state)
     assert_int_equal(inventory.warning_count, 1);
     assert_string_equal(
         inventory.warnings[0], FLY_LIGHT
-        "machine.csv:71: region MEL is not in the regions file: taken without city and position");
+        "machine.csv:71: region MEL is not in the regions file: added without city and position");
     inventory_fini(&inventory);
 }
 
@@ -401,10 +399,10 @@ static void test_warnings(void **state)
         "available,10GB,10GB,1,8,SIN,full,red,t\n"
         "drained,10GB,,,8,SIN,shut,red,t\n";
     static const char *const warnings[] = {
-        "w:1: column 'colour' is not known and is ignored",
-        "w:2: machine part: 1 cores and 4000000000 bytes are allocated already: set aside",
-        "w:3: machine full is wholly allocated already: left out",
-        "w:4: machine shut is not available: it takes no new VMs; available, ready, up or ok would",
+        "w:1: column 'colour' is unknown and is ignored",
+        "w:2: machine part: 1 cores and 4000000000 bytes are already allocated: reserved",
+        "w:3: machine full is already fully allocated: skipped",
+        "w:4: machine shut is not available: no new VMs unless set to available, ready, up or ok",
     };
     struct inventory inventory = {0};
     struct fly_error error = {0};
@@ -476,7 +474,7 @@ static void test_equal_hostnames(void **state)
     assert_string_equal(inventory.machines[1].name, "sin-h-2");
     assert_int_equal(inventory_parse_machines(&inventory, "n", bytes_of(none), &error),
                      FLY_INVALID_ARGUMENT);
-    assert_string_equal(error.text, "n:3: hostname: 'debian' is on line 2 already");
+    assert_string_equal(error.text, "n:3: hostname: 'debian' is already on line 2");
     inventory_fini(&inventory);
 }
 
@@ -496,7 +494,7 @@ static void test_units(void **state)
     assert_int_equal(inventory.warning_count, 1);
     assert_string_equal(
         inventory.warnings[0],
-        "m:4: machine c has only 65838012 bytes of memory; another unit is written 64GB");
+        "m:4: machine c has only 65838012 bytes of memory; add a unit if needed, such as 64GB");
     assert_int_equal(inventory_parse_machines(
                          &inventory, "t",
                          bytes_of("name\tregion\tcores\tmemory_gb\nd\tSIN\t1\t1,024\n"), &error),
@@ -541,8 +539,8 @@ static void test_bounds(void **state)
     assert_int_equal(inventory_parse_machines(&inventory, "m", bytes_of(text), &error),
                      FLY_RESOURCE_EXHAUSTED);
     assert_string_equal(error.text,
-                        "m:65538: more than 65536 machines for one peer: give each a part of "
-                        "them, with --share or --regions");
+                        "m:65538: more than 65536 machines for one peer: split them between "
+                        "peers with --share or --regions");
     assert_int_equal(inventory.machine_count, 0);
     *strstr(text, "m65536,") = '\0';
     assert_int_equal(inventory_parse_machines(&inventory, "m", bytes_of(text), &error), FLY_OK);

@@ -64,21 +64,24 @@ static void a_learner_is_no_copy(void **state)
 {
     (void)state;
     members[1].meta.member_learns = true;
-    expect_summary("If a node dies now, slices may wait: the copy on n2 is not ready yet.");
+    expect_summary("If a node dies now, slices may become unavailable: the etcd member on n2 is "
+                   "not ready yet.");
 }
 
 static void a_member_that_fails_is_no_copy(void **state)
 {
     (void)state;
     members[1].meta.member_fails = true;
-    expect_summary("If one more node with a copy dies, slices wait until one is back; silent: n2.");
+    expect_summary(
+        "If one more etcd member dies, slices are unavailable until one is back; unreachable: n2.");
 }
 
 static void a_log_at_home_has_no_copy(void **state)
 {
     (void)state;
     members[2].meta.log_at_home = true;
-    expect_summary("Some nodes keep their slices alone, which wait if they die: n3.");
+    expect_summary(
+        "These nodes' slices are not replicated, and are unavailable if the node dies: n3.");
 }
 
 static void what_a_node_lacks_for_a_copy_is_named(void **state)
@@ -90,12 +93,12 @@ static void what_a_node_lacks_for_a_copy_is_named(void **state)
     }
     members[2].meta.may_sit = false;
     expect_summary(
-        "Each node keeps its slice alone: if it dies, its VMs cannot be asked until it is back. "
-        "Three nodes with etcd keep copies for each other: apt install etcd-server on n3.");
+        "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
+        "Replication needs three nodes with etcd: apt install etcd-server on n3.");
     members[2].meta.software = 8 << 8;
     expect_summary(
-        "Each node keeps its slice alone: if it dies, its VMs cannot be asked until it is back. "
-        "Three nodes with etcd keep copies for each other: upgrade flynode on n3.");
+        "Slices are not replicated: if a node dies, its VMs cannot be managed until it is back. "
+        "Replication needs three nodes with etcd: upgrade flynode on n3.");
 }
 
 int main(void)

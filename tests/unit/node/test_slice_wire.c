@@ -387,7 +387,7 @@ static void test_interned_texts(void **state)
         assert_true(strlen(kept) < 200);
     }
     assert_ptr_equal(text_intern("the first"), first);
-    assert_string_equal(text_intern("one more"), "the owner refused");
+    assert_string_equal(text_intern("one more"), "the slice owner rejected the request");
 }
 
 /* Of several hosts that is told which is nearest to taking it. */

@@ -159,23 +159,23 @@ static void test_refused(void **state)
     add(&b, ARCHIVE_FOLDER, "l", "");
     add(&b, ARCHIVE_FILE, "x", "");
     assert_int_equal(send_all(&b, "ann", &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "'l' stands twice"));
+    assert_non_null(strstr(error.text, "duplicate entry 'l'"));
 
     b.size = 0;
     add(&b, ARCHIVE_FILE, "f", "one");
     add(&b, ARCHIVE_FILE, "f", "two");
     assert_int_equal(send_all(&b, "ann", &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "'f' stands twice"));
+    assert_non_null(strstr(error.text, "duplicate entry 'f'"));
 
     b.size = 0;
     add(&b, ARCHIVE_FILE, "cut", "off");
     assert_int_equal(send_all(&b, "ann", &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "not the one that was announced"));
+    assert_non_null(strstr(error.text, "does not match its digest"));
 
     build_site(&b, "other");
     b.digest.bytes[0] ^= 1;
     assert_int_equal(send_all(&b, "ann", &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "not the one that was announced"));
+    assert_non_null(strstr(error.text, "does not match its digest"));
     assert_false(may_name(&b, "ann"));
     assert_int_equal(access(path_of(&b, ""), F_OK), -1);
     assert_int_equal(agent.folders.upload_count, 0);

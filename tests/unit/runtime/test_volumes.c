@@ -76,9 +76,9 @@ static void test_place(void **state)
          {{"db", "ann", "SIN", 3, 0}, {"logs", "ann", "SIN", 7, 0}},
          NULL,
          0,
-         "those of one host"},
-        {"larger", 1, {{"db", "ann", "SIN", 3, 2000000000}}, NULL, 0, "has 2 GB"},
-        {"who is silent may have it", 1, {{0}}, "pc-2", 0, "pc-2 cannot be asked"},
+         "must be on one host"},
+        {"larger", 1, {{"db", "ann", "SIN", 3, 2000000000}}, NULL, 0, "with size 2 GB"},
+        {"who is silent may have it", 1, {{0}}, "pc-2", 0, "pc-2 is unreachable"},
         {"who is silent does not matter", 1, {{"db", "ann", "SIN", 7, 0}}, "pc-2", 7, NULL},
     };
 
@@ -145,7 +145,7 @@ static void test_holder(void **state)
     assert_int_equal(check("ann", &error), FLY_ALREADY_EXISTS);
     assert_string_equal(error.text, "first");
     assert_int_equal(volumes_take(&agent, &second, &w, &error), FLY_ALREADY_EXISTS);
-    assert_non_null(strstr(error.text, "VM first has its volume 'db'"));
+    assert_non_null(strstr(error.text, "VM first is using volume 'db'"));
     agent_core_gone(agent.core, 11, 0);
     assert_false(volumes_holder(&agent, "ann", "db", &holder));
     assert_int_equal(volumes_take(&agent, &second, &w, &error), FLY_OK);
