@@ -66,19 +66,19 @@ static enum fly_status take_spawner(struct dash *d, const char *text, struct fly
     fly_bare_token(token);
     enum fly_status status =
         token[0] == '\0'
-            ? fly_error_set(error, FLY_INVALID_ARGUMENT, "there is no token in it")
+            ? fly_error_set(error, FLY_INVALID_ARGUMENT, "the token is empty")
             : d->config.verify(d->config.user, token, strlen(token), now_ms, &who, error);
     if (status == FLY_OK && (who.scopes & TOKEN_SCOPE_LAUNCH) == 0) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "this token has no scope launch: `flyrpc token create --scope "
-                               "launch,read,destroy` makes one");
+                               "the token lacks the launch scope: create a token with `flyrpc "
+                               "token create --scope launch,read,destroy`");
     }
     if (status == FLY_OK && (who.expires_ms <= now_ms || (who.scopes & needed) != needed)) {
         /* a node must come back after a reboot, whatever became of its token */
         token_scopes_format(needed & ~who.scopes, ',', missing);
         fly_log_warn("autospawn.token", F_STR("missing", missing),
                      F_STR("expired", who.expires_ms <= now_ms ? "yes" : "no"),
-                     F_STR("effect", "VMs that it starts may not be ended, or none start"));
+                     F_STR("effect", "autospawn may fail to launch or destroy VMs"));
     }
     d->config.autospawn_token = text_keep(d, token);
     explicit_bzero(token, sizeof token);

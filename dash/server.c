@@ -183,8 +183,8 @@ static enum fly_status context_create(struct server *server, struct fly_error *e
     server->context = lws_create_context(&info);
     if (server->context == NULL) {
         return fly_error_set(error, FLY_INTERNAL,
-                             "dash: libwebsockets does not start: is its libuv plug-in "
-                             "(libwebsockets-evlib-uv) here?");
+                             "dash: cannot start libwebsockets: check that its libuv plugin "
+                             "(libwebsockets-evlib-uv) is installed");
     }
     server->vhost = lws_create_vhost(server->context, &info);
     FLY_CHECK(server->vhost != NULL);
@@ -203,7 +203,7 @@ static void secrets_init(struct server *server)
     if (sessions->ended.size > 0 && !signin_decode(server->signin, sessions->ended)) {
         server_sign_out_all(server);
         fly_log_warn("dash.signouts_damaged",
-                     F_STR("effect", "nobody is signed in any more: they may sign in again"));
+                     F_STR("effect", "all users were signed out and must sign in again"));
     }
     randombytes_buf(&server->boot, sizeof server->boot);
 }
@@ -213,7 +213,7 @@ enum fly_status server_create(struct server **out, const struct dash_config *con
 {
     if ((config->cert_pem == NULL) != (config->key_pem == NULL)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "dash: a certificate and its key come together");
+                             "dash: the certificate and key must be given together");
     }
     FLY_CHECK(sodium_init() >= 0);
     struct server *server = calloc(1, sizeof *server);

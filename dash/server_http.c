@@ -44,7 +44,7 @@ static void send_page(struct http_call *call, const struct asset *asset, bool pl
         size_t size = 0;
         uint8_t *bytes = assets_inflate(asset->bytes, &size);
         if (bytes == NULL) {
-            http_error(call, 500, "DATA_LOSS", "this page's file is broken", "", false);
+            http_error(call, 500, "DATA_LOSS", "the file for this page is corrupt", "", false);
         } else {
             http_reply(call, 200, asset->mime, headers, (struct fly_bytes){bytes, size});
         }
@@ -64,7 +64,7 @@ static void serve_page(struct http_call *call)
     } else if (http_method(call) != HTTP_GET) {
         server_refuse_method(call, "GET, HEAD");
     } else if (!assets_find(call->server->assets, http_path(call), &asset)) {
-        http_error(call, 404, "NOT_FOUND", "there is no such page", "", false);
+        http_error(call, 404, "NOT_FOUND", "page not found", "", false);
     } else {
         send_page(call, &asset, asset.gzipped && !http_call_takes_gzip(call));
         free(asset.owned);
@@ -85,13 +85,13 @@ static bool admit(struct http_call *call, bool changes)
         return false;
     }
     if (call->identity == NULL) {
-        http_error(call, 401, "UNAUTHENTICATED", "nobody is signed in",
+        http_error(call, 401, "UNAUTHENTICATED", "not signed in",
                    "POST /v1/session with a token, or send Authorization: Bearer", false);
         return false;
     }
     if (changes && call->identity->by_cookie && !http_call_same_origin(call)) {
-        http_error(call, 403, "PERMISSION_DENIED", "this request comes from another origin",
-                   "with a cookie, Origin must be this server's own", false);
+        http_error(call, 403, "PERMISSION_DENIED", "cross-origin request rejected",
+                   "with cookie authentication, the Origin header must match this server", false);
         return false;
     }
     return true;
@@ -102,7 +102,7 @@ static bool may_read(struct http_call *call)
     if ((call->identity->who.scopes & TOKEN_SCOPE_READ) != 0) {
         return true;
     }
-    http_error(call, 403, "PERMISSION_DENIED", "this token has not the scope read", "", false);
+    http_error(call, 403, "PERMISSION_DENIED", "the token lacks the read scope", "", false);
     return false;
 }
 
@@ -136,8 +136,9 @@ static bool serve_own(struct http_call *call)
     if (http_method(call) != HTTP_GET) {
         server_refuse_method(call, "GET, HEAD");
     } else if (!fleet) {
-        http_error_with(call, 426, "FAILED_PRECONDITION", "this is a WebSocket",
-                        "ask with Upgrade: websocket", false, "Upgrade: websocket\r\n");
+        http_error_with(call, 426, "FAILED_PRECONDITION",
+                        "this path requires a WebSocket connection",
+                        "send the header Upgrade: websocket", false, "Upgrade: websocket\r\n");
     } else if (may_read(call)) {
         server_fleet(call);
     }
@@ -150,10 +151,10 @@ static void login(struct http_call *call)
     if (http_method(call) != HTTP_POST) {
         server_refuse_method(call, "POST");
     } else if (http_call_has_origin(call) && !http_call_same_origin(call)) {
-        http_error(call, 403, "PERMISSION_DENIED", "this request comes from another origin",
-                   "sign in on the dash's own page", false);
+        http_error(call, 403, "PERMISSION_DENIED", "cross-origin request rejected",
+                   "sign in from the dashboard's own page", false);
     } else if (call->server->api == NULL) {
-        http_error(call, 503, "UNAVAILABLE", "the dash is ending", "", true);
+        http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
     } else {
         api_login(call->server->api, call);
     }
@@ -175,7 +176,7 @@ static void dispatch(struct http_call *call)
         if (server->api != NULL) {
             api_call(server->api, call);
         } else {
-            http_error(call, 503, "UNAVAILABLE", "the dash is ending", "", true);
+            http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
         }
     }
 }
@@ -265,19 +266,19 @@ void server_http_tick(struct server *server, int64_t now_ms)
 static bool admit_upgrade(struct http_call *call)
 {
     if (strcmp(http_path(call), "/v1/live") != 0) {
-        http_error(call, 404, "NOT_FOUND", "there is no such WebSocket", "", false);
+        http_error(call, 404, "NOT_FOUND", "no such WebSocket endpoint", "", false);
         return false;
     }
     if (call->server->closing) {
-        http_error(call, 503, "UNAVAILABLE", "the dash is ending", "", true);
+        http_error(call, 503, "UNAVAILABLE", "the dashboard is shutting down", "", true);
         return false;
     }
     if (!admit(call, true) || !may_read(call)) {
         return false;
     }
     if (http_call_field(call, REQUEST_SOCKET_KEY)[0] == '\0') { /* else nobody would answer */
-        http_error(call, 400, "INVALID_ARGUMENT", "a WebSocket needs a Sec-WebSocket-Key", "",
-                   false);
+        http_error(call, 400, "INVALID_ARGUMENT",
+                   "a WebSocket request requires a Sec-WebSocket-Key header", "", false);
         return false;
     }
     return true;

@@ -45,7 +45,8 @@ static void refuse_later(struct http_call *call, const char *message, int64_t wa
 {
     char headers[48];
     snprintf(headers, sizeof headers, "Retry-After: %lld\r\n", (long long)(wait_ms + 999) / 1000);
-    http_error_with(call, 429, "RESOURCE_EXHAUSTED", message, "wait some seconds", true, headers);
+    http_error_with(call, 429, "RESOURCE_EXHAUSTED", message, "try again in a few seconds", true,
+                    headers);
 }
 
 static void refuse_token(struct http_call *call, enum fly_status status,
@@ -54,8 +55,8 @@ static void refuse_token(struct http_call *call, enum fly_status status,
     if (status == FLY_RESOURCE_EXHAUSTED) {
         refuse_later(call, error->text, 1000);
     } else {
-        http_error(call, 401, "UNAUTHENTICATED", error->text, "flyrpc token create makes one",
-                   false);
+        http_error(call, 401, "UNAUTHENTICATED", error->text,
+                   "create a token with flyrpc token create", false);
     }
 }
 
@@ -74,7 +75,7 @@ static bool identify_bearer(struct http_call *call, const char *value)
 {
     size_t size = strlen(value);
     if (size > TOKEN_TEXT_MAX) {
-        http_error(call, 401, "UNAUTHENTICATED", "this is too long for a token", "", false);
+        http_error(call, 401, "UNAUTHENTICATED", "the token is too long", "", false);
         return false;
     }
     struct dash_who who;
@@ -168,8 +169,8 @@ static char *body_token(struct http_call *call)
     char *copy = token == NULL || strlen(token) > TOKEN_TEXT_MAX ? NULL : strdup(token);
     json_decref(root);
     if (copy == NULL) {
-        http_error(call, 400, "INVALID_ARGUMENT", "the body is not {\"token\":\"v4.public.…\"}",
-                   "flyrpc token create makes one", false);
+        http_error(call, 400, "INVALID_ARGUMENT", "the body must be {\"token\":\"v4.public.…\"}",
+                   "create a token with flyrpc token create", false);
     }
     return copy;
 }
@@ -193,8 +194,8 @@ static void refuse_sign_in(struct http_call *call, enum fly_status status,
 static void sign_in(struct http_call *call)
 {
     if (http_call_has_origin(call) && !http_call_same_origin(call)) {
-        http_error(call, 403, "PERMISSION_DENIED", "this request comes from another origin",
-                   "sign in on the dash's own page", false);
+        http_error(call, 403, "PERMISSION_DENIED", "cross-origin request rejected",
+                   "sign in from the dashboard's own page", false);
         return;
     }
     char *token = body_token(call);
@@ -240,7 +241,7 @@ void server_session(struct http_call *call)
         return;
     }
     if (call->identity == NULL) {
-        http_error(call, 401, "UNAUTHENTICATED", "nobody is signed in",
+        http_error(call, 401, "UNAUTHENTICATED", "not signed in",
                    "POST /v1/session with a token, or send Authorization: Bearer", false);
     } else if (http_method(call) == HTTP_DELETE) {
         server_sign_out(call);

@@ -50,7 +50,7 @@ static void on_thread(uv_work_t *work)
     if (sessions->keep != NULL &&
         sessions->keep(sessions->user, (struct fly_bytes){s->bytes, s->size}, &error) != FLY_OK) {
         fly_log_warn("dash.signouts_not_saved", F_STR("error", error.text),
-                     F_STR("effect", "after a restart who signed out may be signed in again"));
+                     F_STR("effect", "signed-out sessions may become valid again after a restart"));
     }
 }
 
@@ -111,8 +111,8 @@ void server_sign_out(struct http_call *call)
         return;
     }
     if (!http_call_same_origin(call)) {
-        http_error(call, 403, "PERMISSION_DENIED", "this request comes from another origin",
-                   "with a cookie, Origin must be this server's own", false);
+        http_error(call, 403, "PERMISSION_DENIED", "cross-origin request rejected",
+                   "with cookie authentication, the Origin header must match this server", false);
         return;
     }
     end_session(call->server, call->identity);

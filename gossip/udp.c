@@ -454,7 +454,7 @@ enum fly_status gossip_thread_create(struct gossip_thread **out,
     FLY_CHECK(config->seed_count == 0 || config->seeds != NULL);
     if (sodium_init() < 0 || t == NULL) {
         free(t);
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "no memory for gossip");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "cannot start gossip: out of memory");
     }
     t->config = *config;
     udp_there_init(&t->there);
@@ -478,7 +478,7 @@ enum fly_status gossip_thread_create(struct gossip_thread **out,
     if (!ready || !start(t)) {
         discard(t);
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "no memory, descriptor or thread for gossip");
+                             "cannot start gossip: out of memory, file descriptors or threads");
     }
     *out = t;
     return FLY_OK;

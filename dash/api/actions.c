@@ -275,15 +275,16 @@ static void run_action(struct actions *a, struct action *action)
     if (action->until_ms != 0 && fly_clock_boot_ms() >= action->until_ms) {
         /* not one more connection that nobody waits for */
         failure = (struct failure){.status = FLY_DEADLINE_EXCEEDED, .retryable = true};
-        (void)fly_copy_string(failure.message, sizeof failure.message,
-                              "this dash has too much to do: the time was over before it began");
+        (void)fly_copy_string(
+            failure.message, sizeof failure.message,
+            "the dashboard is overloaded: the deadline passed before the request started");
     } else if (action->token != NULL) {
         slot = slot_take(a, action->token);
         session = &slot->kept.session;
         if (session->addr[0] == '\0') {
             failure = (struct failure){.status = FLY_UNAVAILABLE, .retryable = true};
             (void)fly_copy_string(failure.message, sizeof failure.message,
-                                  "no edge of the cluster is known here yet");
+                                  "the dashboard has not discovered an edge yet");
             slot_close(slot);
             session = NULL;
         } else if (session_connect(session, ACTIONS_CONNECT_MS, &failure) != FLY_OK) {

@@ -63,13 +63,15 @@ static void refuse_route(struct http_call *call)
                                    method_name(route->method));
         }
     }
-    (void)snprintf(words, sizeof words, at > 0 ? "%.*s takes no such method" : "there is no %.*s",
-                   HTTP_PATH_MAX, http_path(call));
-    api_refuse(call, &(struct api_refusal){.status = at > 0 ? 405 : 404,
-                                           .code = at > 0 ? "UNIMPLEMENTED" : "NOT_FOUND",
-                                           .message = words,
-                                           .hint = at > 0 ? allow : "docs/openapi.json has all",
-                                           .allow = at > 0 ? allow : NULL});
+    (void)snprintf(words, sizeof words,
+                   at > 0 ? "method not allowed for %.*s" : "no such route: %.*s", HTTP_PATH_MAX,
+                   http_path(call));
+    api_refuse(call, &(struct api_refusal){
+                         .status = at > 0 ? 405 : 404,
+                         .code = at > 0 ? "UNIMPLEMENTED" : "NOT_FOUND",
+                         .message = words,
+                         .hint = at > 0 ? allow : "see docs/openapi.json for the API reference",
+                         .allow = at > 0 ? allow : NULL});
 }
 
 static bool may(struct http_call *call, const struct api_route *route)
@@ -82,7 +84,7 @@ static bool may(struct http_call *call, const struct api_route *route)
         api_refuse(call,
                    &(struct api_refusal){.status = 401,
                                          .code = "UNAUTHENTICATED",
-                                         .message = "nobody is signed in",
+                                         .message = "not signed in",
                                          .hint = "POST /v1/session with a token, or send it as "
                                                  "Authorization: Bearer"});
         return false;
@@ -91,12 +93,14 @@ static bool may(struct http_call *call, const struct api_route *route)
         return true;
     }
     token_scopes_format(route->scope, ' ', scope);
-    (void)snprintf(words, sizeof words, "this token has no scope %s", scope);
-    api_refuse(call, &(struct api_refusal){.status = 403,
-                                           .code = "SCOPE_MISSING",
-                                           .message = words,
-                                           .hint = "sign in with a token that has it "
-                                                   "(flyrpc token create --scope)"});
+    (void)snprintf(words, sizeof words, "the token lacks the %s scope", scope);
+    api_refuse(
+        call,
+        &(struct api_refusal){
+            .status = 403,
+            .code = "SCOPE_MISSING",
+            .message = words,
+            .hint = "sign in with a token that has this scope (flyrpc token create --scope)"});
     return false;
 }
 

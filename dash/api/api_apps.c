@@ -31,7 +31,7 @@ static bool take_field(struct http_call *call, struct field *field, const json_t
     if (field->max == 0 &&
         (text == NULL || text[0] == '\0' || text[0] == '-' ||
          strlen(text) != json_string_length(value) || strlen(text) > SOURCE_MAX)) {
-        api_refuse_input(call, "", "%s must be a text that does not begin with -", field->name);
+        api_refuse_input(call, "", "%s must be a string that does not begin with -", field->name);
         return false;
     }
     (void)snprintf(digits, sizeof digits, "%lld", (long long)number);
@@ -62,7 +62,8 @@ static bool take_body(struct http_call *call, struct field *fields, size_t count
             i++;
         }
         if (good && i == count) {
-            api_refuse_input(call, "docs/openapi.json has all", "%.40s is not known here", name);
+            api_refuse_input(call, "see docs/openapi.json for the API reference",
+                             "unknown field '%.40s'", name);
         }
         good = good && i < count && take_field(call, &fields[i], value);
     }
@@ -84,7 +85,7 @@ static void change(struct api *api, struct http_call *call, const char *command,
     size_t at = 0;
 
     if (app != NULL && !fly_name_ok(app)) {
-        api_refuse_input(call, "GET /v1/apps lists them", "'%.64s' is no name of an app", app);
+        api_refuse_input(call, "list apps with GET /v1/apps", "invalid app name '%.64s'", app);
         return;
     }
     if (!api_params(call, NULL, 0) || !take_body(call, fields, count)) {
@@ -124,7 +125,7 @@ void api_list_apps(struct api *api, struct http_call *call, const char *rest)
 void api_list_releases(struct api *api, struct http_call *call, const char *rest)
 {
     if (!fly_name_ok(rest)) {
-        api_refuse_input(call, "GET /v1/apps lists them", "'%.64s' is no name of an app", rest);
+        api_refuse_input(call, "list apps with GET /v1/apps", "invalid app name '%.64s'", rest);
     } else if (api_params(call, NULL, 0)) {
         works_begin(api->works, call, (const char *const[]){"releases", rest, NULL}, false);
     }
@@ -138,11 +139,12 @@ static void deploy(struct api *api, struct http_call *call, bool plan)
                              {"copies", "--count=%", COPIES_MAX, false, ""}};
 
     if (api->vms != NULL) {
-        api_refuse(call, &(struct api_refusal){.status = 403,
-                                               .code = "QUOTA",
-                                               .message = "this dashboard limits how many VMs it "
-                                                          "brings, and deploys no apps",
-                                               .hint = "flyrpc deploy does"});
+        api_refuse(call,
+                   &(struct api_refusal){
+                       .status = 403,
+                       .code = "QUOTA",
+                       .message = "this dashboard has a VM limit, so app deployment is disabled",
+                       .hint = "use flyrpc deploy instead"});
         return;
     }
     if (plan || api_take_turn(api, call)) {

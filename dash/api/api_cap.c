@@ -139,7 +139,8 @@ enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_
         if (!replay && !decide(api, true, true, &room) && status != FLY_OK) {
             if (status == FLY_PERMISSION_DENIED) {
                 (void)snprintf(failure->hint, sizeof failure->hint,
-                               "this dash counts the VMs first: the token needs scope read too");
+                               "the token also needs the read scope, because this dashboard counts "
+                               "VMs before a launch");
             }
             failure->sent = false; /* nothing was launched */
             return status;
@@ -156,9 +157,9 @@ enum fly_status api_cap_reserve(struct api *api, struct session *session, int64_
                                 .connected = true,
                                 .retryable = true};
     (void)snprintf(failure->message, sizeof failure->message,
-                   "%u VMs or more live already: this dash launches up to %u",
+                   "at least %u VMs already exist: this dashboard's limit is %u",
                    limits_vms_max(api->vms), limits_vms_max(api->vms));
-    (void)snprintf(failure->hint, sizeof failure->hint, "destroy one first");
+    (void)snprintf(failure->hint, sizeof failure->hint, "destroy a VM first");
     return FLY_RESOURCE_EXHAUSTED;
 }
 

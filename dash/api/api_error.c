@@ -100,15 +100,16 @@ void api_refuse_failure(struct http_call *call, const struct failure *failure, b
     const char *code = reason != FLY__V1__REASON__REASON_NONE ? reason_name(reason)
                                                               : fly_status_name(failure->status);
 
-    api_refuse(call, &(struct api_refusal){
-                         .status = status,
-                         .code = code,
-                         .message = failure->message[0] != '\0' ? failure->message
-                                                                : fly_status_name(failure->status),
-                         .hint = lost ? "the same request again settles it" : failure->hint,
-                         .retryable = again,
-                         .retry_after_ms = again && (status == 429 || status == 503) ? 1000 : 0,
-                         .key = key,
-                         .region = region,
-                     });
+    api_refuse(call,
+               &(struct api_refusal){
+                   .status = status,
+                   .code = code,
+                   .message = failure->message[0] != '\0' ? failure->message
+                                                          : fly_status_name(failure->status),
+                   .hint = lost ? "repeat the same request to resolve the outcome" : failure->hint,
+                   .retryable = again,
+                   .retry_after_ms = again && (status == 429 || status == 503) ? 1000 : 0,
+                   .key = key,
+                   .region = region,
+               });
 }

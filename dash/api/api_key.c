@@ -22,7 +22,7 @@ bool api_key_take(struct http_call *call, struct keytext *out, bool *given)
                &(struct api_refusal){.status = 400,
                                      .code = "KEY_INVALID",
                                      .message = words,
-                                     .hint = "any text of 1 to 256 bytes will do, such as a UUID"});
+                                     .hint = "use any string of 1 to 256 bytes, such as a UUID"});
     return false;
 }
 

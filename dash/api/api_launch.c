@@ -32,7 +32,7 @@ static bool take_text(struct http_call *call, const char *name, const json_t *va
 {
     if (!json_is_string(value) || strlen(json_string_value(value)) != json_string_length(value) ||
         !fly_copy_string(out, size, json_string_value(value))) {
-        api_refuse_input(call, "", "%s must be a text of at most %zu bytes", name, size - 1);
+        api_refuse_input(call, "", "%s must be a string of at most %zu bytes", name, size - 1);
         return false;
     }
     return true;
@@ -122,9 +122,9 @@ static bool take_field(struct http_call *call, const char *name, const json_t *v
         }
         return true;
     }
-    api_refuse_input(call,
-                     "known: region, cores, memory, name, packing, useless, latitude, longitude",
-                     "'%.64s' is no field of a launch", name);
+    api_refuse_input(
+        call, "valid fields: region, cores, memory, name, packing, useless, latitude, longitude",
+        "unknown field '%.64s' in the launch request", name);
     return false;
 }
 
@@ -162,12 +162,13 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     order->near = strcasecmp(order->region, "near") == 0;
     order->placed = latitude;
     if (latitude != longitude || (latitude && !order->near)) {
-        api_refuse_input(call, "both, and only with region \"near\"",
-                         "latitude and longitude go together, to say where near is");
+        api_refuse_input(
+            call, "set both fields and region \"near\", or omit both fields",
+            "latitude and longitude must be given together, and only with region \"near\"");
         return false;
     }
     if (order->region[0] == '\0') {
-        api_refuse_input(call, "GET /v1/regions names them", "region is empty");
+        api_refuse_input(call, "list regions with GET /v1/regions", "region is empty");
         return false;
     }
     return order->near || check_regions(call, order->region);
@@ -184,8 +185,8 @@ static bool take_body(struct http_call *call, struct order *order)
 
     if (object == NULL) {
         api_refuse_input(call, "{\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}",
-                         "the body is no JSON: %.160s (byte %d)",
-                         body.size == 0 ? "it is empty" : error.text, error.position);
+                         "the body is not valid JSON: %.160s (byte %d)",
+                         body.size == 0 ? "empty input" : error.text, error.position);
     } else if (!good) {
         api_refuse_input(call, "{\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}",
                          "the body must be an object");
@@ -218,16 +219,18 @@ static bool resolve_near(struct api *api, struct http_call *call, struct order *
     }
     if (!api_near(api, order->placed ? &order->place : NULL, &order->need, code)) {
         bool lost = !order->placed && !api_at_home(api);
-        api_refuse(call,
-                   &(struct api_refusal){
-                       .status = lost ? 400 : 409,
-                       .code = lost ? "INVALID_ARGUMENT" : "REGION_FULL",
-                       .message = lost ? "this dash is in no region that it knows: near to what?"
-                                  : order->need.runs ? "no region has machines that run programs"
-                                                     : "no region has machines",
-                       .hint = lost ? "say latitude and longitude, or a region"
-                                    : "GET /v1/regions shows them",
-                       .retryable = !lost});
+        api_refuse(
+            call,
+            &(struct api_refusal){
+                .status = lost ? 400 : 409,
+                .code = lost ? "INVALID_ARGUMENT" : "REGION_FULL",
+                .message =
+                    lost ? "cannot resolve region \"near\": the dashboard's own region is unknown"
+                    : order->need.runs ? "no region has machines that run programs"
+                                       : "no region has machines",
+                .hint = lost ? "specify latitude and longitude, or a region"
+                             : "list regions with GET /v1/regions",
+                .retryable = !lost});
         return false;
     }
     (void)fly_copy_string(order->region, sizeof order->region, code);
@@ -247,7 +250,7 @@ bool api_take_turn(struct api *api, struct http_call *call)
         return true;
     }
     (void)snprintf(words, sizeof words,
-                   "this address launched %u times within a minute, as often as it may",
+                   "this address has reached the limit of %u launches per minute",
                    limits_per_minute(api->limits));
     (void)snprintf(hint, sizeof hint, "try again in %lld s",
                    (long long)((left.retry_ms + 999) / 1000));
@@ -282,8 +285,8 @@ static void refuse_launch(struct http_call *call, struct task *task)
         failure->reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
         failure->retryable = true;
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "a VM may have been launched; the same launch in region %s with "
-                       "Idempotency-Key: %s settles it",
+                       "a VM may have been launched; to resolve the outcome, repeat the launch in "
+                       "region %s with Idempotency-Key: %s",
                        task->region, key);
     }
     api_refuse_failure(call, failure, false, has_key ? key : NULL, task->region);

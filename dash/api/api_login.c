@@ -71,13 +71,13 @@ static bool take_body(struct http_call *call, struct login *l)
     const struct fly_bytes body = http_body(call);
     json_t *root = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
     const char *word = json_string_value(json_object_get(root, "invite"));
-    struct fly_error error = {.text = "the body is not {\"invite\":\"fly-invite-1.…\"}"};
+    struct fly_error error = {.text = "the body must be {\"invite\":\"fly-invite-1.…\"}"};
     const bool good = word != NULL && fly_copy_string(l->word, sizeof l->word, word) &&
                       invite_decode(word, &l->invite, &error) == FLY_OK;
 
     json_decref(root);
     if (!good) {
-        api_refuse_input(call, "flyrpc invite NAME makes one", "%s", error.text);
+        api_refuse_input(call, "create an invite with flyrpc invite NAME", "%s", error.text);
     }
     return good;
 }
@@ -89,8 +89,9 @@ void api_login(struct api *api, struct http_call *call)
     FLY_CHECK(l != NULL);
     l->api = api;
     l->status = FLY_UNAVAILABLE;
-    l->failure = (struct failure){
-        .status = FLY_UNAVAILABLE, .retryable = true, .message = "no edge is known here yet"};
+    l->failure = (struct failure){.status = FLY_UNAVAILABLE,
+                                  .retryable = true,
+                                  .message = "the dashboard has not discovered an edge yet"};
     l->action = (struct action){.run = on_run, .done = on_done};
     fly_list_init(&l->action.link);
     if (!take_body(call, l)) {
@@ -105,7 +106,7 @@ void api_login(struct api *api, struct http_call *call)
     free(l);
     api_refuse(call, &(struct api_refusal){.status = 503,
                                            .code = "OVERLOADED",
-                                           .message = "others are signing in just now",
+                                           .message = "too many sign-ins are in progress",
                                            .hint = "try again in a moment",
                                            .retryable = true});
 }

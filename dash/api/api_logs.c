@@ -36,7 +36,8 @@ void api_get_logs(struct api *api, struct http_call *call, const char *rest)
     }
     if (from[0] != '\0' && strcmp(from, "out") != 0 && strcmp(from, "err") != 0 &&
         strcmp(from, "fly") != 0) {
-        api_refuse_input(call, "leave it out to get all", "from must be out, err or fly");
+        api_refuse_input(call, "omit the parameter to disable the filter",
+                         "from must be out, err or fly");
         return;
     }
     sse_logs(api->sse, call, &log);

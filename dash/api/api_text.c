@@ -66,7 +66,7 @@ void api_reply(struct http_call *call, unsigned status, const char *headers, jso
 
     json_decref(object);
     if (text == NULL) {
-        http_error(call, 500, "INTERNAL", "the answer could not be written", "", true);
+        http_error(call, 500, "INTERNAL", "cannot encode the response", "", true);
         return;
     }
     (void)snprintf(lines, sizeof lines, "Cache-Control: no-store\r\n%s",
@@ -132,14 +132,14 @@ static const struct api_param *param_of(const struct api_param *params, size_t c
 static void refuse_unknown(struct http_call *call, const struct api_param *params, size_t count,
                            const char *name)
 {
-    char known[WORDS_SIZE] = "there are none here";
+    char known[WORDS_SIZE] = "this route takes no parameters";
     size_t at = 0;
 
     for (size_t i = 0; i < count && at < sizeof known; i++) {
         at += (size_t)snprintf(known + at, sizeof known - at, "%s%s",
-                               i == 0 ? "known here: " : ", ", params[i].name);
+                               i == 0 ? "valid parameters: " : ", ", params[i].name);
     }
-    api_refuse_input(call, known, "'%.64s' is no parameter of %.64s", name, http_path(call));
+    api_refuse_input(call, known, "unknown parameter '%.64s' for %.64s", name, http_path(call));
 }
 
 /* Without a value it would mean all: a script whose variable is not set destroys what it lists. */
@@ -160,7 +160,7 @@ bool api_params(struct http_call *call, const struct api_param *params, size_t c
         }
         for (uint32_t m = 0; m < n; m++) {
             if (strcmp(http_param_name(call, m), name) == 0) {
-                api_refuse_input(call, "say it once", "'%s' came twice", name);
+                api_refuse_input(call, "remove the duplicate", "duplicate parameter '%s'", name);
                 return false;
             }
         }
@@ -169,7 +169,7 @@ bool api_params(struct http_call *call, const struct api_param *params, size_t c
             return false;
         }
         if (param->out[0] == '\0' && narrows(name)) {
-            api_refuse_input(call, "leave it out to get all", "%s is empty", name);
+            api_refuse_input(call, "omit the parameter to disable the filter", "%s is empty", name);
             return false;
         }
     }
@@ -204,8 +204,8 @@ bool api_region(struct http_call *call, char *code)
 {
     for (char *c = code; *c != '\0'; c++) {
         if (*c <= ' ' || *c > '~' || c - code >= EVENT_REGION_SIZE - 1) {
-            api_refuse_input(call, "GET /v1/regions names them", "'%.40s' is not a region code",
-                             code);
+            api_refuse_input(call, "list regions with GET /v1/regions",
+                             "'%.40s' is not a region code", code);
             return false;
         }
         *c = *c >= 'a' && *c <= 'z' ? (char)(*c - 'a' + 'A') : *c;
@@ -224,10 +224,10 @@ bool api_region_find(struct api *api, struct http_call *call, const char *code, 
     if (*out != PICTURE_NONE) {
         return true;
     }
-    (void)snprintf(words, sizeof words, "there is no region %.40s", code);
+    (void)snprintf(words, sizeof words, "unknown region %.40s", code);
     api_refuse(call, &(struct api_refusal){.status = 404,
                                            .code = "REGION_UNKNOWN",
                                            .message = words,
-                                           .hint = "GET /v1/regions names them"});
+                                           .hint = "list regions with GET /v1/regions"});
     return false;
 }

@@ -18,7 +18,7 @@ void api_submit(struct http_call *call, struct task *task)
     if (!task_submit(task)) {
         api_refuse(call, &(struct api_refusal){.status = 503,
                                                .code = "OVERLOADED",
-                                               .message = "too many calls wait for an edge",
+                                               .message = "too many calls are waiting for an edge",
                                                .hint = "try again in a moment",
                                                .retryable = true,
                                                .retry_after_ms = 1000});
@@ -98,7 +98,7 @@ void api_list_vms(struct api *api, struct http_call *call, const char *rest)
     if (state[0] != '\0' && !shape_vm_state_find(state, &vm_state)) {
         api_refuse_input(call,
                          "creating, started, stopping, stopped, destroying, destroyed, failed",
-                         "'%.24s' is no state of a VM", state);
+                         "invalid VM state '%.24s'", state);
         return;
     }
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
@@ -120,8 +120,8 @@ bool api_take_vm(struct http_call *call, const char *text, char out[static API_V
     uint64_t ignored = 0;
 
     if (size > VMID_DIGITS || !fly_crockford_decode(text, size, &ignored)) {
-        api_refuse_input(call, "1 to 12 letters and digits",
-                         "'%.40s' is not a VM's id or the beginning of one", text);
+        api_refuse_input(call, "1 to 12 letters and digits", "invalid VM ID or ID prefix '%.40s'",
+                         text);
         return false;
     }
     for (size_t i = 0; i <= size; i++) {

@@ -29,7 +29,7 @@ static bool take_types(struct http_call *call, const char *text, struct sse_quer
             api_refuse_input(call,
                              "machine_added, machine_resized, machine_removed, vm_started, "
                              "vm_destroyed, vm_changed, machine_cordoned, machine_uncordoned",
-                             "'%.*s' is no type of event", (int)(size < 40 ? size : 40), text);
+                             "invalid event type '%.*s'", (int)(size < 40 ? size : 40), text);
             return false;
         }
         query->types[query->type_count++] = type;

@@ -32,7 +32,8 @@ static bool take_time(struct http_call *call, const char *name, const char *text
         return true;
     }
     if (!fly_duration_parse(text, &parsed) || parsed < 0) {
-        api_refuse_input(call, "such as 30s or 5m", "%s is no time: '%.40s'", name, text);
+        api_refuse_input(call, "use a duration such as 30s or 5m",
+                         "invalid duration for %s: '%.40s'", name, text);
         return false;
     }
     *ms = (uint64_t)parsed;
@@ -45,8 +46,8 @@ static bool take_lease(struct http_call *call, const char *text, uint64_t *lease
 
     *lease = strtoull(text, &end, 16);
     if (text[0] == '\0' || *end != '\0' || *lease == 0) {
-        api_refuse_input(call, "as the header Flylight-Lease of the job has it",
-                         "'%.40s' is no lease", text);
+        api_refuse_input(call, "use the value of the job's Flylight-Lease header",
+                         "invalid lease '%.40s'", text);
         return false;
     }
     return true;
@@ -91,7 +92,7 @@ void api_put_job(struct api *api, struct http_call *call, const char *rest)
     const bool high = strcmp(priority, "high") == 0;
     const bool low = strcmp(priority, "low") == 0;
     if (!high && !low && priority[0] != '\0' && strcmp(priority, "normal") != 0) {
-        api_refuse_input(call, "high, normal or low", "'%.24s' is no priority", priority);
+        api_refuse_input(call, "high, normal or low", "invalid priority '%.24s'", priority);
         return;
     }
     const bool plans = plan[0] != '\0' || times[0] != '\0';
@@ -146,13 +147,13 @@ static void tell_result(struct ask *ask, struct http_call *call)
     (void)snprintf(words, sizeof words, "job %.16s %s%.300s", job->id,
                    failed ? "failed: " : "is still ",
                    failed ? job->error : shape_job_state(job->state));
-    api_refuse(call, &(struct api_refusal){.status = 409,
-                                           .code = failed ? "ABORTED" : "FAILED_PRECONDITION",
-                                           .message = words,
-                                           .hint = failed ? "POST /v1/work/{id}/retry lets it wait "
-                                                            "again"
-                                                          : "?wait=30s waits for its end",
-                                           .retryable = !failed});
+    api_refuse(
+        call, &(struct api_refusal){.status = 409,
+                                    .code = failed ? "ABORTED" : "FAILED_PRECONDITION",
+                                    .message = words,
+                                    .hint = failed ? "requeue the job with POST /v1/work/{id}/retry"
+                                                   : "add ?wait=30s to wait for the job to finish",
+                                    .retryable = !failed});
 }
 
 void api_get_result(struct api *api, struct http_call *call, const char *rest)
@@ -246,8 +247,7 @@ void api_put_result(struct api *api, struct http_call *call, const char *rest)
     const bool later = strcmp(status, "later") == 0;
     const bool never = strcmp(status, "never") == 0;
     if (!later && !never && strcmp(status, "worked") != 0) {
-        api_refuse_input(call, "worked, later or never", "'%.24s' is no status of a result",
-                         status);
+        api_refuse_input(call, "worked, later or never", "invalid result status '%.24s'", status);
         return;
     }
     struct ask *ask = ask_create(api, call,
@@ -323,7 +323,7 @@ void api_list_jobs(struct api *api, struct http_call *call, const char *rest)
     }
     if (status[0] != '\0' && !shape_job_state_find(status, &state)) {
         api_refuse_input(call, "accepted, pending, working, worked, failed, planned",
-                         "'%.24s' is no status of a job", status);
+                         "invalid job status '%.24s'", status);
         return;
     }
     struct ask *ask = ask_create(api, call, FLY__V1__WORK_KIND__WORK_KIND_LIST, tell_all);

@@ -79,7 +79,7 @@ static void run(struct action *action, struct session *session, struct failure *
         ask->status = status;
         ask->failure = (struct failure){.status = ask->status, .retryable = true};
         (void)fly_copy_string(ask->failure.message, sizeof ask->failure.message,
-                              "the edge takes no more calls now");
+                              "the edge is not accepting more calls right now");
     } else {
         ask->failure = *failure;
         *failure = (struct failure){0};
@@ -135,7 +135,7 @@ void ask_send(struct ask *ask, struct http_call *call)
     if (!actions_submit(ask->api->actions, &ask->action)) {
         api_refuse(call, &(struct api_refusal){.status = 503,
                                                .code = "OVERLOADED",
-                                               .message = "too many calls wait for an edge",
+                                               .message = "too many calls are waiting for an edge",
                                                .hint = "try again in a moment",
                                                .retryable = true,
                                                .retry_after_ms = 1000});

@@ -223,11 +223,11 @@ static void tell_unknown(const char *code, const struct picture_region *regions,
         }
     }
     if (near != NULL) {
-        (void)snprintf(words, sizeof words, "region %s is not known here; did you mean %s (%s)?",
-                       code, near->code, near->city[0] != '\0' ? near->city : near->code);
+        (void)snprintf(words, sizeof words, "unknown region %s; did you mean %s (%s)?", code,
+                       near->code, near->city[0] != '\0' ? near->city : near->code);
     } else {
-        (void)snprintf(words, sizeof words,
-                       "region %s is not known here; `flyrpc regions` lists them", code);
+        (void)snprintf(words, sizeof words, "unknown region %s; list regions with `flyrpc regions`",
+                       code);
     }
     fly_log_warn("autospawn.region_unknown", F_STR("region", code), F_STR("error", words));
 }

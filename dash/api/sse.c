@@ -15,7 +15,7 @@ enum {
     MESSAGES_A_TURN = 64, /* of one stream, before others have theirs */
 };
 
-#define SILENT "the VM's host does not answer"
+#define SILENT "the VM's host is not responding"
 
 static void stream_close(struct sse_stream *st);
 static void pump(struct sse_stream *st);
@@ -57,7 +57,7 @@ static bool open_stream(struct sse_stream *st)
     if (session->addr[0] == '\0') {
         st->failure = (struct failure){.status = FLY_UNAVAILABLE, .retryable = true};
         (void)fly_copy_string(st->failure.message, sizeof st->failure.message,
-                              "no edge of the cluster is known here yet");
+                              "the dashboard has not discovered an edge yet");
         return false;
     }
     if (session_connect(session, ACTIONS_CONNECT_MS, &st->failure) != FLY_OK) {
@@ -214,7 +214,7 @@ static void lost(struct sse_stream *st)
     if (failure->status == FLY_OK || for_good(failure)) {
         /* it may not fit; the connection's end says the same */
         (void)sse_put_end(st, failure->status,
-                          failure->status == FLY_OK ? "that was all" : failure->message);
+                          failure->status == FLY_OK ? "end of stream" : failure->message);
         stream_end(st);
         return;
     }
@@ -320,7 +320,7 @@ static void refuse_stopping(struct sse_stream *st)
     struct http_call *call = st->begun ? NULL : http_find(st->sse->api->server, st->call_id);
 
     if (call != NULL && !st->again) {
-        http_error(call, 503, "STOPPING", "this dash is stopping", "try again", true);
+        http_error(call, 503, "STOPPING", "the dashboard is shutting down", "try again", true);
     } else if (call != NULL && http_stream_begin(call, "text/event-stream", NULL, NULL, NULL)) {
         http_stream_end(call);
     }
@@ -364,7 +364,8 @@ static void refuse_busy(struct http_call *call, const char *message, const char 
 void sse_stream_open(struct sse *sse, struct http_call *call, struct sse_stream *st)
 {
     if (sse->count >= HTTP_STREAMS_MAX) {
-        refuse_busy(call, "too many streams are open", "try again later, or another dash", 5000);
+        refuse_busy(call, "too many streams are open",
+                    "try again later, or use another dashboard node", 5000);
         free(st);
         return;
     }
@@ -379,7 +380,7 @@ void sse_stream_open(struct sse *sse, struct http_call *call, struct sse_stream 
     st->call_id = http_defer(call);
     st->phase = PHASE_OPENING;
     if (!submit(st, true)) {
-        refuse_busy(call, "too many calls wait for an edge", "try again in a moment", 1000);
+        refuse_busy(call, "too many calls are waiting for an edge", "try again in a moment", 1000);
         run_close(&st->action, NULL, NULL); /* it never connected: nothing waits */
         stream_free(st);
     }

@@ -171,7 +171,7 @@ void sse_watch(struct sse *sse, struct http_call *call, const struct sse_query *
         api_refuse(call, &(struct api_refusal){.status = 400,
                                                .code = "CURSOR_INVALID",
                                                .message = error.text,
-                                               .hint = "give it as id: told it"});
+                                               .hint = "use the cursor from an event's id: field"});
         free(w);
         return;
     }

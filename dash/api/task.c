@@ -103,7 +103,7 @@ static void on_done(struct action *action, bool stopped)
         task->failure = (struct failure){.status = FLY_UNAVAILABLE,
                                          .reason = FLY__V1__REASON__REASON_STOPPING,
                                          .retryable = true,
-                                         .message = "this dash is stopping"};
+                                         .message = "the dashboard is shutting down"};
     }
     task->ended(task);
 }

@@ -173,7 +173,8 @@ static pid_t spawn(struct work *w, const char *edges, int ca, const int out[2], 
 
 static void *run(void *user)
 {
-    static const char missing[] = "there is no flyrpc beside this node: install it\n";
+    static const char missing[] =
+        "flyrpc was not found: install flyrpc in the same directory as flynode\n";
     struct work *w = user;
     struct api *api = w->works->api;
     char *edges = actions_edges(api->actions);
@@ -299,7 +300,7 @@ void works_begin(struct works *ws, struct http_call *call, const char *const *ar
     if (ws->count == WORKS_MAX || ws->running == WORKS_RUNNING_MAX) {
         api_refuse(call, &(struct api_refusal){.status = 503,
                                                .code = "OVERLOADED",
-                                               .message = "others change apps here now",
+                                               .message = "too many app changes are in progress",
                                                .hint = "try again in a moment",
                                                .retryable = true,
                                                .retry_after_ms = 2000});
@@ -367,10 +368,11 @@ void works_answer(struct works *ws, struct http_call *call, const char *id)
         api_reply(call, 200, NULL, answer);
         return;
     }
-    api_refuse(call, &(struct api_refusal){.status = 404,
-                                           .code = "NOT_FOUND",
-                                           .message = "there is no such change of yours",
-                                           .hint = "they are told for 10 minutes"});
+    api_refuse(call,
+               &(struct api_refusal){.status = 404,
+                                     .code = "NOT_FOUND",
+                                     .message = "no such change for this user",
+                                     .hint = "a change is kept for 10 minutes after it finishes"});
 }
 
 /* --- their life --- */

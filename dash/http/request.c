@@ -76,7 +76,7 @@ static bool take_method(struct request *out, const char *method, struct request_
         }
     }
     return refuse(fault, 501, "UNIMPLEMENTED", "GET, HEAD, POST, PUT or DELETE",
-                  "this method is not known");
+                  "unknown HTTP method");
 }
 
 static int hex(char c)
@@ -152,10 +152,10 @@ static bool take_path(struct request *out, char *path, struct request_fault *fau
         return refuse_text(fault, "the path does not begin with /");
     }
     if (strpbrk(path, "&;") != NULL) {
-        return refuse_text(fault, "the path holds & or ;");
+        return refuse_text(fault, "the path contains & or ;");
     }
     if (!decode(path, false, &size)) {
-        return refuse_text(fault, "a % in the path has no two hex digits behind it");
+        return refuse_text(fault, "a % in the path is not followed by two hex digits");
     }
     if (size > HTTP_PATH_MAX) {
         return refuse_long(fault, 414, "the path", HTTP_PATH_MAX);
@@ -177,7 +177,7 @@ static bool take_query(struct request *out, char *query, struct request_fault *f
     while (query != NULL) {
         char *piece = strsep(&query, "&;");
         if (!decode(piece, true, &size)) {
-            return refuse_text(fault, "a % in the query has no two hex digits behind it");
+            return refuse_text(fault, "a % in the query is not followed by two hex digits");
         }
         all += size + 1;
         if (all > HTTP_QUERY_MAX + 1) {
@@ -200,7 +200,7 @@ static bool take_first(struct request *out, char *line, struct request_fault *fa
 
     if (version == NULL || strncmp(version, " HTTP/1.", 8) != 0 || strlen(version) != 9) {
         return refuse_text(fault,
-                           "the path or query holds a space, or HTTP/1.1 does not follow it");
+                           "the path or query contains a space, or is not followed by HTTP/1.1");
     }
     *target++ = '\0';
     *version = '\0';
@@ -237,7 +237,8 @@ static bool take_value(struct request *out, enum request_field field, const char
         return true;
     }
     if (again && field != REQUEST_COOKIE && strcmp(value, out->fields[field]) != 0) {
-        return refuse(fault, 400, "INVALID_ARGUMENT", "say it once", "%s came twice", name);
+        return refuse(fault, 400, "INVALID_ARGUMENT", "remove the duplicate", "duplicate %s header",
+                      name);
     }
     out->fields[field] = field == REQUEST_IDEMPOTENCY_KEY && value[0] == '\0' ? " " : value;
     return true;
@@ -272,13 +273,15 @@ static bool take_length(struct request *out, struct request_fault *fault)
     const char *coding = out->fields[REQUEST_TRANSFER_ENCODING];
 
     if (coding[0] != '\0' && (length[0] != '\0' || strcasecmp(coding, "chunked") != 0)) {
-        return refuse(fault, 411, "INVALID_ARGUMENT", "send it whole, with its length",
-                      "a body has a Content-Length, or is in chunks and nothing else");
+        return refuse(fault, 411, "INVALID_ARGUMENT",
+                      "send the body with Content-Length and without Transfer-Encoding",
+                      "the body must use either Content-Length or Transfer-Encoding: chunked, with "
+                      "no other coding");
     }
     out->chunk = coding[0] != '\0' ? CHUNK_SIZE : CHUNK_NONE;
     for (; *length != '\0'; length++) {
         if (*length < '0' || *length > '9') {
-            return refuse_text(fault, "Content-Length is no number");
+            return refuse_text(fault, "Content-Length is not a number");
         }
         out->body_size = out->body_size * 10 + (size_t)(*length - '0');
         if (out->body_size > out->body_max) {
@@ -342,7 +345,7 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
         out->fields[i] = "";
     }
     if (line == NULL) {
-        return refuse_text(fault, "the path or query holds a control character");
+        return refuse_text(fault, "the path or query contains a control character");
     }
     if (!take_first(out, line, fault)) {
         return false;
@@ -352,7 +355,7 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
             return false;
         }
     }
-    return line == NULL ? refuse_text(fault, "a header holds a control character")
+    return line == NULL ? refuse_text(fault, "a header contains a control character")
                         : take_length(out, fault);
 }
 
@@ -384,7 +387,7 @@ static bool take_chunk_line(struct request *r, const char *line, struct request_
         return take_chunk_size(r, line, fault);
     }
     if (r->chunk == CHUNK_END && line[0] != '\0') {
-        return refuse_text(fault, "a chunk of the body is longer than its size");
+        return refuse_text(fault, "a chunk of the body is longer than its declared size");
     }
     if (line[0] == '\0') {
         r->chunk = r->chunk == CHUNK_END ? CHUNK_SIZE : CHUNK_DONE;
@@ -420,7 +423,7 @@ enum request_body request_take_body(struct request *r, char *body, size_t *size,
         }
         line = next_line(&at, end);
         if (line == NULL) {
-            (void)refuse_text(fault, "a control character stands between chunks of the body");
+            (void)refuse_text(fault, "unexpected control character between chunks of the body");
             return REQUEST_BODY_REFUSED;
         }
         if (!take_chunk_line(r, line, fault)) {

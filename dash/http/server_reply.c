@@ -212,7 +212,7 @@ void server_refuse_method(struct http_call *call, const char *allowed)
 {
     char headers[64];
     snprintf(headers, sizeof headers, "Allow: %s\r\n", allowed);
-    http_error_with(call, 405, "UNIMPLEMENTED", "this path takes no such method", allowed, false,
+    http_error_with(call, 405, "UNIMPLEMENTED", "method not allowed for this path", allowed, false,
                     headers);
 }
 
@@ -235,8 +235,8 @@ bool http_stream_begin(struct http_call *call, const char *type, void (*gone)(vo
                        void (*writable)(void *user), void *user)
 {
     if (call->server->streams >= HTTP_STREAMS_MAX) {
-        http_error(call, 503, "RESOURCE_EXHAUSTED", "too many streams are open here",
-                   "try again later", true);
+        http_error(call, 503, "RESOURCE_EXHAUSTED", "too many streams are open", "try again later",
+                   true);
         return false;
     }
     head_make(call, 200, type, "X-Accel-Buffering: no\r\n", false, 0);

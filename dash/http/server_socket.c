@@ -45,7 +45,7 @@ enum fly_status server_socket_listen(const char *host, uint16_t port, int *fd, u
                              .ai_flags = AI_PASSIVE | AI_NUMERICHOST | AI_NUMERICSERV};
     struct addrinfo *at = NULL;
     if (host == NULL || getaddrinfo(host, service, &hints, &at) != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "dash: %s is no numeric address",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "dash: %s is not a numeric address",
                              host == NULL ? "(none)" : host);
     }
     *fd = open_listener(at);

@@ -25,7 +25,7 @@ const char *target_fault(const char *text, size_t size)
     if (!validate_utf8((const uint8_t *)text, size)) {
         return "the path or query is not UTF-8";
     }
-    return has_control(text, size) ? "the path or query holds a control character" : NULL;
+    return has_control(text, size) ? "the path or query contains a control character" : NULL;
 }
 
 const char *target_take(struct target_query *query, char *piece, size_t size)

@@ -363,7 +363,7 @@ enum fly_status tls_create(struct tls **out, uv_loop_t *loop, const char *cert_p
     if (!good) {
         tls_destroy(tls);
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "dash: the certificate and its key are no pair in PEM");
+                             "dash: the certificate and key are not a matching PEM pair");
     }
     *out = tls;
     return FLY_OK;

@@ -91,7 +91,7 @@ void live_goodbye(struct live *live)
 {
     for (struct fly_list *at = live->browsers.next; at != &live->browsers; at = at->next) {
         end(FLY_CONTAINER(at, struct live_browser, link), LWS_CLOSE_STATUS_GOINGAWAY,
-            "the dash ends");
+            "dashboard shutting down");
     }
 }
 
@@ -122,7 +122,7 @@ void live_second(struct live *live, int64_t wall_ms)
                      F_U64("regions_max", PICTURE_REGIONS_MAX),
                      F_U64("slices_max", PICTURE_SLICES_MAX),
                      F_U64("machines_max", live->server->config->machines_max),
-                     F_STR("effect", "the pages do not show everything"));
+                     F_STR("effect", "the dashboard shows incomplete data"));
     }
     live->refused = refused;
     struct fly_list *at = live->browsers.next;
@@ -201,7 +201,7 @@ static int close_now(struct live *live, struct live_browser *browser)
 
 int live_refuse(struct lws *wsi)
 {
-    uint8_t text[] = "not a message";
+    uint8_t text[] = "invalid message";
     lws_close_reason(wsi, LWS_CLOSE_STATUS_POLICY_VIOLATION, text, sizeof text - 1);
     return -1;
 }

@@ -116,8 +116,9 @@ enum fly_status cluster_record_decode(const void *data, size_t size, struct clus
         return bad_member(error, "format", record_format);
     }
     if (strcmp(text, record_format) != 0) {
-        return fly_error_set(error, FLY_UNIMPLEMENTED, "its format is %s; this program knows %s",
-                             text, record_format);
+        return fly_error_set(error, FLY_UNIMPLEMENTED,
+                             "unsupported format %s; this program supports %s", text,
+                             record_format);
     }
     if (token_json_get(&json, "cluster", record.id, sizeof record.id) != TOKEN_JSON_FOUND ||
         !lower_hex(record.id) ||
@@ -169,7 +170,7 @@ enum fly_status issuer_key_decode(const void *data, size_t size, struct token_se
                                   struct fly_error *error)
 {
     if (!token_secret_key_decode(data, line_size(data, size), out)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not one line with a k4.secret key");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "expected one line with a k4.secret key");
     }
     return FLY_OK;
 }
@@ -199,5 +200,5 @@ enum fly_status node_key_decode(const void *data, size_t size, struct node_seed 
     }
     sodium_memzero(&seed, sizeof seed);
     return ok ? FLY_OK
-              : fly_error_set(error, FLY_INVALID_ARGUMENT, "not one line with a flynode key");
+              : fly_error_set(error, FLY_INVALID_ARGUMENT, "expected one line with a flynode key");
 }

@@ -237,7 +237,7 @@ size_t credential_encode(const struct credential *c, uint8_t out[static CREDENTI
 
 static enum fly_status malformed(struct fly_error *error, const char *what, const char *why)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "not a node's %s: %s", what, why);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid node %s: %s", what, why);
 }
 
 /* Reads the version and the part that both records begin with. */
@@ -259,13 +259,13 @@ enum fly_status admission_decode(const void *data, size_t size, struct admission
 
     get_admission(&r, &a, &version);
     if (!fly_reader_done(&r)) {
-        return malformed(error, "admission", "its size");
+        return malformed(error, "admission", "wrong size");
     }
     if (version != CREDENTIAL_VERSION) {
-        return malformed(error, "admission", "its version");
+        return malformed(error, "admission", "unsupported version");
     }
     if (!roles_ok(a.roles) || a.expires_ms < 0) {
-        return malformed(error, "admission", "its roles or time");
+        return malformed(error, "admission", "bad roles or expiry time");
     }
     *out = a;
     return FLY_OK;
@@ -288,19 +288,19 @@ enum fly_status credential_decode(const void *data, size_t size, struct credenti
     fly_get_string8(&r, c.name, sizeof c.name);
     fly_get_copy(&r, c.signature, sizeof c.signature);
     if (size > 0 && version != CREDENTIAL_VERSION) {
-        return malformed(error, "credential", "its version");
+        return malformed(error, "credential", "unsupported version");
     }
     if (!fly_reader_done(&r)) {
-        return malformed(error, "credential", "its size");
+        return malformed(error, "credential", "wrong size");
     }
     if (!roles_ok(c.admission.roles) || !roles_ok(c.roles)) {
-        return malformed(error, "credential", "roles that nobody here knows");
+        return malformed(error, "credential", "unknown roles");
     }
     if (c.admission.expires_ms < 0 || c.issued_ms < 0 || c.expires_ms < 0) {
-        return malformed(error, "credential", "times before 1970");
+        return malformed(error, "credential", "timestamp before 1970");
     }
     if (!fly_name_ok(c.name) || c.slice_tag > TAG_MAX) {
-        return malformed(error, "credential", "its name or slice tag");
+        return malformed(error, "credential", "bad name or slice tag");
     }
     c.id = node_id_of(c.key);
     *out = c;
@@ -338,8 +338,7 @@ static enum fly_status expired(struct fly_error *error, const char *name, const 
     char when[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(expires_ms, when);
-    return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: its %s expired at %s", name, what,
-                         when);
+    return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: %s expired at %s", name, what, when);
 }
 
 /* What costs nothing is looked at before the signatures. */
@@ -350,9 +349,10 @@ enum fly_status credential_verify(const struct credential *c,
     if ((c->roles & ~c->admission.roles) != 0) {
         char roles[NODE_ROLES_TEXT_SIZE];
         node_roles_format(c->roles & ~c->admission.roles, ',', roles);
-        return fly_error_set(error, FLY_UNAUTHENTICATED,
-                             "node %s: its roles exceed what its admission may give (%s)", c->name,
-                             roles);
+        return fly_error_set(
+            error, FLY_UNAUTHENTICATED,
+            "node %s: the credential's roles exceed those that its admission allows (%s)", c->name,
+            roles);
     }
     if (now_ms >= c->admission.expires_ms) {
         return expired(error, c->name, "admission", c->admission.expires_ms);
@@ -361,15 +361,15 @@ enum fly_status credential_verify(const struct credential *c,
         return expired(error, c->name, "credential", c->expires_ms);
     }
     if (!admission_signed(&c->admission, ca, cluster)) {
-        return fly_error_set(error, FLY_UNAUTHENTICATED,
-                             "node %s: this cluster's CA does not vouch for it (foreign cluster or "
-                             "CA)",
-                             c->name);
+        return fly_error_set(
+            error, FLY_UNAUTHENTICATED,
+            "node %s: the admission is not signed by this cluster's CA (foreign cluster or CA)",
+            c->name);
     }
     if (!credential_signed(c, cluster)) {
         return fly_error_set(error, FLY_UNAUTHENTICATED,
-                             "node %s: its credential is not signed by its admission key "
-                             "(changed, or of a foreign cluster)",
+                             "node %s: the credential is not signed by its admission key "
+                             "(modified, or from a foreign cluster)",
                              c->name);
     }
     return FLY_OK;

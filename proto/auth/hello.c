@@ -56,10 +56,11 @@ enum fly_status hello_verify(const struct hello_handshake *h, enum hello_side si
     }
     if (!node_id_equal(&said.id, side == HELLO_CLIENT ? &h->client : &h->server)) {
         return fly_error_set(error, FLY_UNAUTHENTICATED,
-                             "node %s: not the node that this handshake is with", said.name);
+                             "node %s: the credential does not match the peer in this handshake",
+                             said.name);
     }
     if (proof.size != NODE_SIGNATURE_SIZE) {
-        return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: its proof is not 64 bytes",
+        return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: the proof is not 64 bytes long",
                              said.name);
     }
     enum fly_status status = credential_verify(&said, ca, h->cluster, now_ms, error);
@@ -69,7 +70,7 @@ enum fly_status hello_verify(const struct hello_handshake *h, enum hello_side si
     size_t size = write_message(h, side, said.tls_hash, message);
     if (!node_signed(said.key, hello_domain, (struct fly_bytes){message, size}, proof.data)) {
         return fly_error_set(error, FLY_UNAUTHENTICATED,
-                             "node %s: its proof is not of this handshake", said.name);
+                             "node %s: the proof is not valid for this handshake", said.name);
     }
     *c = said;
     return FLY_OK;

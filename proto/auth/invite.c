@@ -145,7 +145,7 @@ size_t invite_encode(const struct invite *invite, char out[static INVITE_TEXT_MA
 static enum fly_status mistyped(struct fly_error *error)
 {
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "the invite is cut short or mistyped: copy the whole word");
+                         "the invite is truncated or mistyped: copy the whole invite code");
 }
 
 static enum fly_status decode_bytes(const uint8_t *bytes, size_t size, struct invite *out,
@@ -185,13 +185,13 @@ enum fly_status invite_decode(const char *text, struct invite *out, struct fly_e
     }
     word[size] = '\0';
     if (strncmp(word, family, sizeof family - 1) != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "not an invite: one begins with \"%s\"",
-                             header);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "not an invite: an invite code begins with \"%s\"", header);
     }
     if (strncmp(word, header, HEADER_SIZE) != 0) {
         bool newer = word[sizeof family - 1] >= '2' && word[sizeof family - 1] <= '9';
         return newer ? fly_error_set(error, FLY_UNIMPLEMENTED,
-                                     "the invite is of a newer version than this program")
+                                     "the invite requires a newer version of this program")
                      : mistyped(error);
     }
     enum fly_status status =

@@ -129,16 +129,16 @@ static enum fly_status decode_bytes(const uint8_t *bytes, size_t size, struct jo
     enum fly_status status = FLY_OK;
 
     if (size <= CHECK_SIZE) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the join token is cut short");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the join token is truncated");
     }
     check_of(bytes, size - CHECK_SIZE, check);
     if (sodium_memcmp(check, bytes + size - CHECK_SIZE, CHECK_SIZE) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the join token is cut short or mistyped (its check does not fit)");
+                             "the join token is truncated or mistyped (checksum mismatch)");
     }
     struct fly_reader r = fly_reader_over(bytes, size - CHECK_SIZE);
     if (fly_get_u8(&r) != TOKEN_VERSION || !get_body(&r, &token)) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "the join token makes no sense");
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "the join token is malformed");
     } else {
         *out = token;
     }
@@ -166,19 +166,19 @@ enum fly_status join_token_decode(const char *text, size_t size, struct join_tok
     }
     if (size < sizeof family || memcmp(text, family, sizeof family - 1) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "not a join token: one begins with \"%s\"", header);
+                             "not a join token: a join token begins with \"%s\"", header);
     }
     if (size < HEADER_SIZE || memcmp(text, header, HEADER_SIZE) != 0) {
         const char *digits = text + sizeof family - 1;
         bool newer = digits[0] >= '2' && digits[0] <= '9';
         return fly_error_set(error, newer ? FLY_UNIMPLEMENTED : FLY_INVALID_ARGUMENT,
-                             newer ? "the join token is of a newer version than this program"
-                                   : "the join token is cut short or mistyped");
+                             newer ? "the join token requires a newer version of this program"
+                                   : "the join token is truncated or mistyped");
     }
     if (!base64_decode(text + HEADER_SIZE, size - HEADER_SIZE, bytes, sizeof bytes, &decoded)) {
         sodium_memzero(bytes, sizeof bytes);
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the join token is cut short or mistyped");
+                             "the join token is truncated or mistyped");
     }
     enum fly_status status = decode_bytes(bytes, decoded, out, error);
     sodium_memzero(bytes, sizeof bytes);

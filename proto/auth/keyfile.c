@@ -48,7 +48,7 @@ static size_t line_size(const char *text, size_t size)
 
 static enum fly_status not_a(struct fly_error *error, const char *what)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "not one line with %s", what);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "expected one line with %s", what);
 }
 
 /* --- seeds --- */
@@ -179,7 +179,8 @@ enum fly_status gossip_key_decode(const void *data, size_t size, struct seal_rin
     sodium_memzero(&ring, sizeof ring);
     return ok ? FLY_OK
               : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                              "not 1 to %d lines with gossip keys of different ids", SEAL_KEYS_MAX);
+                              "expected 1 to %d lines of gossip keys with distinct IDs",
+                              SEAL_KEYS_MAX);
 }
 
 /* --- generation --- */
@@ -206,7 +207,7 @@ enum fly_status generation_decode(const void *data, size_t size, uint32_t *out,
         value = 10 * value + (uint64_t)(text[i] - '0');
     }
     if (value > UINT32_MAX) {
-        return not_a(error, "a number of 32 bits");
+        return not_a(error, "a 32-bit number");
     }
     *out = (uint32_t)value;
     return FLY_OK;

@@ -237,14 +237,14 @@ enum fly_status token_peek(const char *text, size_t size, struct token *out,
     size_t body_text_size = dot != NULL ? (size_t)(dot - text) : size;
     if (!base64_decode(text, body_text_size, body, sizeof body, &body_size) ||
         body_size < SIGNATURE_SIZE) {
-        return malformed(error, "its body is not base64url of claims and a signature");
+        return malformed(error, "the body is not base64url-encoded claims and a signature");
     }
     out->footer_size = 0;
     /* a dot with nothing after it would be a second text of the same token */
     if (dot != NULL && (!base64_decode(dot + 1, size - body_text_size - 1, out->footer,
                                        sizeof out->footer, &out->footer_size) ||
                         out->footer_size == 0)) {
-        return malformed(error, "its footer is not base64url of at most 256 bytes");
+        return malformed(error, "the footer is not valid base64url, or exceeds 256 bytes");
     }
     out->payload_size = body_size - SIGNATURE_SIZE;
     memcpy(out->payload, body, out->payload_size);

@@ -65,7 +65,7 @@ enum fly_status token_chain_peek(const char *text, size_t size, struct token_cha
         size -= length + 1;
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "token: narrowed in a way that is not known here");
+                         "token: narrowed with an unsupported restriction");
 }
 
 bool token_claims_peek(const char *text, struct token_claims *out)
@@ -101,9 +101,10 @@ enum fly_status token_chain_narrow(struct token_chain *chain, const struct token
     size_t size = 0;
 
     if (chain->count == TOKEN_LINKS_MAX) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "this token was narrowed %d times: take an earlier one",
-                             TOKEN_LINKS_MAX - 1);
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "this token has already been narrowed %d times: use an earlier token in the chain",
+            TOKEN_LINKS_MAX - 1);
     }
     struct token *link = &chain->links[chain->count++];
     token_scopes_format(limits->scopes, ' ', scopes);
@@ -113,7 +114,8 @@ enum fly_status token_chain_narrow(struct token_chain *chain, const struct token
                                           "{\"scope\":\"%s\",\"exp\":\"%s\",\"region\":\"%s\"}",
                                           scopes, expires, limits->region);
     if (!token_sign_behind(link - 1, link) || !apply_last(chain)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "token: it cannot be narrowed so");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "token: cannot be narrowed with these restrictions");
     }
     for (size_t i = 0; i < chain->count; i++) {
         const size_t length = token_encode(&chain->links[i], out + size, TOKEN_TEXT_MAX + 1 - size);

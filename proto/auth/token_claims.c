@@ -260,15 +260,15 @@ enum fly_status token_claims_decode(const void *payload, size_t size, struct tok
                              "token: claims are not a JSON object with unique keys");
     }
     if (token_json_get(&json, "iss", claims.issuer, sizeof claims.issuer) == TOKEN_JSON_BAD) {
-        return bad_claim(error, "iss", "a short text");
+        return bad_claim(error, "iss", "a short string");
     }
     if (token_json_get(&json, "sub", claims.subject, sizeof claims.subject) != TOKEN_JSON_FOUND ||
         !fly_name_ok(claims.subject)) {
-        return bad_claim(error, "sub", "a name of [a-z0-9-]{1,63}");
+        return bad_claim(error, "sub", "a name matching [a-z0-9-]{1,63}");
     }
     if (token_json_get(&json, "jti", claims.id, sizeof claims.id) != TOKEN_JSON_FOUND ||
         claims.id[0] == '\0') {
-        return bad_claim(error, "jti", "a text of 1 to 64 characters");
+        return bad_claim(error, "jti", "a string of 1 to 64 characters");
     }
     const struct {
         const char *name;
@@ -289,7 +289,7 @@ enum fly_status token_claims_decode(const void *payload, size_t size, struct tok
     }
     if (token_json_get(&json, "scope", text, sizeof text) != TOKEN_JSON_FOUND ||
         !scopes_parse(text, ' ', false, &claims.scopes)) {
-        return bad_claim(error, "scope", "words with single spaces between them");
+        return bad_claim(error, "scope", "a list of scopes separated by single spaces");
     }
     enum token_json_found renew = token_json_get(&json, "renew", text, sizeof text);
     if (renew != TOKEN_JSON_ABSENT &&

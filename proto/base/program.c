@@ -126,7 +126,7 @@ int fly_program_end(int code)
     bool quiet = wrong == EPIPE && !pipe_in_words;
     if (!quiet) {
         (void)fprintf(stderr, "%s: cannot write the output: %s\n", program,
-                      wrong == NOT_KNOWN ? "not all of it was taken" : strerror(wrong));
+                      wrong == NOT_KNOWN ? "incomplete write" : strerror(wrong));
     }
     if (did[0] != '\0') {
         (void)fprintf(stderr, "%s: %s\n", program, did);

@@ -31,8 +31,8 @@ static enum fly_status check_kind(int fd, const char *path, enum small_file_secr
     }
     if ((st.st_mode & secret) != 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "%s is a secret that others may use: chmod %s %s", path,
-                             secret == SMALL_FILE_OWNER ? "600" : "o=", path);
+                             "%s contains a secret but is accessible to other users: chmod %s %s",
+                             path, secret == SMALL_FILE_OWNER ? "600" : "o=", path);
     }
     return FLY_OK;
 }
@@ -115,5 +115,5 @@ enum fly_status small_file_read_pem(const char *path, enum small_file_secret sec
     bare_pem(out);
     return out[0] != '\0' ? FLY_OK
                           : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                          "%s: holds nothing in PEM (-----BEGIN ...)", path);
+                                          "%s: contains no PEM data (-----BEGIN ...)", path);
 }

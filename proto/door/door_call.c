@@ -41,8 +41,9 @@ static bool look_up(const Fly__V1__NngRequest *q, const struct rpc_method **out,
 {
     *out = NULL;
     if (q->version > VERSION) {
-        (void)fly_error_set(error, FLY_UNIMPLEMENTED, "version %u: this edge speaks version %d",
-                            q->version, VERSION);
+        (void)fly_error_set(error, FLY_UNIMPLEMENTED,
+                            "unsupported version %u: this edge supports version %d", q->version,
+                            VERSION);
         return false;
     }
     if (q->method[0] == '\0') {
@@ -50,11 +51,11 @@ static bool look_up(const Fly__V1__NngRequest *q, const struct rpc_method **out,
     }
     *out = find(q->method);
     if (*out == NULL) {
-        (void)fly_error_set(error, FLY_UNIMPLEMENTED, "there is no method '%.80s'", q->method);
+        (void)fly_error_set(error, FLY_UNIMPLEMENTED, "unknown method '%.80s'", q->method);
     } else if (((*out)->flags & (RPC_STREAM | RPC_CLIENT_STREAM)) != 0) {
         (void)fly_error_set(
             error, FLY_UNIMPLEMENTED,
-            "%s streams, which nng's requests cannot: call it at the edge's RPC port",
+            "%s is a streaming method, which nng requests do not support: use the edge's RPC port",
             (*out)->name);
         *out = NULL;
     }
@@ -79,7 +80,7 @@ static struct door_call *make(struct door_line *line, const struct door_head *he
     if (atomic_fetch_add(&line->door->memory, memory) + memory > DOOR_MEMORY_MAX) {
         (void)atomic_fetch_sub(&line->door->memory, memory);
         (void)fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                            "too many requests are under way: try again in a moment");
+                            "too many requests are in progress: try again in a moment");
         return NULL;
     }
     struct door_call *call = aligned_alloc(16, memory);

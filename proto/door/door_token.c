@@ -104,13 +104,13 @@ static const char *words_for(enum fly_status status)
 {
     switch ((int)status) {
     case FLY_DEADLINE_EXCEEDED:
-        return "no time was left for the call";
+        return "the deadline passed before the call started";
     case FLY_RESOURCE_EXHAUSTED:
-        return "too many calls of this token are under way: nothing was done";
+        return "too many calls are in progress for this token: nothing was done";
     case FLY_INVALID_ARGUMENT:
-        return "the request is larger than the edge takes";
+        return "the request exceeds the edge's size limit";
     default:
-        return "the edge is going away: nothing was done";
+        return "the edge is shutting down: nothing was done";
     }
 }
 
@@ -141,7 +141,7 @@ static void start(struct door_call *call)
 static void on_opened(void *user, struct rpc_channel *channel, struct rpc_reply *refusal)
 {
     static const struct rpc_reply closed = {
-        .status = FLY_UNAVAILABLE, .text = "the edge takes no calls at the moment: try again"};
+        .status = FLY_UNAVAILABLE, .text = "the edge is not accepting calls right now: try again"};
     struct door_token *token = user;
     /* without details it is the socket's word, which tells callers nothing */
     bool mute = refusal != NULL && refusal->status == FLY_UNAVAILABLE && refusal->detail.size == 0;
@@ -292,7 +292,7 @@ void door_token_call(struct door *door, const char *text, struct door_call *call
 
     if (token == NULL) {
         door_call_refuse(call, FLY_RESOURCE_EXHAUSTED,
-                         "calls of too many tokens are under way: try again in a moment");
+                         "too many different tokens have calls in progress: try again in a moment");
         return;
     }
     if (fresh) {

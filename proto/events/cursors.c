@@ -88,8 +88,9 @@ const char *cursors_fault(const char *text)
     for (; *text != '\0'; text++) {
         slices += *text == ',';
     }
-    return slices > CURSORS_MAX ? "names more than 64 slices, and no watch follows so many"
-                                : "is not a cursor (slice:incarnation:seq, with commas between)";
+    return slices > CURSORS_MAX
+               ? "names more than 64 slices, the limit for a watch"
+               : "is not a cursor (expected comma-separated slice:incarnation:seq)";
 }
 
 size_t cursor_print(const struct cursor *cursor, char out[static CURSORS_ONE_TEXT_SIZE])

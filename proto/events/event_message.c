@@ -86,8 +86,10 @@ enum fly_status event_message_decode(const void *data, size_t size, struct event
         case KEY_FORM: {
             uint64_t form = mp_get_uint(&r);
             if (!r.failed && form != EVENT_FORM_EVENTS && form != EVENT_FORM_HEARTBEAT) {
-                return fly_error_set(error, FLY_UNIMPLEMENTED, "event message: form %llu is newer",
-                                     (unsigned long long)form);
+                return fly_error_set(
+                    error, FLY_UNIMPLEMENTED,
+                    "event message: format %llu is newer than this program supports",
+                    (unsigned long long)form);
             }
             message.form = (enum event_form)form;
             break;

@@ -460,7 +460,8 @@ enum fly_status feed_subscriber_follow(struct feed_subscriber *s, const char *ur
     bool followed = follow(s, url, &address, source);
     unlock(s);
     if (!followed) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "feed %s: %d others are followed", url,
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "feed %s: already subscribed to the maximum of %d feeds", url,
                              FEED_URLS_MAX);
     }
     wake(s);

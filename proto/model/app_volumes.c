@@ -26,9 +26,10 @@ enum fly_status app_volumes_check(const Fly__V1__Workload *w, struct fly_error *
             if (start_script_path_below(v->path, "/app") &&
                 start_script_path_below(w->volumes[k]->path, START_SCRIPT_HOME) &&
                 start_script_path_is(w->volumes[k]->path + strlen(START_SCRIPT_HOME), v->path)) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                     "volumes '%s' and '%s' are at the same directory of the app",
-                                     v->name, w->volumes[k]->name);
+                return fly_error_set(
+                    error, FLY_INVALID_ARGUMENT,
+                    "volumes '%s' and '%s' are mounted at the same directory of the app", v->name,
+                    w->volumes[k]->name);
             }
         }
     }

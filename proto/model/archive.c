@@ -42,7 +42,7 @@ bool archive_link_ok(const char *target, uint32_t depth)
 
 static enum archive_step wrong(struct fly_error *error, const char *text)
 {
-    (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "the folder's archive %s", text);
+    (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "the directory archive %s", text);
     return ARCHIVE_WRONG;
 }
 
@@ -57,13 +57,15 @@ static const char *judge(const struct archive_reader *r, size_t name_size, uint6
 {
     switch (r->kind) {
     case ARCHIVE_UP:
-        return name_size != 0 || size != 0 ? "ends a folder with a name" : NULL;
+        return name_size != 0 || size != 0 ? "has a malformed end-of-directory entry" : NULL;
     case ARCHIVE_FOLDER:
-        return size != 0                       ? "has a folder with bytes of its own"
-               : r->depth == ARCHIVE_DEPTH_MAX ? "has too many folders in each other"
+        return size != 0                       ? "has a directory entry with a nonzero size"
+               : r->depth == ARCHIVE_DEPTH_MAX ? "has directories that are nested too deeply"
                                                : NULL;
     case ARCHIVE_LINK:
-        return size == 0 || size > ARCHIVE_TARGET_MAX ? "has a link that is too long" : NULL;
+        return size == 0 || size > ARCHIVE_TARGET_MAX
+                   ? "has a symbolic link whose target is too long"
+                   : NULL;
     case ARCHIVE_FILE:
     case ARCHIVE_PROGRAM:
         return size > ARCHIVE_SIZE_MAX ? "has a file that is too large" : NULL;
@@ -107,11 +109,11 @@ static enum archive_step take_entry(struct archive_reader *r, struct fly_bytes *
     memcpy(r->target_text, r->entry + ARCHIVE_HEAD_SIZE + name_size, target_size);
     r->target_text[target_size] = '\0';
     if (r->kind != ARCHIVE_UP && !name_ok(r->name_text, name_size)) {
-        return wrong(error, "has a name that is no file's");
+        return wrong(error, "has an invalid file name");
     }
     if (r->kind == ARCHIVE_LINK &&
         (strlen(r->target_text) != target_size || !archive_link_ok(r->target_text, r->depth))) {
-        return wrong(error, "has a link that leads out of it");
+        return wrong(error, "has a symbolic link that points outside the directory");
     }
     if (++r->entries > 2 * ARCHIVE_ENTRIES_MAX) { /* each folder has two */
         return wrong(error, "has too many files");
@@ -133,7 +135,7 @@ enum archive_step archive_next(struct archive_reader *r, struct fly_bytes *in,
         return ARCHIVE_MORE;
     }
     if (r->ended) {
-        return wrong(error, "goes on behind its end");
+        return wrong(error, "has trailing data");
     }
     if (r->left == 0) {
         return take_entry(r, in, error);

@@ -17,17 +17,18 @@ enum fly_status env_check_name(const char *name, struct fly_error *error)
     if (name[0] == '\0' || name[strspn(name, letters)] != '\0' ||
         (name[0] >= '0' && name[0] <= '9')) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "variable '%.64s': a name has letters, digits and _, and no digit "
-                             "first",
+                             "invalid environment variable name '%.64s': use letters, digits and "
+                             "_, and do not start with a digit",
                              name);
     }
     if (strcmp(name, "PORT") == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "variable PORT is Flylight's own: say the port with --port");
+                             "environment variable PORT is reserved: set the port with --port");
     }
     if (strncmp(name, "FLY_", 4) == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "variable %.64s: names that begin with FLY_ are Flylight's own", name);
+                             "environment variable %.64s: names that begin with FLY_ are reserved",
+                             name);
     }
     return FLY_OK;
 }
@@ -41,8 +42,8 @@ static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
         int order = 1;
         if (one->base.n_unknown_fields != 0) {
             return fly_error_set(error, FLY_UNIMPLEMENTED,
-                                 "variable '%.64s' has something that this version does not know: "
-                                 "upgrade this node",
+                                 "environment variable '%.64s' uses a feature that this version "
+                                 "does not support: upgrade this node",
                                  one->name);
         }
         if (env_check_name(one->name, error) != FLY_OK) {
@@ -55,7 +56,8 @@ static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
         w->env[at] = one;
         if (at > 0 && order == 0) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "variable '%.64s' stands twice: leave one out", one->name);
+                                 "environment variable '%.64s' is set twice: remove the duplicate",
+                                 one->name);
         }
     }
     return FLY_OK;
@@ -69,7 +71,7 @@ static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *aren
     enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
     if (status == FLY_RESOURCE_EXHAUSTED) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "there are too many words or variables: put them into a file");
+                            "too many arguments or environment variables: move some into a file");
     }
     if (status != FLY_OK) {
         return NULL;
@@ -77,7 +79,7 @@ static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *aren
     Fly__V1__Workload *w = (Fly__V1__Workload *)(void *)validate_unpack(type, packed, arena);
     if (w->n_env > WORKLOAD_VARIABLES_MAX) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "there are %zu variables, and may be %d: put some into a file",
+                            "too many environment variables (%zu, limit %d): move some into a file",
                             w->n_env, WORKLOAD_VARIABLES_MAX);
         return NULL;
     }
@@ -117,8 +119,8 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
     *env = (struct fly_bytes){.size = 0};
     if (packed.size > ENV_LAUNCH_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "command and variables have %zu bytes, and may have %d: put some of "
-                             "them into files",
+                             "the command and environment variables are too large (%zu bytes, "
+                             "limit %d): move some values into files",
                              packed.size, ENV_LAUNCH_MAX);
     }
     Fly__V1__Workload *w = unpack(packed, arena, error);
@@ -138,8 +140,8 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
     *env = pack(&alone, arena);
     if (env->size > ENV_BYTES_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the variables have %zu bytes, and may have %d: put some of them into "
-                             "files",
+                             "the environment variables are too large (%zu bytes, limit %d): move "
+                             "some values into files",
                              env->size, ENV_BYTES_MAX);
     }
     commit(launch, *env, commitment);
@@ -149,7 +151,7 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
     return workload->size > 0 && env->data != NULL
                ? FLY_OK
                : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "there are too many words: put them into a script");
+                               "too many arguments: move the command into a script");
 }
 
 enum fly_status env_read(struct fly_bytes env, struct fly_arena *arena,

@@ -68,29 +68,32 @@ static enum fly_status check_command(const Fly__V1__Workload *w, struct fly_erro
 {
     if (w->useless != 0 && w->n_command != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a useless machine has its own program: leave the command out");
+                             "a useless machine runs a built-in program: omit the command");
     }
     if (w->useless != 0 && (w->image != NULL || w->n_volumes != 0 || w->n_links != 0)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a useless machine has no image, volumes or links: leave them out");
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "a useless machine cannot have an image, volumes or links: omit these options");
     }
     if (w->useless != 0 && w->folder.len != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a useless machine has its own folder: leave yours out");
+                             "a useless machine uses built-in files: omit the directory");
     }
     if (workload_is_site(w) && w->port == 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a folder without a command is a web site, and needs a port");
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "a directory without a command is served as a static site, and needs a port");
     }
     if (w->useless == 0 && !workload_is_site(w) &&
         (w->n_command == 0 || w->command[0][0] == '\0')) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "there is no command: name the program that runs in the VM");
+                             "no command given: specify the program to run in the VM");
     }
     if (w->n_command > WORKLOAD_WORDS_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the command has %zu words, and may have %d: put it into a script",
-                             w->n_command, WORKLOAD_WORDS_MAX);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "the command has too many arguments (%zu, limit %d): move the command into a script",
+            w->n_command, WORKLOAD_WORDS_MAX);
     }
     return FLY_OK;
 }
@@ -98,20 +101,24 @@ static enum fly_status check_command(const Fly__V1__Workload *w, struct fly_erro
 static enum fly_status check_env(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->n_env > WORKLOAD_VARIABLES_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "there are %zu variables, and may be %d: put them into a file",
-                             w->n_env, WORKLOAD_VARIABLES_MAX);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "too many environment variables (%zu, limit %d): move some into a file", w->n_env,
+            WORKLOAD_VARIABLES_MAX);
     }
     for (size_t i = 0; i < w->n_env; i++) {
         const char *name = w->env[i]->name;
         if (name[0] == '\0' || strchr(name, '=') != NULL) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "variable '%.64s': a name must have a letter and no '='", name);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid environment variable name '%.64s': must not be empty or contain '='",
+                name);
         }
         for (size_t k = 0; k < i; k++) {
             if (strcmp(w->env[k]->name, name) == 0) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                     "variable '%.64s' stands twice: leave one out", name);
+                return fly_error_set(
+                    error, FLY_INVALID_ARGUMENT,
+                    "environment variable '%.64s' is set twice: remove the duplicate", name);
             }
         }
     }
@@ -121,18 +128,20 @@ static enum fly_status check_env(const Fly__V1__Workload *w, struct fly_error *e
 static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->port > UINT16_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "port %u: it must be 1 to 65535, or 0",
-                             w->port);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid port %u: must be 1 to 65535, or 0", w->port);
     }
     if (!health_ok(w->health)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "health '%.64s': it must be none, tcp, any, or a path such as /health",
-                             w->health);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid health check '%.64s': must be none, tcp, any, or a path such as /health",
+            w->health);
     }
     if (w->port == 0 && strcmp(workload_health(w), "none") != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "health '%.64s' needs a port: say where the program listens",
-                             w->health);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "health check '%.64s' needs a port: specify the port that the program listens on",
+            w->health);
     }
     if (w->stop_timeout_ms > WORKLOAD_STOP_TIMEOUT_MAX_MS) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
@@ -143,24 +152,26 @@ static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *
                              WORKLOAD_SIGNAL_MAX);
     }
     if (w->ttl_s > WORKLOAD_TTL_MAX_S) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a VM's time to live may be %d days: leave it out for longer",
-                             WORKLOAD_TTL_MAX_S / 86400);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "a VM's time to live is limited to %d days: omit the setting for no time limit",
+            WORKLOAD_TTL_MAX_S / 86400);
     }
     if (w->disk_bytes != 0 &&
         (w->disk_bytes < WORKLOAD_DISK_MIN || w->disk_bytes > WORKLOAD_DISK_MAX)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a VM's disk may have 10 MB to 10 TB: leave it out for 1 GB");
+                             "a VM's disk size must be 10 MB to 10 TB (default 1 GB)");
     }
     if (w->folder.len != 0 && w->folder.len != FLY_WORKLOAD_SIZE) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the folder's digest has %zu bytes, and must have %d", w->folder.len,
+                             "the directory digest is %zu bytes long, expected %d", w->folder.len,
                              FLY_WORKLOAD_SIZE);
     }
     if (w->env_commitment.len != 0 && w->env_commitment.len != FLY_WORKLOAD_SIZE) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the variables' commitment has %zu bytes, and must have %d",
-                             w->env_commitment.len, FLY_WORKLOAD_SIZE);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "the commitment to the environment variables is %zu bytes long, expected %d",
+            w->env_commitment.len, FLY_WORKLOAD_SIZE);
     }
     return FLY_OK;
 }
@@ -185,7 +196,7 @@ static enum fly_status check_image(const Fly__V1__Image *image, struct fly_error
 {
     if (image->n_layers == 0 || image->n_layers > WORKLOAD_LAYERS_MAX) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the image has %zu layers, and must have 1 to %d", image->n_layers,
+                             "the image has %zu layers, but must have 1 to %d", image->n_layers,
                              WORKLOAD_LAYERS_MAX);
     }
     for (size_t i = 0; i < image->n_layers; i++) {
@@ -200,10 +211,10 @@ static enum fly_status check_image(const Fly__V1__Image *image, struct fly_error
         }
         for (size_t k = 0; k < i; k++) { /* overlayfs takes none twice */
             if (memcmp(image->layers[k]->digest.data, layer->digest.data, FLY_WORKLOAD_SIZE) == 0) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                     "layers %zu and %zu of the image are the same: leave the "
-                                     "first one out",
-                                     k + 1, i + 1);
+                return fly_error_set(
+                    error, FLY_INVALID_ARGUMENT,
+                    "layers %zu and %zu of the image are identical: omit the first of the two",
+                    k + 1, i + 1);
             }
         }
     }
@@ -214,7 +225,8 @@ static enum fly_status check_image(const Fly__V1__Image *image, struct fly_error
     }
     if (image->folder[0] != '\0' && !path_ok(image->folder)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the image's folder '%.64s' is not an absolute path", image->folder);
+                             "the image's working directory '%.64s' is not an absolute path",
+                             image->folder);
     }
     return FLY_OK;
 }
@@ -236,10 +248,10 @@ static bool place_ok(const char *path)
 static enum fly_status check_volumes(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->owner[0] != '\0' && !fly_name_ok(w->owner)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.64s' owns no volumes", w->owner);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid volume owner '%.64s'", w->owner);
     }
     if (w->n_volumes > WORKLOAD_VOLUMES_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM may have %d volumes",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM can have at most %d volumes",
                              WORKLOAD_VOLUMES_MAX);
     }
     for (size_t i = 0; i < w->n_volumes; i++) {
@@ -247,24 +259,23 @@ static enum fly_status check_volumes(const Fly__V1__Workload *w, struct fly_erro
         if (!fly_name_ok(v->name) || !place_ok(v->path)) {
             return fly_error_set(
                 error, FLY_INVALID_ARGUMENT,
-                "volume '%.64s' at '%.64s': it needs a name of a-z, 0-9 and -, and "
-                "an absolute path that is not /, /dev, /proc, /run or /sys",
+                "invalid volume '%.64s' at '%.64s': the name must use a-z, 0-9 and -, and the path "
+                "must be an absolute path other than /, /dev, /proc, /run or /sys",
                 v->name, v->path);
         }
         if (v->size_bytes != 0 &&
             (v->size_bytes < WORKLOAD_DISK_MIN || v->size_bytes > WORKLOAD_DISK_MAX)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "volume '%.64s' may have 10 MB to 10 TB: leave its size out for "
-                                 "1 GB",
+                                 "the size of volume '%.64s' must be 10 MB to 10 TB (default 1 GB)",
                                  v->name);
         }
         for (size_t k = 0; k < i; k++) {
             if (strcmp(w->volumes[k]->name, v->name) == 0 ||
                 strcmp(w->volumes[k]->path, v->path) == 0) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                     "volume '%.64s' at '%.64s': another one has its name or its "
-                                     "path",
-                                     v->name, v->path);
+                return fly_error_set(
+                    error, FLY_INVALID_ARGUMENT,
+                    "volume '%.64s' at '%.64s': another volume has the same name or path", v->name,
+                    v->path);
             }
         }
     }
@@ -274,23 +285,23 @@ static enum fly_status check_volumes(const Fly__V1__Workload *w, struct fly_erro
 static enum fly_status check_links(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->n_links > WORKLOAD_LINKS_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM may have %d links",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM can have at most %d links",
                              WORKLOAD_LINKS_MAX);
     }
     for (size_t i = 0; i < w->n_links; i++) {
         const Fly__V1__Link *link = w->links[i];
         if (!fly_name_ok(link->name) || strcmp(link->name, "localhost") == 0 || link->port == 0 ||
             link->port > UINT16_MAX) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "link '%.64s:%u': it needs a VM's name and a port, such as "
-                                 "db:5432",
-                                 link->name, link->port);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid link '%.64s:%u': expected a VM name and a port, such as db:5432",
+                link->name, link->port);
         }
         for (size_t k = 0; k < i; k++) {
             if (strcmp(w->links[k]->name, link->name) == 0 && w->links[k]->port == link->port) {
                 return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                     "link '%.64s:%u' stands twice: leave one out", link->name,
-                                     link->port);
+                                     "link '%.64s:%u' is given twice: remove the duplicate",
+                                     link->name, link->port);
             }
         }
     }
@@ -311,9 +322,10 @@ static enum fly_status check_release(const Fly__V1__Release *release, struct fly
                    strlen(release->branch) <= WORKLOAD_SOURCE_MAX &&
                    (release->made_of.len == 0 || release->made_of.len == FLY_WORKLOAD_SIZE)
                ? FLY_OK
-               : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "release %u of '%.64s' is none: `flyrpc deploy` makes them",
-                               release->number, release->app);
+               : fly_error_set(
+                     error, FLY_INVALID_ARGUMENT,
+                     "invalid release %u of '%.64s': create releases with `flyrpc deploy`",
+                     release->number, release->app);
 }
 
 static bool is_newer(const Fly__V1__Workload *w)
@@ -344,15 +356,16 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     const ProtobufCMessageDescriptor *type = &fly__v1__workload__descriptor;
 
     if (packed.size > WORKLOAD_BYTES_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "the command has %zu bytes, and may have %d: put it into a script",
-                             packed.size, WORKLOAD_BYTES_MAX);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "the command is too long (%zu bytes, limit %d): move the command into a script",
+            packed.size, WORKLOAD_BYTES_MAX);
     }
     fly_arena_reset(arena);
     enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
     if (status == FLY_RESOURCE_EXHAUSTED) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "there are too many words or variables: put them into a file");
+                             "too many arguments or environment variables: move some into a file");
     }
     if (status != FLY_OK) {
         return status;
@@ -360,9 +373,9 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     const Fly__V1__Workload *w =
         (const Fly__V1__Workload *)(const void *)validate_unpack(type, packed, arena);
     if (is_newer(w)) {
-        return fly_error_set(error, FLY_UNIMPLEMENTED,
-                             "the workload asks for something that this version does not know: "
-                             "upgrade this node");
+        return fly_error_set(
+            error, FLY_UNIMPLEMENTED,
+            "the workload uses a feature that this version does not support: upgrade this node");
     }
     status = check_command(w, error);
     status = status == FLY_OK ? check_env(w, error) : status;

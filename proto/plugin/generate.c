@@ -44,7 +44,9 @@ enum fly_status plug_generate(struct fly_bytes request, uint8_t **response, size
     Fly__Plugin__Request *question = fly__plugin__request__unpack(NULL, request.size, request.data);
 
     if (question == NULL) {
-        return fly_error_set(error, FLY_INTERNAL, "no request of protoc: run me as its plug-in");
+        return fly_error_set(
+            error, FLY_INTERNAL,
+            "the input is not a protoc request: run this program as a protoc plugin");
     }
     enum fly_status status = plug_model_init(&model, question, &mistake);
     size_t count = status == FLY_OK ? FILES_OF_PROTO * model.file_count : 0;

@@ -91,9 +91,9 @@ static enum fly_status add_method(struct plug_model *model, const struct plug_se
     method->reply = plug_schema_type(model, proto->output_type);
     enum fly_status status = plug_rule_read(&model->memory, proto, &method->rule, error);
     if (status == FLY_OK && plug_name_is_keyword(method->member)) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "\"%s\" is a word of C: protoc-c and we cannot name it so",
-                               method->member);
+        status = fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "\"%s\" is a C keyword and cannot be used as a name in generated code", method->member);
     }
     if (status == FLY_OK) {
         status = plug_schema_check(model, method->request, error);
@@ -157,12 +157,14 @@ static enum fly_status read_parameter(struct plug_model *model, struct fly_error
     }
     if (strncmp(parameter, key, sizeof key - 1) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "parameter \"%s\": the only one is prefix=NAME", parameter);
+                             "unknown parameter \"%s\": only prefix=NAME is supported", parameter);
     }
     model->prefix = parameter + sizeof key - 1;
     if (!plug_name_is_prefix(model->prefix)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "prefix \"%s\": not [a-z_][a-z0-9_]*, or a word of C", model->prefix);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid prefix \"%s\": must match [a-z_][a-z0-9_]* and not be a C keyword",
+            model->prefix);
     }
     return FLY_OK;
 }

@@ -18,8 +18,9 @@ static uint32_t or_default(uint32_t value, uint32_t fallback)
 static enum fly_status read_attempts(const char *what, uint32_t attempts, struct fly_error *error)
 {
     if (attempts < 2 || attempts > RETRY_ATTEMPTS_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: max_attempts is %u, not 2 to %d",
-                             what, (unsigned)attempts, (int)RETRY_ATTEMPTS_MAX);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "%s: max_attempts is %u, but must be 2 to %d", what,
+                             (unsigned)attempts, (int)RETRY_ATTEMPTS_MAX);
     }
     return FLY_OK;
 }
@@ -29,11 +30,11 @@ static enum fly_status read_codes(const char *what, const Fly__V1__Code *codes, 
 {
     for (size_t i = 0; i < count; i++) {
         if (codes[i] == FLY__V1__CODE__OK) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: OK is no failure", what);
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: OK is not a failure code", what);
         }
         if ((int)codes[i] < 0 || (int)codes[i] >= FLY_STATUS_COUNT) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %d is no code", what,
-                                 (int)codes[i]);
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %d is not a valid status code",
+                                 what, (int)codes[i]);
         }
         *mask |= 1U << codes[i];
     }
@@ -52,11 +53,11 @@ static enum fly_status read_retry(const Fly__V1__RetryRule *rule, struct retry_p
         .multiplier_percent = or_default(rule->multiplier_percent, MULTIPLIER_PERCENT),
     };
     if (status == FLY_OK && rule->n_codes == 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "retry: codes says none");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "retry: codes must not be empty");
     }
     if (status == FLY_OK && out->initial_backoff_ms > out->max_backoff_ms) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "retry: initial_backoff_ms %u is over max_backoff_ms %u",
+                             "retry: initial_backoff_ms %u exceeds max_backoff_ms %u",
                              (unsigned)out->initial_backoff_ms, (unsigned)out->max_backoff_ms);
     }
     return status == FLY_OK ? read_codes("retry", rule->codes, rule->n_codes, &out->codes, error)
@@ -96,7 +97,7 @@ static enum fly_status read_slow_reader(Fly__V1__SlowReader rule, bool streams,
     case _FLY__V1__SLOW_READER_IS_INT_SIZE:
 #endif
     default:
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "slow_reader: %d is no policy",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "slow_reader: %d is not a valid policy",
                              (int)rule);
     }
     return streams ? FLY_OK
@@ -118,13 +119,13 @@ static enum fly_status read_rule(const Fly__V1__MethodRule *rule, struct plug_ru
     out->repeats = rule->retry != NULL || rule->hedge != NULL;
     if (rule->inline_ && client_streams) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "inline: a handler that must not wait cannot take a stream");
+                             "inline: a handler that must not block cannot receive a stream");
     }
     if (rule->retry != NULL && rule->hedge != NULL) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "retry and hedge: one of the two");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "retry and hedge are mutually exclusive");
     }
     if (out->repeats && (client_streams || server_streams)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: a stream is not sent again",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: not supported for streaming methods",
                              rule->retry != NULL ? "retry" : "hedge");
     }
     enum fly_status status =
@@ -153,7 +154,8 @@ enum fly_status plug_rule_read(struct plug_memory *memory,
     Fly__V1__MethodRule *rule = fly__v1__method_rule__unpack(NULL, bytes.size, bytes.data);
     if (rule == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "option %d is no fly.v1.MethodRule: is it another's number?",
+                             "option %d is not a fly.v1.MethodRule: check whether another "
+                             "extension uses this number",
                              (int)FIELD_RPC);
     }
     enum fly_status status = read_rule(rule, out, error);

@@ -26,11 +26,11 @@ static enum fly_status check(const struct plug_model *model, const struct plug_t
         }
     }
     if (depth == VALIDATE_DEPTH_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s is nested too deep: over %d", name,
-                             (int)VALIDATE_DEPTH_MAX);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s is nested too deeply (limit %d)",
+                             name, (int)VALIDATE_DEPTH_MAX);
     }
     if (type->message->n_field > VALIDATE_FIELDS_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s has too many fields: over %d", name,
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s has too many fields (limit %d)", name,
                              (int)VALIDATE_FIELDS_MAX);
     }
     path[depth] = type;

@@ -79,7 +79,8 @@ static enum fly_status prepare(struct rpc_channel *channel, const struct rpc_met
         head->details.trace = inherit_trace(channel, options->parent);
     }
     if (!find_deadline(head, options)) {
-        return fly_error_set(error, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call");
+        return fly_error_set(error, FLY_DEADLINE_EXCEEDED,
+                             "the deadline passed before the call started");
     }
     return FLY_OK;
 }
@@ -88,7 +89,7 @@ static enum fly_status prepare(struct rpc_channel *channel, const struct rpc_met
 static enum fly_status check_open(const struct rpc_channel *channel, struct fly_error *error)
 {
     if (channel->going_away) {
-        return fly_error_set(error, FLY_UNAVAILABLE, "the server is going away");
+        return fly_error_set(error, FLY_UNAVAILABLE, "the server is shutting down");
     }
     if (channel->closed || transport_closed(channel->link.transport)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "the connection was lost");
@@ -110,7 +111,7 @@ static enum fly_status put_request(struct rpc_channel *channel, struct frame_hea
     }
     struct call_slot *slot = channel_slot_next(channel, bulk);
     if (slot == NULL) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%u calls are in flight already",
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "%u calls are already in flight",
                              bulk ? channel->config.bulk_calls_max : channel->calls_max);
     }
     uint64_t position = transport_position(link->transport);
@@ -122,10 +123,11 @@ static enum fly_status put_request(struct rpc_channel *channel, struct frame_hea
     case RPC_PUT_DONE:
         break;
     case RPC_PUT_FULL:
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "the server does not keep up reading");
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "the server is reading requests too slowly");
     case RPC_PUT_LARGE:
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "a request of %zu bytes is larger than the server takes", size);
+                             "a request of %zu bytes exceeds the server's size limit", size);
     }
     channel_slot_take(channel, slot);
     slot->position = position;

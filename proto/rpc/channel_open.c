@@ -151,7 +151,7 @@ bool channel_say_hello(struct rpc_channel *channel)
         FLY_CHECK(hello.size <= sizeof made);
         if (hello.size == 0) {
             (void)channel_refuse_text(channel, FLY_FAILED_PRECONDITION,
-                                      "this side cannot say who it is");
+                                      "cannot create the client's handshake credentials");
             return false;
         }
     }
@@ -226,7 +226,7 @@ static void on_timer(void *user)
             (void)rpc_timer_arm(&channel->timer, channel->open_deadline_ms);
         } else {
             channel_give_up(channel, FLY_DEADLINE_EXCEEDED,
-                            channel->dial != NULL ? "no connection in time"
+                            channel->dial != NULL ? "the connection attempt timed out"
                                                   : "the server did not answer HELLO in time");
         }
         return;

@@ -420,7 +420,7 @@ void channel_on_goaway(struct rpc_channel *channel, const struct frame *frame)
             slot->state = SLOT_ABANDONED; /* until the server's END, or that of the connection */
         }
         rpc_link_unlock(&channel->link);
-        tell_status(&call, FLY_UNAVAILABLE, false, "the server is going away");
+        tell_status(&call, FLY_UNAVAILABLE, false, "the server is shutting down");
         rpc_link_lock(&channel->link);
     }
     rpc_link_unlock(&channel->link);

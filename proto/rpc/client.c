@@ -46,7 +46,8 @@ static enum fly_status check_config(const struct rpc_client_config *config, stru
     size_t count = config->urls != NULL ? config->url_count : 0;
 
     if ((config->url == NULL) == (count == 0) || count > RPC_CLIENT_URLS_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a client wants one url, or 1 to %d urls",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a client requires either url, or 1 to %d entries in urls",
                              RPC_CLIENT_URLS_MAX);
     }
     if (config->channel.hello.size > RPC_HELLO_MAX) {

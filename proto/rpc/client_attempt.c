@@ -221,11 +221,11 @@ const char *client_refusal_text(enum fly_status status)
     case FLY_UNAVAILABLE:
         return "the connection was lost";
     case FLY_RESOURCE_EXHAUSTED:
-        return "the connection has no room for another call, or memory is short";
+        return "the connection is at its call limit, or the client is out of memory";
     case FLY_INVALID_ARGUMENT:
-        return "the request or its metadata is larger than the server takes, or malformed";
+        return "the request or its metadata is malformed or exceeds the server's size limit";
     case FLY_DEADLINE_EXCEEDED:
-        return "the deadline passed before the call";
+        return "the deadline passed before the call started";
     default:
         return "the call could not be started";
     }

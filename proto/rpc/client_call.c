@@ -110,7 +110,7 @@ enum fly_status rpc_client_call(struct rpc_client *client, const struct rpc_meth
         return call_slowly(call, request, o, conn, reply);
     }
     if (conn == NULL) {
-        refuse(reply, FLY_RESOURCE_EXHAUSTED, "too many calls at once");
+        refuse(reply, FLY_RESOURCE_EXHAUSTED, "too many concurrent calls");
     }
     count_end(counts, reply, started_us);
     if (conn != NULL) {
@@ -166,7 +166,7 @@ void rpc_client_start(struct rpc_client *client, const struct rpc_method *method
         *id = call != NULL ? client_call_id(call) : 0;
     }
     if (call == NULL) {
-        refuse(&reply, FLY_RESOURCE_EXHAUSTED, "too many calls at once");
+        refuse(&reply, FLY_RESOURCE_EXHAUSTED, "too many concurrent calls");
         count_end(counts, &reply, started_us);
         done(user, &reply);
         return;
@@ -201,7 +201,7 @@ void rpc_client_start(struct rpc_client *client, const struct rpc_method *method
         client_call_go(call);
     } else {
         client_call_end_text(call, FLY_RESOURCE_EXHAUSTED,
-                             "requests that wait take too much memory already");
+                             "queued requests have reached the memory limit");
     }
 }
 

@@ -202,7 +202,8 @@ void client_conn_retire(struct client_conn *conn)
     }
     int64_t due_ms = pace_lose(client, pace_of(client, target), conn->opened_ms, now_ms);
     if (pace_of(client, target)->failed) {
-        (void)fly_error_set(&client->why, FLY_UNAVAILABLE, "%s: hangs up soon after it accepts",
+        (void)fly_error_set(&client->why, FLY_UNAVAILABLE,
+                            "%s: the server closes connections shortly after accepting them",
                             target->url);
     }
     if (client->balance == RPC_PICK_FIRST) {

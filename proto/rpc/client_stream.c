@@ -30,7 +30,7 @@ static struct client_conn *await_conn(struct rpc_client *client, const struct rp
     struct client_call *call = client_call_make(client, method, options, started_us);
 
     if (call == NULL) {
-        (void)fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "too many calls at once");
+        (void)fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "too many concurrent calls");
         return NULL;
     }
     (void)sem_init(&waiter.ended, 0, 0);

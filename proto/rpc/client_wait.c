@@ -114,7 +114,8 @@ enum fly_status client_wait(struct client_call *call, bool full, struct fly_erro
     }
     if (atomic_load(&client->waiting_count) >= client->config.waiting_max) {
         return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "%u calls wait for a connection already", client->config.waiting_max);
+                             "%u calls are already waiting for a connection",
+                             client->config.waiting_max);
     }
     waiting_add(call);
     client_connect(client);

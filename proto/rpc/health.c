@@ -280,7 +280,7 @@ static void handle_watch(void *user, struct rpc_call *call,
     struct watch *watch = NULL;
 
     if (strlen(request->service) >= RPC_HEALTH_NAME_SIZE) {
-        rpc_call_fail(call, FLY_INVALID_ARGUMENT, "no service has so long a name",
+        rpc_call_fail(call, FLY_INVALID_ARGUMENT, "the service name is too long",
                       (struct fly_bytes){0});
         return;
     }

@@ -67,7 +67,7 @@ static bool take_frame(struct rpc_link *link, const struct frame *frame)
 /* The preface's bytes, 0 while it is not whole, or SIZE_MAX. */
 static size_t take_preface(struct rpc_link *link, const uint8_t *data, size_t size)
 {
-    struct fly_error error = {.text = "no preface of ours"};
+    struct fly_error error = {.text = "invalid connection preface"};
     struct frame_preface theirs;
 
     if (!frame_preface_begins(data, size)) {
@@ -140,8 +140,8 @@ static size_t on_bytes(void *user, const uint8_t *data, size_t size, size_t *wan
         }
         if (step != FRAME_READY) {
             link->events->violation(link, step,
-                                    step == FRAME_LARGE ? "a frame over the limit"
-                                                        : "a frame that breaks the protocol");
+                                    step == FRAME_LARGE ? "a frame exceeds the size limit"
+                                                        : "a frame violates the protocol");
             return SIZE_MAX;
         }
         taken += used;

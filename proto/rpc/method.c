@@ -11,7 +11,7 @@ enum fly_status rpc_methods_check(const struct rpc_method *const *methods, size_
             return fly_error_wrap(error, "%s", methods[i]->name);
         }
         if (methods[i]->hash != rpc_method_hash(methods[i]->name)) {
-            return fly_error_set(error, FLY_INTERNAL, "%s: its hash is another name's",
+            return fly_error_set(error, FLY_INTERNAL, "%s: the hash does not match the method name",
                                  methods[i]->name);
         }
         for (size_t k = 0; k < i; k++) {

@@ -197,7 +197,7 @@ static void say_counter(struct text *text, const struct view *view, const char *
 
 static void say_codes(struct text *text, const struct view *view)
 {
-    say_head(text, view, "handled_total", "counter", "Calls that ended, by status.");
+    say_head(text, view, "handled_total", "counter", "Calls completed, by status.");
     for (size_t i = 0; i < view->count; i++) {
         for (uint32_t code = 0; code < FLY_STATUS_COUNT; code++) {
             uint64_t count = value(&view->entries[i]->metrics.ended[code]);
@@ -271,17 +271,17 @@ size_t rpc_metrics_text(const struct rpc_metrics *metrics, char *out, size_t max
     }
     view_of(&view, metrics);
     say_counter(&text, &view, "started_total", offsetof(struct rpc_method_metrics, started),
-                "Calls that began.");
+                "Calls started.");
     say_codes(&text, &view);
     say_counter(&text, &view, "messages_in_total", offsetof(struct rpc_method_metrics, messages_in),
                 "Message bodies received.");
     say_counter(&text, &view, "messages_out_total",
                 offsetof(struct rpc_method_metrics, messages_out), "Message bodies sent.");
     say_counter(&text, &view, "bytes_in_total", offsetof(struct rpc_method_metrics, bytes_in),
-                "Bytes of the bodies received.");
+                "Bytes of message bodies received.");
     say_counter(&text, &view, "bytes_out_total", offsetof(struct rpc_method_metrics, bytes_out),
-                "Bytes of the bodies sent.");
-    say_head(&text, &view, "latency_seconds", "histogram", "From a call's begin to its end.");
+                "Bytes of message bodies sent.");
+    say_head(&text, &view, "latency_seconds", "histogram", "Call duration in seconds.");
     for (size_t i = 0; i < view.count; i++) {
         say_latency(&text, &view, view.entries[i]);
     }

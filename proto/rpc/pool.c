@@ -133,7 +133,7 @@ enum fly_status rpc_pool_create(struct rpc_pool **out, const struct rpc_pool_con
 
         if (failed != 0) {
             stop(pool);
-            return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "cannot make threads: %s",
+            return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "cannot create threads: %s",
                                  strerror(failed));
         }
     }

@@ -62,7 +62,7 @@ enum fly_status rpc_reflection_create(struct rpc_reflection **out,
         }
         if (!put(reflection, service)) {
             rpc_reflection_destroy(reflection);
-            return fly_error_set(error, FLY_INTERNAL, "the descriptor of %s does not parse",
+            return fly_error_set(error, FLY_INTERNAL, "cannot parse the descriptor of %s",
                                  service->name);
         }
     }

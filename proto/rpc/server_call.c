@@ -150,8 +150,8 @@ void server_call_put_end(struct server_conn *conn, uint32_t id, const struct cal
         if (put != RPC_PUT_DONE) {
             struct call_ending instead = {.status = FLY_RESOURCE_EXHAUSTED,
                                           .text = put == RPC_PUT_LARGE
-                                                      ? "the reply is larger than the caller takes"
-                                                      : "the caller does not read its replies"};
+                                                      ? "the reply exceeds the caller's size limit"
+                                                      : "the caller is not reading its replies"};
             server_call_put_end(conn, id, &instead);
         }
         return;

@@ -46,7 +46,7 @@ static void drop_spares(struct server_conn *conn)
 
 void server_conn_go_away(struct server_conn *conn)
 {
-    static const char words[] = "this node is going away";
+    static const char words[] = "this node is shutting down";
     struct frame_header header = {.type = FRAME_GOAWAY, .arg = (uint32_t)conn->admitted};
     struct fly_bytes text = {(const uint8_t *)words, sizeof words - 1};
 

@@ -108,19 +108,19 @@ enum fly_status server_limits_enter(struct server_conn *conn, struct method_entr
         return exhausted(conn, error, "too many calls in flight on this connection");
     }
     if (atomic_load_explicit(&server->budget.used, memory_order_relaxed) >= server->budget.max) {
-        return exhausted(conn, error, "too much waits to be sent");
+        return exhausted(conn, error, "too much data is waiting to be sent");
     }
     if (!slots_reach(conn, slot)) {
         return exhausted(conn, error, "out of memory");
     }
     if (tenant != NULL && !server_tenant_begin(server, tenant)) {
-        return exhausted(conn, error, "too many calls in flight of this tenant");
+        return exhausted(conn, error, "too many calls in flight for this tenant");
     }
     if (!method_begin(entry)) {
         if (tenant != NULL) {
             server_tenant_end(tenant);
         }
-        return exhausted(conn, error, "too many calls of this method in flight");
+        return exhausted(conn, error, "too many calls in flight for this method");
     }
     return FLY_OK;
 }

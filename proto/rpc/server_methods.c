@@ -64,7 +64,8 @@ enum fly_status server_methods_make(struct rpc_server *server, struct fly_error 
 
     if (count == 0 || count > 4096 || (config->method_count > 0 && config->on_call == NULL)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "an RPC server needs methods, and on_call for those of no service");
+                             "an RPC server needs methods, and an on_call handler for methods that "
+                             "belong to no service");
     }
     enum fly_status status = check_all(config, count, error);
     if (status != FLY_OK) {

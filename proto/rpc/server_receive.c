@@ -214,13 +214,13 @@ static const char *words_of(enum fly_status status)
 {
     switch ((unsigned)status) {
     case FLY_CANCELLED:
-        return "the caller gave up or is gone";
+        return "the caller cancelled the call or disconnected";
     case FLY_DEADLINE_EXCEEDED:
         return "the deadline of the call passed";
     case FLY_OK:
         return "";
     default:
-        return "a message could not be taken";
+        return "cannot receive a message";
     }
 }
 

@@ -41,7 +41,7 @@ static void refuse_full(struct rpc_call *call)
     uint8_t trailer[64];
     struct fly_writer w = fly_writer_over(trailer, sizeof trailer);
     struct call_ending end = {.status = FLY_RESOURCE_EXHAUSTED,
-                              .text = "too many calls wait for a worker",
+                              .text = "too many calls are waiting for a worker",
                               .not_executed = true};
 
     FLY_CHECK(metadata_put_number(&w, METADATA_PUSHBACK, PUSHBACK_MS, NULL) == FLY_OK);
@@ -63,7 +63,7 @@ struct rpc_call *server_request_find(struct server_conn *conn, uint32_t id)
 static void refuse_late(struct rpc_call *call)
 {
     stat_add(&call->conn->server->stats.late);
-    refuse(call, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call was begun");
+    refuse(call, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call started");
 }
 
 /* Not under the lock: to a worker. */
@@ -182,7 +182,7 @@ void server_request_release(struct rpc_call *call)
         call_dispatch(call, fly_clock_boot_ms());
     } else {
         stat_add(&conn->server->stats.excess);
-        refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls in flight of this tenant");
+        refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls in flight for this tenant");
     }
     rpc_link_lock(&conn->link);
     call->stage = call->stage == CALL_DISPATCHING ? CALL_DISPATCHED : call->stage;
@@ -292,7 +292,7 @@ static enum verdict admit(struct server_conn *conn, struct method_entry *entry,
     } else if (conn->going_away) {
         verdict = TURNED_AWAY;
         error->status = FLY_UNAVAILABLE;
-        (void)fly_error_set(error, FLY_UNAVAILABLE, "this node is going away");
+        (void)fly_error_set(error, FLY_UNAVAILABLE, "this node is shutting down");
     } else if (error->status != FLY_OK || server_limits_enter(conn, entry, slot, error) != FLY_OK) {
         verdict = TURNED_AWAY;
     } else {
@@ -337,7 +337,7 @@ static void call_go(struct rpc_call *call, int64_t now_ms)
         server_request_release(call);
     } else if (excess) {
         stat_add(&call->conn->server->stats.excess);
-        refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls before HELLO's answer");
+        refuse(call, FLY_RESOURCE_EXHAUSTED, "too many calls before the handshake completed");
     }
 }
 
@@ -370,7 +370,7 @@ bool server_request_take(struct server_conn *conn, const struct frame *frame)
 
     error.status = FLY_OK;
     if (metadata_large(frame)) {
-        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "metadata over %d bytes",
+        (void)fly_error_set(&error, FLY_RESOURCE_EXHAUSTED, "metadata exceeds %d bytes",
                             FRAME_METADATA_MAX);
     } else if (!frame_request_decode(frame, &request)) {
         return false;

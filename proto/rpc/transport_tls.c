@@ -43,7 +43,7 @@ static enum fly_status check(const char *url, const struct rpc_tls *tls, bool se
     } else if (server && tls->cert_pem == NULL) {
         missing = "a certificate";
     } else if (tls->verify_peer && tls->ca_pem == NULL) {
-        missing = "a CA to verify by";
+        missing = "a CA certificate to verify the peer";
     } else if (tls->verify_peer && !server && tls->server_name == NULL) {
         missing = "the server's name to verify"; /* never the address: it says nothing */
     }
@@ -125,16 +125,16 @@ static const char *fill(struct tls_context *c, const struct rpc_tls *tls)
 {
     c->ssl = SSL_CTX_new(c->server ? TLS_server_method() : TLS_client_method());
     if (c->ssl == NULL || !settle(c, tls)) {
-        return "no TLS";
+        return "cannot initialize TLS";
     }
     if (tls->verify_peer && !add_authorities(c->ssl, tls->ca_pem)) {
-        return "the CA is no certificate";
+        return "invalid CA certificate";
     }
     if (tls->cert_pem != NULL && !use_certificates(c->ssl, tls->cert_pem)) {
-        return "the certificate is none";
+        return "invalid certificate";
     }
     if (tls->key_pem != NULL && !use_key(c->ssl, tls->key_pem)) {
-        return "the key is none, or not the certificate's";
+        return "the key is invalid or does not match the certificate";
     }
     return NULL;
 }

@@ -16,8 +16,8 @@ static enum fly_status parse_name(struct transport_address *address, enum transp
     address->size = sizeof address->socket.un;
     if (name[0] == '\0' ||
         !fly_copy_string(address->socket.un.sun_path, sizeof address->socket.un.sun_path, name)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: want a name of 1 to %zu bytes", url,
-                             sizeof address->socket.un.sun_path - 1);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: expected a name of 1 to %zu bytes",
+                             url, sizeof address->socket.un.sun_path - 1);
     }
     return FLY_OK;
 }
@@ -71,15 +71,15 @@ enum fly_status transport_address_parse(struct transport_address *address, const
     }
     if (strncmp(plain, "tcp://", 6) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s: want [tls+]tcp://ADDRESS:PORT, ipc:///path or inproc://name",
+                             "%s: expected [tls+]tcp://ADDRESS:PORT, ipc:///path or inproc://name",
                              url);
     }
     address->kind = TRANSPORT_TCP;
     address->secure = tls;
     return parse_tcp(address, plain + 6)
                ? FLY_OK
-               : fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: want a numeric address and a port",
-                               url);
+               : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                               "%s: expected a numeric address and a port", url);
 }
 
 enum fly_status transport_url_check(const char *url, struct fly_error *error)

@@ -37,7 +37,7 @@ enum fly_status frame_preface_decode(const uint8_t in[static FRAME_PREFACE_SIZE]
     struct frame_preface preface;
 
     if (memcmp(start, magic, sizeof magic) != 0) {
-        return fly_error_set(error, FLY_UNAVAILABLE, "the other side does not speak Flylight RPC");
+        return fly_error_set(error, FLY_UNAVAILABLE, "the peer does not speak Flylight RPC");
     }
     preface.version = fly_get_u16(&r);
     (void)fly_get_u16(&r);
@@ -48,13 +48,13 @@ enum fly_status frame_preface_decode(const uint8_t in[static FRAME_PREFACE_SIZE]
     fly_get_copy(&r, preface.nonce, sizeof preface.nonce);
     if (preface.version != FRAME_VERSION) {
         return fly_error_set(error, FLY_UNAVAILABLE,
-                             "the other side speaks RPC version %u, this one %u", preface.version,
-                             FRAME_VERSION);
+                             "the peer uses RPC version %u, but this program uses version %u",
+                             preface.version, FRAME_VERSION);
     }
     if (preface.frame_max < FRAME_SIZE_MIN || preface.frame_max > FRAME_SIZE_MAX ||
         preface.calls_max > 1U << FRAME_SLOT_BITS || preface.window > INT32_MAX ||
         preface.conn_window > INT32_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the other side's limits make no sense");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the peer announced invalid limits");
     }
     *out = preface;
     return FLY_OK;

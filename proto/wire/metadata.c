@@ -38,18 +38,20 @@ enum fly_status metadata_put(struct fly_writer *w, const char *key, struct fly_b
     size_t max = w->max < FRAME_METADATA_MAX ? w->max : FRAME_METADATA_MAX;
 
     if (!key_sound(name)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "metadata key \"%.64s\": 1 to %d of [a-z0-9_.-] are wanted", key,
-                             METADATA_KEY_MAX);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid metadata key \"%.64s\": must be 1 to %d characters of [a-z0-9_.-]", key,
+            METADATA_KEY_MAX);
     }
     if (!value_sound(name, value)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "metadata %s: its value is not printable ASCII (-bin keys take bytes)",
-                             key);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "metadata %s: the value is not printable ASCII (use a -bin key for binary values)",
+            key);
     }
     if (w->failed || w->size > max || max - w->size < 3 + name.size + value.size) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "metadata %s: more than %zu bytes in all",
-                             key, max);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "metadata %s: the total size exceeds %zu bytes", key, max);
     }
     fly_put_u8(w, (uint8_t)name.size);
     fly_put_u16(w, (uint16_t)value.size);
@@ -98,7 +100,7 @@ enum fly_status metadata_check(struct fly_bytes entries, struct fly_error *error
     unsigned count = 0;
 
     if (entries.size > FRAME_METADATA_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "metadata over %d bytes",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "metadata exceeds %d bytes",
                              FRAME_METADATA_MAX);
     }
     while (metadata_next(&entries, &entry)) {
@@ -111,9 +113,9 @@ enum fly_status metadata_check(struct fly_bytes entries, struct fly_error *error
                                  METADATA_ENTRIES_MAX);
         }
     }
-    return entries.size == 0
-               ? FLY_OK
-               : fly_error_set(error, FLY_INVALID_ARGUMENT, "metadata entry %u is cut", count);
+    return entries.size == 0 ? FLY_OK
+                             : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                             "metadata entry %u is truncated", count);
 }
 
 bool metadata_find(struct fly_bytes entries, const char *key, struct fly_bytes *value)

@@ -262,14 +262,14 @@ static enum fly_status walk_delimited(struct walk *w, struct level *level,
     size_t size = 0;
 
     if (!take_length(w, &size)) {
-        return malformed(w, level, field, "length past the end");
+        return malformed(w, level, field, "length exceeds the remaining data");
     }
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         const uint8_t *outer_end = w->end;
         uint64_t bit = (uint64_t)1 << index;
         if (field->label != PROTOBUF_C_LABEL_REPEATED) {
             if ((level->seen & bit) != 0) {
-                return malformed(w, level, field, "stands twice");
+                return malformed(w, level, field, "appears twice");
             }
             level->seen |= bit;
         }
@@ -317,9 +317,9 @@ static enum fly_status walk_field(struct walk *w, struct level *level,
         return take_varint(w, VARINT_BYTES_MAX, &value) ? FLY_OK
                                                         : malformed(w, level, field, "bad varint");
     case PROTOBUF_C_WIRE_TYPE_64BIT:
-        return take_bytes(w, 8) ? FLY_OK : malformed(w, level, field, "cut short");
+        return take_bytes(w, 8) ? FLY_OK : malformed(w, level, field, "truncated");
     case PROTOBUF_C_WIRE_TYPE_32BIT:
-        return take_bytes(w, 4) ? FLY_OK : malformed(w, level, field, "cut short");
+        return take_bytes(w, 4) ? FLY_OK : malformed(w, level, field, "truncated");
     case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
         return walk_delimited(w, level, field, depth);
     }
@@ -361,7 +361,7 @@ static enum fly_status walk_message(struct walk *w, const ProtobufCMessageDescri
     enum fly_status status = FLY_OK;
 
     if (depth > VALIDATE_DEPTH_MAX || type->n_fields > VALIDATE_FIELDS_MAX) {
-        return fly_error_set(w->error, FLY_INVALID_ARGUMENT, "%s: nested too deep", type->name);
+        return fly_error_set(w->error, FLY_INVALID_ARGUMENT, "%s: nested too deeply", type->name);
     }
     status = charge(w, type->sizeof_message);
     while (status == FLY_OK && w->at < w->end) {
@@ -406,7 +406,7 @@ static enum fly_status check_schema(const ProtobufCMessageDescriptor *type,
         }
     }
     if (depth == VALIDATE_DEPTH_MAX) {
-        return fly_error_set(error, FLY_INTERNAL, "%s is nested too deep", type->name);
+        return fly_error_set(error, FLY_INTERNAL, "%s is nested too deeply", type->name);
     }
     if (type->n_fields > VALIDATE_FIELDS_MAX) {
         return fly_error_set(error, FLY_INTERNAL, "%s has too many fields", type->name);
