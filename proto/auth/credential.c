@@ -338,7 +338,8 @@ static enum fly_status expired(struct fly_error *error, const char *name, const 
     char when[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(expires_ms, when);
-    return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: %s expired at %s", name, what, when);
+    return fly_error_set(error, FLY_UNAUTHENTICATED, "node %s: its %s expired at %s", name, what,
+                         when);
 }
 
 /* What costs nothing is looked at before the signatures. */

@@ -23,7 +23,8 @@ enum fly_status env_check_name(const char *name, struct fly_error *error)
     }
     if (strcmp(name, "PORT") == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "environment variable PORT is reserved: set the port with --port");
+                             "environment variable PORT is reserved: set the port with `flyrpc "
+                             "deploy --port` or `flyrpc launch --port`");
     }
     if (strncmp(name, "FLY_", 4) == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -226,7 +226,7 @@ static void on_timer(void *user)
             (void)rpc_timer_arm(&channel->timer, channel->open_deadline_ms);
         } else {
             channel_give_up(channel, FLY_DEADLINE_EXCEEDED,
-                            channel->dial != NULL ? "the connection attempt timed out"
+                            channel->dial != NULL ? "could not connect in time"
                                                   : "the server did not answer HELLO in time");
         }
         return;

@@ -163,8 +163,8 @@ step "the autospawner says what it cannot do"
 run flynode dev --state "$tmp/a/state" --rpc "tcp://127.0.0.1:${node_port[a]}" --autospawn SIN \
     --autospawn-token-file "$tmp/reads"
 expect_equal "$code" 1 "exit code"
-expect_text "$err" "no scope launch"
+expect_text "$err" "lacks the launch scope"
 start_node a --http "${dash_url#http://}" --autospawn sin,Denver --autospawn-token-file "$tmp/spawns"
-wait_for 20 "the region to be missed" grep -qF 'region DENVER is not known here; did you mean DEN (Denver)?' "$tmp/a/log"
-refuse_text "$tmp/a/log" "region SIN is not known"
+wait_for 20 "the region to be missed" grep -qF 'unknown region DENVER; did you mean DEN (Denver)?' "$tmp/a/log"
+refuse_text "$tmp/a/log" "unknown region SIN"
 stop_node a

@@ -95,7 +95,7 @@ sleep 1.1 # its life
 expect_exit 77 at 4 flyrpc login "$word"
 expect_text "$err" "expired"
 expect_exit 64 at 4 flyrpc login "${word%???}"
-expect_text "$err" "cut short"
+expect_text "$err" "truncated"
 expect_exit 0 at 4 flynode init --state "$tmp/home4/other" --region SIN --advertise 10.74.0.1 --json
 expect_exit 77 at 4 flyrpc login "$(json_get .invite)"
 expect_text "$err" "not of the cluster"

@@ -51,8 +51,9 @@ static void test_read(void **state)
         {"A='$x `y` \\n \"q\" # '\n", "<A=$x `y` \\n \"q\" # >"},
         {"A=\" it's \\\"so\\\" \\\\ \\$5 \" # why\n", "<A= it's \"so\" \\ $5 >"},
         {"A='one\r\ntwo\n'\t\nB=3", "<A=one\ntwo\n><B=3>"},
-        {"\xc3\x84=1", "f:1: variable '\xc3\x84': a name has letters, digits and _, and no digit "
-                       "first"},
+        {"\xc3\x84=1",
+         "f:1: invalid environment variable name '\xc3\x84': use letters, digits and _, "
+         "and do not start with a digit"},
     };
     char got[TEXT_SIZE];
 

@@ -339,7 +339,7 @@ static void test_refused(void **state)
         {"--useless", "leave --image out"},
         {"--arch arm64", "app.tar is for amd64, and --arch says arm64"},
         {"--entrypoint \"\"", "app.tar names no program: put one behind --"},
-        {"-- $(seq 300)", "may have 256"},
+        {"-- $(seq 300)", "limit 256"},
         {"--image ./none", "./none cannot be read: No such file"},
     };
     static struct edge edge;

@@ -66,7 +66,7 @@ static const struct strict stricts[] = {
     {"empty id", "read", "GET /v1/vms/", "", "", 404, "NOT_FOUND", ""},
     {"method", "read", "DELETE /v1/regions", "", "", 405, "UNIMPLEMENTED", ""},
     {"unknown parameter", "regions", "GET /v1/regions?x=1", "", "", 400, "INVALID_ARGUMENT", "'x'"},
-    {"twice", "read", "GET /v1/machines?q=a&q=b", "", "", 400, "INVALID_ARGUMENT", "twice"},
+    {"twice", "read", "GET /v1/machines?q=a&q=b", "", "", 400, "INVALID_ARGUMENT", "duplicate"},
     {"a region that is not set", "read", "GET /v1/vms?region=&limit=9", "", "", 400,
      "INVALID_ARGUMENT", "region is empty"},
     {"a state without a value", "read", "GET /v1/vms?state", "", "", 400, "INVALID_ARGUMENT",
@@ -85,7 +85,7 @@ static const struct strict stricts[] = {
     {"no id", "read", "GET /v1/vms/!!", "", "", 400, "INVALID_ARGUMENT", "!!"},
     {"id too long", "read", "GET /v1/vms/0123456789abc", "", "", 400, "INVALID_ARGUMENT", ""},
     {"no body", "launch", "POST /v1/vms", "", "", 400, "INVALID_ARGUMENT", "empty"},
-    {"no JSON", "launch", "POST /v1/vms", "", "{", 400, "INVALID_ARGUMENT", "no JSON"},
+    {"no JSON", "launch", "POST /v1/vms", "", "{", 400, "INVALID_ARGUMENT", "not valid JSON"},
     {"no object", "launch", "POST /v1/vms", "", "[]", 400, "INVALID_ARGUMENT", "object"},
     {"twice", "launch", "POST /v1/vms", "", "{\"cores\":1,\"cores\":2}", 400, "INVALID_ARGUMENT",
      "duplicate"},
@@ -691,7 +691,7 @@ static void test_near_nowhere(void **state)
     struct dash *dash = api_dash(&f->edge, &limits);
     struct answer answer = api_ask(dash, "launch", "POST /v1/vms", "", body);
 
-    check_error("no home", &answer, 400, "INVALID_ARGUMENT", "near to what");
+    check_error("no home", &answer, 400, "INVALID_ARGUMENT", "own region is unknown");
     answer_fini(&answer);
     dash_destroy(dash);
     dash_drop_slice(f->dash, EDGE_TAG);
@@ -731,10 +731,10 @@ static void test_no_edge(void **state)
 
     (void)state;
     struct answer answer = api_ask(dash, ALL_SCOPES, "GET /v1/vms", "", "");
-    check_error("none known", &answer, 503, "UNAVAILABLE", "no edge");
+    check_error("none known", &answer, 503, "UNAVAILABLE", "not discovered an edge");
     answer_fini(&answer);
     answer = api_ask(dash, ALL_SCOPES, "GET /v1/events", "", "");
-    check_error("none known", &answer, 503, "UNAVAILABLE", "no edge");
+    check_error("none known", &answer, 503, "UNAVAILABLE", "not discovered an edge");
     answer_fini(&answer);
     dash_set_edges(dash, "127.0.0.1:1");
     answer = api_ask(dash, ALL_SCOPES, "POST /v1/vms", "", SPEC);
@@ -755,7 +755,7 @@ static void test_rate(void **state)
         answer_fini(&answer);
     }
     struct answer answer = api_ask(dash, ALL_SCOPES, "POST /v1/vms", "", SPEC);
-    check_error("rate", &answer, 429, "RATE", "2 times within a minute");
+    check_error("rate", &answer, 429, "RATE", "2 launches per minute");
     assert_non_null(strstr(answer.head, "Retry-After: "));
     answer_fini(&answer);
     answer = api_ask(dash, "none", "GET /v1/limits", "", "");
@@ -808,10 +808,10 @@ static void test_cap(void **state)
     event = vm_event(EVENT_VM_STARTED, 5, f->edge.vms[2].id);
     dash_event(dash, &event);
     answer = api_ask(dash, "launch+read", "POST /v1/vms", "", SPEC);
-    check_error("cap", &answer, 409, "QUOTA", "up to 3");
+    check_error("cap", &answer, 409, "QUOTA", "limit is 3");
     answer_fini(&answer);
     answer = api_ask(dash, "launch+read", "POST /v1/vms", "Idempotency-Key: fourth\r\n", SPEC);
-    check_error("cap with a key", &answer, 409, "QUOTA", "up to 3");
+    check_error("cap with a key", &answer, 409, "QUOTA", "limit is 3");
     answer_fini(&answer);
     /* who lost the answer asks again, and gets it */
     answer = api_ask(dash, "launch+read", "POST /v1/vms", "Idempotency-Key: third\r\n", SPEC);

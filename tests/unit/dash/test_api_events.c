@@ -472,7 +472,7 @@ static void test_follow_log(void **state)
     (void)pthread_mutex_unlock(&f->edge.lock);
     rpc_call_reply(call, NULL);
     assert_string_equal(reader_next(&r),
-                        "event: end\ndata: {\"code\":\"OK\",\"message\":\"that was all\"}");
+                        "event: end\ndata: {\"code\":\"OK\",\"message\":\"end of stream\"}");
     assert_null(reader_next(&r));
     reader_close(&r);
 }

@@ -21,13 +21,13 @@ static void test_forms(void **state)
         {"quoted", "\"good\"\n", NULL},
         {"an assignment", "FLYRPC_TOKEN=good\n", NULL},
         {"an exported one", "export FLYRPC_TOKEN='good'\n", NULL},
-        {"no file", NULL, "there is no token"},
-        {"nothing", "", "there is no token"},
-        {"blank lines", "\n \n", "there is no token"},
-        {"an empty assignment", "FLYRPC_TOKEN=\n", "there is no token"},
+        {"no file", NULL, "the token is empty"},
+        {"nothing", "", "the token is empty"},
+        {"blank lines", "\n \n", "the token is empty"},
+        {"an empty assignment", "FLYRPC_TOKEN=\n", "the token is empty"},
         {"something else", "-----BEGIN CERTIFICATE-----\n", "no token of ours"},
         {"two tokens", "good\ngood\n", "no token of ours"},
-        {"without the scope", "plain\n", "no scope launch"},
+        {"without the scope", "plain\n", "lacks the launch scope"},
         {"expired since: a node comes back all the same", "old\n", NULL},
     };
 

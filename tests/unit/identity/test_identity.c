@@ -233,10 +233,10 @@ static void test_refusals(void **state)
         {"record without members", "cluster.json", "{\"format\":\"flylight-cluster-1\"}", 0,
          FLY_DATA_LOSS, "\"cluster\" is not"},
         {"garbage node key", "node.key", "flynode-ed25519-1.AAAA\n", 0, FLY_DATA_LOSS,
-         "node.key: not one line"},
+         "node.key: expected one line"},
         {"no node key", "node.key", NULL, 0, FLY_DATA_LOSS, "node.key: missing"},
         {"garbage issuer key", "issuer.key", "k4.secret.AAAA\n", 0, FLY_DATA_LOSS,
-         "issuer.key: not one line"},
+         "issuer.key: expected one line"},
         {"another's issuer key", "issuer.key",
          "k4.secret."
          "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA7aie8zrakLWKjqNAqbw1zZTIVdx3iQ6Y6wEih"

@@ -81,7 +81,7 @@ static void test_round_trip(void **state)
     assert_true(r.ended);
     add(&b, ARCHIVE_FILE, "late", "");
     read_all(&b, 7, text, sizeof text, &r);
-    assert_non_null(strstr(text, "goes on behind its end"));
+    assert_non_null(strstr(text, "has trailing data"));
 }
 
 static void test_refused(void **state)
@@ -92,18 +92,18 @@ static void test_refused(void **state)
         const char *bytes;
         const char *why;
     } rows[] = {
-        {ARCHIVE_FILE, "..", "", "a name that is no file's"},
-        {ARCHIVE_FOLDER, ".", "", "a name that is no file's"},
-        {ARCHIVE_FILE, "", "", "a name that is no file's"},
-        {ARCHIVE_FILE, "/etc/passwd", "", "a name that is no file's"},
-        {ARCHIVE_FILE, "a/../../b", "", "a name that is no file's"},
-        {ARCHIVE_LINK, "l", "/etc", "leads out"},
-        {ARCHIVE_LINK, "l", "/usr/../etc", "leads out"},
-        {ARCHIVE_LINK, "l", "..", "leads out"},
-        {ARCHIVE_LINK, "l", "a/../..", "leads out"},
+        {ARCHIVE_FILE, "..", "", "an invalid file name"},
+        {ARCHIVE_FOLDER, ".", "", "an invalid file name"},
+        {ARCHIVE_FILE, "", "", "an invalid file name"},
+        {ARCHIVE_FILE, "/etc/passwd", "", "an invalid file name"},
+        {ARCHIVE_FILE, "a/../../b", "", "an invalid file name"},
+        {ARCHIVE_LINK, "l", "/etc", "points outside"},
+        {ARCHIVE_LINK, "l", "/usr/../etc", "points outside"},
+        {ARCHIVE_LINK, "l", "..", "points outside"},
+        {ARCHIVE_LINK, "l", "a/../..", "points outside"},
         {ARCHIVE_LINK, "l", "", "too long"},
-        {ARCHIVE_FOLDER, "a", "b", "bytes of its own"},
-        {ARCHIVE_UP, "a", "", "with a name"},
+        {ARCHIVE_FOLDER, "a", "b", "a nonzero size"},
+        {ARCHIVE_UP, "a", "", "end-of-directory"},
         {(enum archive_kind)'b', "sda", "", "unknown kind"}, /* such as a device */
     };
 

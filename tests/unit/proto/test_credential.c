@@ -273,7 +273,7 @@ static void test_other_sizes(void **state)
         assert_int_equal(credential_decode(bytes, cut, &c, &error), FLY_INVALID_ARGUMENT);
     }
     assert_int_equal(credential_decode(bytes, size + 1, &c, &error), FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "its size"));
+    assert_non_null(strstr(error.text, "wrong size"));
     assert_memory_equal(&c, &before, sizeof c);
     size = admission_encode(&w.credential.admission, bytes);
     for (size_t cut = 0; cut < size; cut++) {

@@ -155,9 +155,17 @@ static void test_names(void **state)
         const char *name;
         const char *part;
     } rows[] = {
-        {"A", NULL},     {"_a9", NULL},      {"PATH", NULL},    {"PORTS", NULL},
-        {"", "a name"},  {"9A", "a name"},   {"A-B", "a name"}, {"\xc3\xa4", "name"},
-        {"A=B", "name"}, {"PORT", "--port"}, {"FLY_X", "own"},
+        {"A", NULL},
+        {"_a9", NULL},
+        {"PATH", NULL},
+        {"PORTS", NULL},
+        {"", "variable name"},
+        {"9A", "variable name"},
+        {"A-B", "variable name"},
+        {"\xc3\xa4", "name"},
+        {"A=B", "name"},
+        {"PORT", "--port"},
+        {"FLY_X", "reserved"},
     };
 
     (void)state;
@@ -168,7 +176,7 @@ static void test_names(void **state)
     }
     static const char *const twice[] = {"A", "1", "B", "1", "A", "2", NULL};
     const Fly__V1__Workload w = make(twice);
-    expect("twice", &w, "'A' stands twice");
+    expect("twice", &w, "'A' is set twice");
 }
 
 static void test_bounds(void **state)
@@ -187,7 +195,7 @@ static void test_bounds(void **state)
         pairs[2 * i + 1] = "x";
     }
     Fly__V1__Workload w = make(pairs);
-    expect("a variable too many", &w, "may be 256");
+    expect("a variable too many", &w, "limit 256");
     w.n_env--;
     expect("all variables", &w, NULL);
     memset(value, 'x', ENV_BYTES_MAX - heads);

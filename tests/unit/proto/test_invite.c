@@ -127,8 +127,8 @@ static void test_words(void **state)
     } rows[] = {
         {"nothing", "", FLY_INVALID_ARGUMENT, "not an invite"},
         {"a join token", "fly-join-1.AAAA", FLY_INVALID_ARGUMENT, "not an invite"},
-        {"only its name", "fly-invite-", FLY_INVALID_ARGUMENT, "cut short"},
-        {"cut behind its head", "fly-invite-1.", FLY_INVALID_ARGUMENT, "cut short"},
+        {"only its name", "fly-invite-", FLY_INVALID_ARGUMENT, "truncated"},
+        {"cut behind its head", "fly-invite-1.", FLY_INVALID_ARGUMENT, "truncated"},
         {"a newer one", "fly-invite-2.AWTl", FLY_UNIMPLEMENTED, "newer version"},
         {"no base64", "fly-invite-1.AW%l", FLY_INVALID_ARGUMENT, "mistyped"},
     };

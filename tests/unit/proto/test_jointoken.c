@@ -92,8 +92,8 @@ static void test_words(void **state)
         {"nothing", "", FLY_INVALID_ARGUMENT, "not a join token"},
         {"a user's token", "v4.public.AAAA", FLY_INVALID_ARGUMENT, "not a join token"},
         {"only its name", "fly-join-", FLY_INVALID_ARGUMENT, "not a join token"},
-        {"cut behind its head", "fly-join-1.", FLY_INVALID_ARGUMENT, "cut short"},
-        {"cut in the middle", "fly-join-1.AWTl-VSRhYIh", FLY_INVALID_ARGUMENT, "cut short"},
+        {"cut behind its head", "fly-join-1.", FLY_INVALID_ARGUMENT, "truncated"},
+        {"cut in the middle", "fly-join-1.AWTl-VSRhYIh", FLY_INVALID_ARGUMENT, "truncated"},
         {"a newer one", "fly-join-2.AWTl", FLY_UNIMPLEMENTED, "newer version"},
         {"no digits", "fly-join-1.AW%l", FLY_INVALID_ARGUMENT, "mistyped"},
     };

@@ -98,14 +98,14 @@ static void test_bounds(void **state)
     w.n_command++;
     expect("a word too many", &w, "into a script");
     w.n_command = 0;
-    expect("no command", &w, "name the program");
+    expect("no command", &w, "specify the program");
     w.useless = 1;
     expect("useless", &w, NULL);
     w.n_command = 1;
-    expect("useless with a command", &w, "leave the command out");
+    expect("useless with a command", &w, "omit the command");
     w.useless = 0;
     words[0] = "";
-    expect("an empty program", &w, "name the program");
+    expect("an empty program", &w, "specify the program");
     words[0] = "word";
     w.n_env = WORKLOAD_VARIABLES_MAX + 1;
     expect("a variable too many", &w, "into a file");
@@ -117,7 +117,7 @@ static void test_bounds(void **state)
     w.folder = (ProtobufCBinaryData){FLY_WORKLOAD_SIZE, digest};
     expect("the greatest port, time and digest", &w, NULL);
     w.folder.len++;
-    expect("a long digest", &w, "must have 32");
+    expect("a long digest", &w, "expected 32");
     w.folder.len--;
     w.n_command = 0;
     expect("a web site", &w, NULL);
@@ -125,7 +125,7 @@ static void test_bounds(void **state)
     expect("a web site that nobody can see", &w, "needs a port");
     w.port = 80;
     w.useless = 1;
-    expect("a useless machine with a folder", &w, "its own folder");
+    expect("a useless machine with a folder", &w, "omit the directory");
     w.useless = 0;
     w.n_command = 2;
     w.folder.len = 0;
@@ -184,9 +184,9 @@ static void test_image(void **state)
     expect("no layer", &w, "1 to 127");
     image.n_layers = 1;
     w.n_command = 0;
-    expect("without a command", &w, "name the program");
+    expect("without a command", &w, "specify the program");
     w.useless = 1;
-    expect("a useless one", &w, "no image");
+    expect("a useless one", &w, "cannot have an image");
 }
 
 static void test_volumes_and_links(void **state)
@@ -209,13 +209,13 @@ static void test_volumes_and_links(void **state)
     w.n_volumes = 2;
     expect("two volumes", &w, NULL);
     second.path = first.path;
-    expect("at one place", &w, "another one");
+    expect("at one place", &w, "another volume");
     w.n_volumes = 1;
     first.size_bytes = WORKLOAD_DISK_MIN - 1;
     expect("a small one", &w, "10 MB to 10 TB");
     first.size_bytes = 0;
     w.owner = "../ann";
-    expect("of nobody", &w, "owns no volumes");
+    expect("of nobody", &w, "invalid volume owner");
     w.owner = "ann";
     for (size_t i = 0; i < FLY_ARRAY_COUNT(taken); i++) {
         first.path = (char *)taken[i];
@@ -228,7 +228,7 @@ static void test_volumes_and_links(void **state)
     w.n_links = 1;
     expect("a link", &w, NULL);
     w.n_links = 2;
-    expect("twice", &w, "stands twice");
+    expect("twice", &w, "is given twice");
     w.n_links = 1;
     link.port = 0;
     expect("without a port", &w, "db:5432");
@@ -243,11 +243,11 @@ static void test_env(void **state)
 
     (void)state;
     env[1]->name = names[0];
-    expect("twice", &w, "'NAME_0' stands twice");
+    expect("twice", &w, "'NAME_0' is set twice");
     env[1]->name = "A=B";
     expect("with =", &w, "'A=B'");
     env[1]->name = "";
-    expect("without a name", &w, "must have a letter");
+    expect("without a name", &w, "must not be empty");
 }
 
 static void test_health(void **state)
@@ -276,7 +276,7 @@ static void test_health(void **state)
         Fly__V1__Workload w = make();
         w.health = (char *)rows[i].text;
         w.port = rows[i].port;
-        expect(rows[i].text, &w, rows[i].means != NULL ? NULL : "health '");
+        expect(rows[i].text, &w, rows[i].means != NULL ? NULL : "health check '");
         if (rows[i].means != NULL) {
             assert_string_equal(workload_health(&w), rows[i].means);
         }
@@ -346,7 +346,7 @@ static void test_bytes(void **state)
     assert_int_equal(
         workload_check((struct fly_bytes){packed, WORKLOAD_BYTES_MAX}, &arena, &out, NULL, &error),
         FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(error.text, "too many words"));
+    assert_non_null(strstr(error.text, "too many arguments"));
 }
 
 static void test_digest(void **state)

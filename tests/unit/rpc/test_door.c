@@ -66,9 +66,10 @@ static void test_answers(void **state)
     } rows[] = {
         {"as gRPC writes it", 1, "/fly.v1.Health/Echo", "", FLY_OK, ""},
         {"a newer version", 2, "fly.v1.Health/Echo", "", FLY_UNIMPLEMENTED, "version 2"},
-        {"unknown", 0, "fly.v1.Health/Eco", "", FLY_UNIMPLEMENTED, "no method 'fly.v1.Health/Eco'"},
+        {"unknown", 0, "fly.v1.Health/Eco", "", FLY_UNIMPLEMENTED,
+         "unknown method 'fly.v1.Health/Eco'"},
         {"not served here", 0, "fly.v1.Edge/List", "", FLY_UNIMPLEMENTED, "no such method"},
-        {"a stream", 0, "fly.v1.Health/Watch", "", FLY_UNIMPLEMENTED, "streams"},
+        {"a stream", 0, "fly.v1.Health/Watch", "", FLY_UNIMPLEMENTED, "is a streaming method"},
         {"no protobuf", 0, "fly.v1.Health/Echo", "\x0a\x7f!", FLY_INTERNAL, ""},
     };
     const struct door_world *w = *state;
@@ -226,7 +227,7 @@ static void test_too_large_for_the_server(void **state)
     Fly__V1__NngReply *reply = call(fd, &request);
     assert_non_null(reply);
     assert_int_equal(reply->status, FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(reply->message, "larger"));
+    assert_non_null(strstr(reply->message, "size limit"));
     fly__v1__nng_reply__free_unpacked(reply, NULL);
     free(request.body.data);
     free(body);
