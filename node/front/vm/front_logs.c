@@ -136,7 +136,8 @@ bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *er
         (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nothing runs in this VM");
         return false;
     }
-    (void)fly_error_set(error, FLY_NOT_FOUND, "the VM and its contents were destroyed");
+    (void)fly_error_set(error, FLY_NOT_FOUND,
+                        "the VM was destroyed, along with its logs and files");
     return false;
 }
 
