@@ -30,11 +30,11 @@ packages_missing() {
 # packages_install SECTION... - installs what is missing; needs root only then
 packages_install() {
     local missing
-    command -v dpkg-query >/dev/null || die "not a Debian system: install what deploy/packages names"
+    command -v dpkg-query >/dev/null || die "not a Debian system: install the equivalents of the packages in deploy/packages"
     mapfile -t missing < <(packages_missing "$@")
     [ "${#missing[@]}" -eq 0 ] && return 0
     if [ "$(id -u)" -ne 0 ]; then
-        say "${0##*/}: these packages are missing, and only root may install them. Please run:"
+        say "${0##*/}: these packages are missing, and installing them requires root. Please run:"
         say ""
         say "  sudo apt-get update && sudo apt-get install --no-install-recommends ${missing[*]}"
         say ""
@@ -54,7 +54,7 @@ packages_add() {
 
 # packages_try SECTION... - the same, for what can be done without
 packages_try() {
-    (packages_install "$@") || say "${0##*/}: goes on without: $(packages_missing "$@" | tr '\n' ' ')"
+    (packages_install "$@") || say "${0##*/}: continuing without: $(packages_missing "$@" | tr '\n' ' ')"
 }
 
 # process_mark PID - a text that no later process with the same number has; fails when it is gone

@@ -7,7 +7,7 @@ export FLY_BIN DEMO_PAUSE=0 TERM=xterm
 dir="$tmp/a cluster"
 port=$((10000 + RANDOM % 180 * 50)) # as in b_deploy.sh
 pane() { tmux -S "$dir/demo.tmux" capture-pane -J -p -t "$1" 2>/dev/null; }
-ended() { pane 0 | grep -q 'Enter ends the demo'; }
+ended() { pane 0 | grep -q 'Enter to end the demo'; }
 gone() { ! tmux -S "$dir/demo.tmux" has-session 2>/dev/null; }
 
 step "the story goes to its end"

@@ -54,7 +54,7 @@ pids
 step "a cluster that does not answer is not called up"
 kill -STOP "${node_pid[edge-1]}" "${node_pid[edge-2]}"
 expect_exit 1 "${up[@]}"
-expect_text "$err" "does not answer"
+expect_text "$err" "the cluster is not responding"
 kill -CONT "${node_pid[edge-1]}" "${node_pid[edge-2]}"
 
 step "down leaves nothing running, and the VMs are there after the next up"

@@ -48,7 +48,7 @@ expect_text "$err" "no line such as"
 step "a repository may have no release yet"
 expect_exit 0 "$upgrade" --from "$tmp/repo" "$tmp/signers"
 installed 0.1.0+20200101000000-1
-takes "no signed release is later than 0.1.0+20200101000000-1" "nothing"
+takes "no signed release is newer than 0.1.0+20200101000000-1" "nothing"
 expect_exit 0 "$upgrade"
 
 step "the newest release by version, not by date or by letters"
@@ -74,7 +74,7 @@ takes v0.10.0 "the newest under its own name"
 
 step "nor one that is older than what is installed, or the same"
 installed 0.10.1+20200101000000-1
-takes "no signed release is later than 0.10.1+20200101000000-1" "nothing"
+takes "no signed release is newer than 0.10.1+20200101000000-1" "nothing"
 installed "0.10.0+$(TZ=UTC git -C "$tmp/repo" log -1 --format=%cd --date=format-local:%Y%m%d%H%M%S v0.10.0)-1"
 expect_exit 0 "$upgrade" --check
 expect_text "$out" "no signed release"
@@ -86,14 +86,14 @@ echo 'project(flylight VERSION 0.1.0 LANGUAGES C)' >"$tmp/repo/CMakeLists.txt"
 git -C "$tmp/repo" add CMakeLists.txt
 release v0.20.0 "${by_ada[@]}"
 expect_exit 1 "$upgrade"
-expect_equal "$(cat "$err")" "v0.20.0 has another version inside" "what is said"
+expect_equal "$(cat "$err")" "v0.20.0 does not match the version in its CMakeLists.txt" "what is said"
 expect_exit 0 "$upgrade"
 expect_equal "$(cat "$out" "$err")" "" "what is said again"
 
 step "a repository that is away is said once, too"
 mv "$tmp/repo" "$tmp/away"
 expect_exit 1 "$upgrade"
-expect_text "$err" "the repository does not answer: fatal: "
+expect_text "$err" "cannot fetch the repository: fatal: "
 expect_exit 0 "$upgrade"
 expect_equal "$(cat "$out" "$err")" "" "what is said again"
 expect_exit 1 "$upgrade" --check
