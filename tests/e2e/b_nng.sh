@@ -53,7 +53,7 @@ expect_exit 0 flyrpc destroy "$(json_get .id)"
 expect_exit 0 flyrpc members --json
 expect_json ".[0].nng == \"nng+$EDGE\""
 expect_exit 1 flyrpc watch
-expect_text "$err" "is a streaming method"
+expect_text "$err" "RPC address"
 FLYRPC_TOKEN=none expect_exit 77 flyrpc list
 
 step "a member has one address: a door at another one is not listed under it"
