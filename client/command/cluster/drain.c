@@ -18,6 +18,7 @@
 #include "client/command/auth/token_edge.h"
 #include "client/command/cluster/commands.h"
 #include "client/command/cluster/cordon.h"
+#include "client/deploy/deploy_stop.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -47,6 +48,7 @@ struct drain {
     char token[TOKEN_TEXT_MAX + 1];
     struct session session;
     bool ready;
+    int64_t renew_ms; /* slow stops can outlast a token */
     /* apps that were moved or could not be: "subject/name" */
     char apps[APPS_MAX][2 * TOKEN_SUBJECT_SIZE + 1];
     bool app_moved[APPS_MAX];
@@ -91,13 +93,14 @@ static bool speak_for(struct drain *d, const char *subject)
     struct command *command = d->command;
     struct token_claims claims;
 
-    if (d->ready && strcmp(d->subject, subject) == 0) {
+    if (d->ready && strcmp(d->subject, subject) == 0 && fly_clock_boot_ms() < d->renew_ms) {
         return true;
     }
     if (d->ready) {
         session_fini(&d->session);
     }
     (void)fly_copy_string(d->subject, sizeof d->subject, subject);
+    d->renew_ms = fly_clock_boot_ms() + TOKEN_MS / 2;
     d->ready = token_ask_edge(command, subject,
                               TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
                                   TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH,
@@ -232,6 +235,21 @@ static bool scale(struct drain *d, const Fly__V1__Vm *vm)
     return done;
 }
 
+/* Waits for the program to exit, since the operator may switch the host off after the drain. */
+static bool retire(struct drain *d, const Fly__V1__Vm *vm)
+{
+    struct rollout_copy replica = {.state = deploy_state(vm), .ends = true};
+
+    (void)fly_copy_string(replica.id, sizeof replica.id, vm->id);
+    deploy_be_patient(d->command);
+    (void)deploy_stop(d->command, &replica, 1, NULL);
+    if (!speak_for(d, vm->subject)) {
+        put(d, vm, NULL, no_token);
+        return false;
+    }
+    return destroy(d, vm);
+}
+
 /* The first of its copies brings all their successors. */
 static void move_app(struct drain *d, const Fly__V1__Vm *vm)
 {
@@ -252,9 +270,7 @@ static void move_app(struct drain *d, const Fly__V1__Vm *vm)
     }
     if (!d->app_moved[i]) {
         put(d, vm, NULL, "'flyrpc scale' found no place for another copy of the app");
-    } else if (!speak_for(d, vm->subject)) {
-        put(d, vm, NULL, no_token);
-    } else if (destroy(d, vm)) {
+    } else if (retire(d, vm)) {
         put(d, vm, NULL, NULL);
     }
 }
