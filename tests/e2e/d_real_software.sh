@@ -1,0 +1,155 @@
+#!/bin/bash
+# PostgreSQL, Redis, a gunicorn app and a worker on three hosts. Customers send slow POSTs during deploys, secret
+# changes, rollbacks and refused commands. No acknowledged order is lost, no request fails while the web app is
+# replaced, PostgreSQL never recovers from a crash, and another host needs its password.
+#
+# Nodes have default settings, except for --host-cores: each replica reserves a whole core.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/run.sh"
+. "$root/tests/e2e/hosts.sh"
+. "$root/tests/e2e/database_images.sh"
+
+call_s=$((3 * call_s))
+password=correct-horse
+laptop=4
+hosts_up 4
+# shellcheck disable=SC2317
+end_all() {
+    local code=$? i
+    touch "$tmp/enough"
+    (cleanup() { :; } && cleanup_vms)
+    for i in 1 2 3 4; do ip netns pids "$(space "$i")" | xargs -r kill -KILL; done 2>/dev/null
+    (exit "$code")
+    hosts_end
+}
+trap end_all EXIT
+
+start_host() {
+    env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
+        flynode run --host-cores 8 </dev/null >>"$tmp/h$1/log" 2>&1 &
+    node_pid[h$1]=$!
+    node_port[h$1]=7401
+    wait_for "$ready_s" "host $1 to serve" serves "$1"
+}
+fly() { at "$laptop" flyrpc "$@"; }
+three_hosts() { [ "$(fly machines --json | jq length)" = 3 ]; }
+page_is() { [ "$(at 1 curl -s -H 'Host: shop.localhost' http://127.0.0.1:7480/)" = "$1" ]; }
+expect_page() { wait_for 30 "the page '$1'" page_is "$1"; }
+replicas() { fly list --json | jq -c 'map([.id, .state, .restarts]) | sort'; }
+
+# find_port APP - sets `address` to the -h and -p options that reach its host port
+find_port() {
+    expect_exit 0 fly status "$1" --json
+    address=(-h "10.74.0.$(json_get '.node[4:]')" -p "$(json_get .port)")
+}
+query() { at "$laptop" env PGPASSWORD="$password" "$postgres_bin/psql" "${address[@]}" -U postgres -wAtc "$1"; }
+# has_all COMMAND... - it prints every acknowledged order
+has_all() {
+    "$@" >"$tmp/stored" 2>"$err" && ! grep -vxFf "$tmp/stored" "$tmp/acknowledged" >"$out"
+}
+
+acknowledged_over() { [ "$(wc -l <"$tmp/acknowledged")" -gt "$1" ]; }
+more_orders() { wait_for 90 "more orders" acknowledged_over "$(wc -l <"$tmp/acknowledged")"; }
+customers_come() {
+    rm -f "$tmp/enough" "$tmp/failed"
+    touch "$tmp/acknowledged"
+    call_s=1000 at 1 python3 "$root/tests/e2e/shop/customers.py" 127.0.0.1:7480 "$tmp" "$1" &
+    customers=$!
+    more_orders
+}
+customers_leave() {
+    more_orders
+    touch "$tmp/enough"
+    wait "$customers" || fail "the customers' script failed"
+}
+change() {
+    expect_exit 0 fly "$@"
+    more_orders
+}
+refused() {
+    local before
+    before=$(replicas)
+    run fly "$@"
+    [ "$code" -ne 0 ] || fail "the command was not refused"
+    expect_equal "$(replicas)" "$before" "the replicas after a refused command"
+}
+
+step "three hosts and a laptop"
+expect_exit 0 at 1 flynode init --host --region SIN --advertise 10.74.0.1 --json
+join_token=$(json_get .join_token)
+start_host 1
+for i in 2 3; do
+    expect_exit 0 at "$i" flynode join --host --region SIN "$join_token"
+    start_host "$i"
+done
+expect_exit 0 at 1 flyrpc invite ada
+expect_exit 0 fly login "$(cat "$out")"
+wait_for 60 "three hosts" three_hosts
+
+step "two databases, a web app and a worker"
+postgres_image "$tmp/postgres.tar"
+redis_image "$tmp/redis.tar"
+cp -r "$root/tests/e2e/shop" "$tmp/shop"
+echo v1 >"$tmp/shop/version"
+uses=(--link db:5432 --link cache:6379 --secret "POSTGRES_PASSWORD=$password")
+expect_exit 0 fly deploy "$tmp/postgres.tar" --name db --volume db:/data --secret "POSTGRES_PASSWORD=$password"
+expect_exit 0 fly deploy "$tmp/redis.tar" --name cache --volume cache:/data:rw
+expect_exit 0 fly deploy "$tmp/shop" --count 2 "${uses[@]}"
+expect_exit 0 fly deploy "$tmp/shop" --name shop-worker "${uses[@]}" -- python3 worker.py
+expect_page "v1 none"
+
+step "PostgreSQL asks another host and a linked app for the password"
+find_port db
+password='' expect_exit 2 query 'select 1'
+expect_text "$err" "no password supplied"
+expect_exit 0 query 'select inet_client_addr()'
+expect_equal "$(cat "$out")" "10.74.0.$laptop" "the client's address"
+expect_exit 2 fly exec shop-worker -- "$postgres_bin/psql" -h db -U postgres -wc 'select 1'
+expect_text "$err" "no password supplied"
+
+step "no request fails while the web app and the worker are replaced"
+customers_come web
+echo v2 >"$tmp/shop/version"
+change deploy "$tmp/shop"
+expect_page "v2 none"
+change deploy "$tmp/shop" --name shop-worker
+change secrets set shop API_KEY=fresh
+expect_page "v2 fresh"
+change rollback shop 1
+expect_page "v1 fresh"
+change scale shop 3
+change scale shop 1
+
+step "nor during refused commands"
+refused scale db 1 --memory 512
+refused scale db 2
+refused scale cache 1 --cores 64
+refused deploy "$tmp/postgres.tar" --name db --volume db:/data:fast
+refused rollback db 99
+sed -i 's/^release:.*/release: false/' "$tmp/shop/Procfile"
+refused deploy "$tmp/shop"
+customers_leave
+[ ! -e "$tmp/failed" ] || fail "requests failed: $(head -n 5 "$tmp/failed")"
+
+step "the databases are replaced during writes"
+customers_come databases
+change secrets set db NOTE=1
+change secrets set cache NOTE=1
+change deploy "$tmp/postgres.tar" --name db --env TZ=GMT
+change scale cache 1 --memory 256MB
+change rollback db
+expect_exit 1 fly deploy "$tmp/redis.tar" --name cache -- redis-server --no-such-option
+customers_leave
+
+step "every acknowledged order is stored and shipped"
+find_port cache
+has_all at "$laptop" redis-cli "${address[@]}" smembers orders || fail "Redis lost orders"
+find_port db
+has_all query 'select id from orders' || fail "PostgreSQL lost orders"
+wait_for 60 "the worker to ship all orders" has_all query 'select id from shipped'
+expect_exit 0 fly exec db -- cat /data/log
+expect_equal "$(grep -c 'database system was shut down at' "$out")" 4 "clean starts of PostgreSQL"
+refuse_text "$out" "automatic recovery"
+refuse_text "$out" "was interrupted"
+echo "$script: $(wc -l <"$tmp/acknowledged") acknowledged orders"
