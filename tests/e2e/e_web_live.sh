@@ -64,7 +64,7 @@ journey() {
         >"$tmp/seen" 2>"$tmp/browser.err" </dev/null &
     page=$!
     since=0
-    wait_for 180 "the first page" shows "All is well"
+    wait_for 180 "the first page" shows "Cluster is healthy"
 
     step "$browser: a VM comes, is unwell, and goes"
     act flyrpc launch --region SIN --memory 100MB --cores 1 --restart no --json -- \
@@ -75,7 +75,7 @@ journey() {
     wait_for 60 "its end" logged "vm.observed vm=$vm state=7"
     seen "$name is down"
     act flyrpc destroy "$vm"
-    seen "All is well"
+    seen "Cluster is healthy"
 
     step "$browser: a node dies, and comes back"
     since=$(now_ms)
@@ -85,7 +85,7 @@ journey() {
     since=$(now_ms)
     start_member away --machines "$tmp/machines.csv"
     wait_for 60 "its return to be known" logged "member node=away state=alive"
-    seen "All is well"
+    seen "Cluster is healthy"
 
     kill -TERM "$page"
     wait "$page" || fail "the browser's part: $(cat "$tmp/browser.err")"

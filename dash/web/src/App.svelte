@@ -121,7 +121,7 @@
 </script>
 
 {#snippet mark(tone: 'bad' | 'warn' | null)}
-  {#if tone !== null}<Shape {tone} size={12} /><span class="hidden-text">needs a look,</span>{/if}
+  {#if tone !== null}<Shape {tone} size={12} /><span class="hidden-text">needs attention,</span>{/if}
 {/snippet}
 {#snippet entry(view: View, name: string, tab: boolean)}
   <NavIcon icon={view} />
@@ -156,7 +156,7 @@
       </nav>
       <div class="foot">
         <button class="go" onclick={() => theme.choose(theme.resolved === 'dark' ? 'light' : 'dark')}>
-          <NavIcon icon="colours" />{theme.resolved === 'dark' ? 'Light' : 'Dark'} colours
+          <NavIcon icon="colours" />{theme.resolved === 'dark' ? 'Light' : 'Dark'} theme
         </button>
         <div class="who">
           <button class="go" data-who onclick={() => more?.open()}>
@@ -169,15 +169,15 @@
     <main id="main" bind:this={main} tabindex="-1">
       {#if live.link === 'stale'}
         <p class="note warn outage" role="alert">
-          <strong>The dashboard is silent.</strong> What stands here was true when it was last heard; it
-          connects again by itself.
+          <strong>Connection lost.</strong> This page shows the last known state and will reconnect
+          automatically.
         </p>
       {/if}
       {#if Shown !== undefined}
         {#key route.id}<Shown />{/key}
       {:else if route.view === 'missing'}
-        <h1>There is no such page</h1>
-        <p class="gap"><a href="/">To the overview</a></p>
+        <h1>Page not found</h1>
+        <p class="gap"><a href="/">Go to the overview</a></p>
       {:else}
         <div class="head"><h1>{title}</h1></div>
         <p class="muted" role="status">{failed || 'Loading…'}</p>

@@ -13,7 +13,7 @@ function vm(name: string, release: number, createdMs: number, state = 'started',
 test('VMs of one name with a release are an app, and others are none', () => {
   const apps = appsOf([vm('shop', 2, 5), vm('shop', 2, 6), vm('by-hand', 0, 7)])
   expect(apps.map((app) => [app.name, app.release, app.copies.length, app.look.word, app.url])).toEqual([
-    ['shop', 2, 2, 'runs', 'http://h:1/'],
+    ['shop', 2, 2, 'running', 'http://h:1/'],
   ])
 })
 
@@ -24,8 +24,8 @@ test('while releases change the latest counts, and the unwell come first', () =>
   ])
   expect(apps.map((app) => [app.name, app.release, app.look.tone, app.look.word])).toEqual([
     ['b', 1, 'bad', 'down'],
-    ['c', 1, 'warn', '1 of 2 run'],
-    ['a', 2, 'busy', 'changes'],
-    ['d', 4, 'ok', 'runs'],
+    ['c', 1, 'warn', '1 of 2 healthy'],
+    ['a', 2, 'busy', 'updating'],
+    ['d', 4, 'ok', 'running'],
   ])
 })

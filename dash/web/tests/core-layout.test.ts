@@ -199,7 +199,7 @@ describe('painting', () => {
   })
 
   it('says what a level means', () => {
-    expect(takenText(0x80)).toBe('nothing taken')
+    expect(takenText(0x80)).toBe('unused')
     expect(takenText(0x9f)).toBe('full')
     for (let taken = 1; taken < 1000; taken++) {
       const level = 1 + Math.floor((29 * taken) / 1000)

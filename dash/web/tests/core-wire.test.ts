@@ -112,7 +112,7 @@ describe('a frame', () => {
     ['a tail that is not msgpack', poke(frameBytes({ seq: 1, tail: {} }), 28, 0xc1)],
     ['a tail that is a number', poke(frameBytes({ seq: 1, tail: {} }), 28, 1)],
     ['regions that are no list', frameBytes({ seq: 1, tail: { r: 1 } })],
-    ['a region that is no list', frameBytes({ seq: 1, tail: { r: [1] } })],
+    ['a region that is not a list', frameBytes({ seq: 1, tail: { r: [1] } })],
     ['a region cut short', frameBytes({ seq: 1, tail: { r: [regionRow(0, 'SIN').slice(0, 13)] } })],
     ['a region whose code is a number', frameBytes({ seq: 1, tail: { r: [[0, 1]] } })],
     ['a region past all', frameBytes({ seq: 1, tail: { r: [regionRow(1024, 'SIN')] } })],

@@ -40,11 +40,11 @@ test('each day is there once, though a clock was set back', () => {
 test.each([
   [{}, 'launched'],
   [{ type: 'vm_changed', state: 'stopping' }, 'stopped'],
-  [{ type: 'vm_changed', state: 'stopping', by: '' }, 'stops'],
-  [{ type: 'vm_changed' }, 'started again'],
-  [{ type: 'vm_changed', state: 'failed', by: '' }, 'is down'],
+  [{ type: 'vm_changed', state: 'stopping', by: '' }, 'stopping'],
+  [{ type: 'vm_changed' }, 'restarted'],
+  [{ type: 'vm_changed', state: 'failed', by: '' }, 'failed'],
   [{ type: 'vm_destroyed', state: 'destroyed' }, 'destroyed'],
-  [{ type: 'machine_cordoned', state: '', by: '' }, 'takes nothing new'],
+  [{ type: 'machine_cordoned', state: '', by: '' }, 'cordoned'],
   [{ type: 'moon_landed', state: '', by: '' }, 'moon landed'],
 ])('%j', (more, did) => {
   expect(deedOf(change(1, more)).did).toBe(did)

@@ -15,19 +15,19 @@ function words(lines: readonly Said[], changes: readonly Change[] = [], goneMs =
 
 test('a crash is one step, with its reason and the pause', () => {
   const lines = said('creating', 'creating: exited with 3; starts again in 1 s', 'creating: exited with 3', 'started')
-  const life = ['runs', 'ended with exit code 3; starts again in 1 s', 'is being started', 'was launched by ada']
+  const life = ['running', 'exited with code 3; starts again in 1 s', 'starting', 'launched by ada']
   expect(words(lines)).toEqual(life)
   expect(words([...lines, ...lines.slice(2)])).toEqual(life)
   const atOnce = said('stopping', 'stopped').map((one) => ({ ...one, timeMs: vm.createdMs }))
-  expect(words([...atOnce, ...atOnce])).toEqual(['has stopped', 'is being stopped', 'was launched by ada'])
+  expect(words([...atOnce, ...atOnce])).toEqual(['stopped', 'stopping', 'launched by ada'])
 })
 
 test.each([
-  ['started: its health check gets no answer', 'runs: its health check gets no answer'],
-  ['creating: nothing answers at its port 80: Connection refused', 'is being started: nothing answers at its port 80: Connection refused'],
-  ['stopping', 'is being stopped'],
-  ['stopped: exited with 0', 'has stopped: ended with exit code 0'],
-  ['failed: killed: over its 100 MB of memory', 'is down: killed: over its 100 MB of memory'],
+  ['started: its health check gets no answer', 'running: its health check gets no answer'],
+  ['creating: nothing answers at its port 80: Connection refused', 'starting: nothing answers at its port 80: Connection refused'],
+  ['stopping', 'stopping'],
+  ['stopped: exited with 0', 'stopped: exited with code 0'],
+  ['failed: killed: over its 100 MB of memory', 'failed: killed: over its 100 MB of memory'],
   ['there is no way out of this VM: no slirp4netns', 'there is no way out of this VM: no slirp4netns'],
 ])('%s', (line, step) => {
   expect(words(said(line))[0]).toBe(step)
@@ -37,7 +37,7 @@ test('without the log, what the page has heard', () => {
   const at = vm.createdMs
   const change = { vm: 'abc', type: 'vm_changed', timeMs: at + 2, state: 'failed', by: '' } as Change
   const changes = [change, { ...change, timeMs: at + 1, state: 'started' }, { ...change, vm: 'abd' }]
-  expect(words([], changes, at + 3)).toEqual(['was destroyed', 'is down', 'runs', 'was launched by ada'])
+  expect(words([], changes, at + 3)).toEqual(['destroyed', 'failed', 'running', 'launched by ada'])
 })
 
 test('who asked for it is named, beside what it led to', () => {
@@ -45,11 +45,11 @@ test('who asked for it is named, beside what it led to', () => {
   const change = { vm: 'abc', type: 'vm_changed', timeMs: at + 1, state: 'stopping', by: 'bob' } as Change
   const gone = { ...change, type: 'vm_destroyed', timeMs: at + 9, state: 'destroyed', by: 'eve' }
   expect(words(said('stopping', 'stopped'), [gone, change], at + 9)).toEqual([
-    'was destroyed by eve',
-    'has stopped',
-    'is being stopped',
-    'bob stopped it',
-    'was launched by ada',
+    'destroyed by eve',
+    'stopped',
+    'stopping',
+    'bob stopped the VM',
+    'launched by ada',
   ])
 })
 

@@ -10,9 +10,9 @@ test.each([
   ['an allocation', { state: 'started' }, ''],
   ['an exit code', { ...ended, exit_code: 3 }, 'exit code 3'],
   ['a signal', { ...ended, signal: 9 }, 'killed by signal 9'],
-  ['memory', { ...ended, signal: 9, reason: 'memory' }, 'killed: it wanted more than its 1 GB of memory'],
+  ['memory', { ...ended, signal: 9, reason: 'memory' }, 'killed: exceeded its 1 GB of memory'],
   ['it runs again', { ...ended, state: 'started', exit_code: 3, restarts: 1 }, ''],
-  ['it runs, and is not well', { ...ended, state: 'started', reason: 'unhealthy' }, 'it does not answer its health check'],
+  ['it runs, and is not well', { ...ended, state: 'started', reason: 'unhealthy' }, 'the program does not answer its health check'],
   ['what only a newer node knows', { ...ended, reason: 'sulking' }, 'sulking'],
 ])('why: %s', (_, vm, why) => {
   expect(whyText(vmOf(vm))).toBe(why)

@@ -22,9 +22,9 @@ test.each([
   ['an allocation', { want: undefined }, null],
   ['it was stopped', { state: 'stopped', health: '' }, null],
   ['it only starts', { state: 'creating', health: '' }, null],
-  ['it ended', { state: 'failed', exit_code: 3 }, ['photos is down', 'Exit code 3. It is on oak.']],
-  ['it ends again and again', { state: 'creating', health: '', restarts: 14, exit_code: 3 }, ['photos restarts again and again', 'Restarted 14 times. Exit code 3. It is on oak.']],
-  ['it is mute', { health: '', reason: 'unhealthy' }, ['photos does not answer', 'It does not answer its health check. It is on oak.']],
+  ['it ended', { state: 'failed', exit_code: 3 }, ['photos is down', 'Exit code 3. The VM is on oak.']],
+  ['it ends again and again', { state: 'creating', health: '', restarts: 14, exit_code: 3 }, ['photos keeps restarting', 'Restarted 14 times. Exit code 3. The VM is on oak.']],
+  ['it is mute', { health: '', reason: 'unhealthy' }, ['photos is unhealthy', 'The program does not answer its health check. The VM is on oak.']],
   ['it was restarted often and is well', { restarts: 14 }, null],
 ])('a VM: %s', (_, more, says) => {
   const found = vmTrouble(vm(more))
@@ -34,23 +34,23 @@ test.each([
 test('all is well', () => {
   const all = troubles([node('a')], [region('FRA', 0)], [vm({})], NOW)
   expect(all).toEqual([])
-  expect(verdict(all)).toBe('All is well')
+  expect(verdict(all)).toBe('Cluster is healthy')
 })
 
 test('a dead node explains its machines, and comes before what only needs care', () => {
   const sick = vm({ health: '', reason: 'unhealthy' })
   const all = troubles([node('a'), node('b', { state: 'dead' })], [region('FRA', 3)], [sick], NOW)
-  expect(all.map((one) => one.what)).toEqual(['b is dead', 'photos does not answer'])
-  expect(vmTrouble(sick)?.word).toBe('mute')
-  expect(all[0]?.why).toBe('Not heard of for 4 min. 3 machines cannot be changed until it is back; what runs there goes on.')
-  expect(troubles([node('b', { state: 'dead', runs: true })], [region('FRA', 3)], [], NOW)[0]?.why).toContain('goes on, if its own machine is up.')
-  expect(verdict(all)).toBe('1 VM is unwell, 1 node needs a look')
+  expect(all.map((one) => one.what)).toEqual(['b is dead', 'photos is unhealthy'])
+  expect(vmTrouble(sick)?.word).toBe('unhealthy')
+  expect(all[0]?.why).toBe('Unreachable for 4 min. 3 machines cannot be changed until the node returns. Existing VMs keep running.')
+  expect(troubles([node('b', { state: 'dead', runs: true })], [region('FRA', 3)], [], NOW)[0]?.why).toContain('keep running if their host is up.')
+  expect(verdict(all)).toBe('1 VM is unhealthy, 1 node needs attention')
   expect([worst(all, 'members'), worst(all, 'vms'), worst(all, 'machines')]).toEqual(['bad', 'warn', null])
 })
 
 test('machines that nobody answers for are unwell without a dead node', () => {
   const all = troubles([node('a')], [region('FRA', 3)], [], NOW)
-  expect(verdict(all)).toBe('3 machines cannot be asked')
+  expect(verdict(all)).toBe('3 machines unreachable')
   expect(all[0]?.why).toContain('FRA')
 })
 
@@ -69,13 +69,13 @@ test('news: a VM is told of once, with who launched it; machines that came toget
     'photos started on oak, ada',
     'old1 was destroyed',
     '2 machines joined',
-    'm4 takes nothing new',
+    'm4 was cordoned',
   ])
   expect(told([gone], [node('b', { state: 'dead', sinceMs: 8 })])).toEqual(['b is dead', 'old1 was destroyed'])
 })
 
 test('news: a run that reaches the end of what was heard has no number', () => {
   const came = Array.from({ length: 63 }, (_, i) => change(63 - i, 'machine_added'))
-  expect(told([change(64, 'machine_cordoned'), ...came])).toEqual(['m64 takes nothing new', 'Many machines joined'])
+  expect(told([change(64, 'machine_cordoned'), ...came])).toEqual(['m64 was cordoned', 'Many machines joined'])
   expect(told(came)).toEqual(['63 machines joined'])
 })

@@ -47,7 +47,7 @@ try {
   check(!kept.includes(token.slice(10, 40)) && !/flylight[-0-9]*=/.test(kept), 'a script can read who is signed in')
 
   step('the first page says that all is well, and what carries it')
-  await one.locator('[data-verdict="ok"] h1', { hasText: 'All is well' }).waitFor()
+  await one.locator('[data-verdict="ok"] h1', { hasText: 'Cluster is healthy' }).waitFor()
   await one.locator('[data-machine="sin-01"]').waitFor()
 
   step('choose a region, and a machine in it')
@@ -152,7 +152,7 @@ try {
   await until('flyrpc watch to tell of the end', async () => sawEvent('vm_destroyed', vm))
 
   step('every view by its number, and axe on each, dark and light')
-  const titles = ['All is well', 'Apps', 'VMs', 'Machines', 'Members', 'History', 'The useless machine']
+  const titles = ['Cluster is healthy', 'Apps', 'VMs', 'Machines', 'Members', 'History', 'The useless machine']
   const findings = []
   for (const [i, title] of titles.entries()) {
     await one.keyboard.press(String(i + 1))

@@ -36,7 +36,7 @@ try {
   const life = () => one.locator('[data-life] li').allInnerTexts()
   const went = (await life()).map((step) => step.replace(/^.*\d:\d\d\s*/s, ''))
   check(
-    went.join('; ').startsWith('runs; ended with exit code 3; starts again in 1 s; is being started; was launched by '),
+    went.join('; ').startsWith('running; exited with code 3; starts again in 1 s; starting; launched by '),
     `its life: ${went.join('; ')}`,
   )
 
@@ -50,7 +50,7 @@ try {
   step('stop, start and restart')
   await press('[data-want="stop"]')
   await one.locator('[data-state="stopped"]').waitFor()
-  await until('the end in its life', async () => (await life())[0]?.includes('has stopped'))
+  await until('the end in its life', async () => (await life())[0]?.includes('stopped'))
   check((await one.locator('figure').count()) === 0, 'a stopped VM takes something')
   check((await one.locator('[data-url]').count()) === 0, 'a stopped VM has a link')
   await press('[data-want="start"]')

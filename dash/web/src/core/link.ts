@@ -256,7 +256,7 @@ export class Link {
     let message
     try {
       if (!(data instanceof ArrayBuffer)) {
-        throw new WireError('text from the dash')
+        throw new WireError('unexpected text message from the server')
       }
       message = decodeMessage(data)
     } catch (error) {

@@ -100,7 +100,7 @@ export class FleetPainter {
     const baseContext = base.getContext('2d')
     const overContext = over.getContext('2d')
     if (baseContext === null || overContext === null) {
-      throw new Error('no canvas here')
+      throw new Error('canvas is not supported')
     }
     this.baseContext = baseContext
     this.overContext = overContext

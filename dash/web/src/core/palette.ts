@@ -24,7 +24,7 @@ export interface Palette {
   readonly warn: string
 }
 
-// Where --level-1 … --level-4 stand; between them it is mixed. --level-0 is for nothing taken alone.
+// Where --level-1 … --level-4 stand; between them it is mixed. --level-0 is for unused alone.
 const STOPS = [1, 18, 26, 31] as const
 
 /** #rgb, #rrggbb or rgb(r, g, b), as CSS says colours; null: none of these. */

@@ -1,5 +1,5 @@
 /*
- * wire - the dash's bytes, decoded: FRAME, MESSAGE and FLEET of docs/DASH.md ("The wire").
+ * wire - the dash's bytes, decoded: FRAME, MESSAGE and FLEET of docs/reference/DASH.md ("The wire").
  *
  * Everything is checked before anything is returned: a message that is not whole and right throws
  * WireError, so nothing of it can have been applied. The columns are views on the message's own
@@ -22,7 +22,7 @@ export const MACHINES_MAX = 1 << 20
 /** One more than there can be. */
 export const REGION_NONE = 1024
 
-/** What came is not what docs/DASH.md says; nothing of it was applied. */
+/** What came is not what docs/reference/DASH.md says; nothing of it was applied. */
 export class WireError extends Error {
   override readonly name = 'WireError'
 }
@@ -291,17 +291,17 @@ class Row {
     return Array.isArray(v) ? v : this.wrong('list')
   }
   private wrong(kind: string): never {
-    return fail(`${this.what}: value ${this.at - 1} is no ${kind}`)
+    return fail(`${this.what}: value ${this.at - 1} is not a valid ${kind}`)
   }
 }
 
 function listOf<T>(value: unknown, what: string, one: (row: Row) => T): T[] {
   if (!Array.isArray(value)) {
-    fail(`${what} is no list`)
+    fail(`${what} is not a list`)
   }
   return (value as readonly unknown[]).map((v) => {
     if (!Array.isArray(v)) {
-      fail(`${what}: a row is no list`)
+      fail(`${what}: a row is not a list`)
     }
     return one(new Row(v, what))
   })
@@ -311,10 +311,10 @@ function tailOf(bytes: Uint8Array): Tail {
   const bag = unpack(bytes)
   const skipped = bag.x ?? 0
   if (typeof skipped !== 'number') {
-    fail('x is no number')
+    fail('x is not a number')
   }
   if (bag.u !== undefined && !(bag.u instanceof Uint8Array)) {
-    fail('u is no bytes')
+    fail('u is not binary')
   }
   return {
     regions: bag.r === undefined ? null : listOf(bag.r, 'r', regionOfRow),
@@ -370,7 +370,7 @@ function memberState(text: string): Member['state'] {
   if (text === 'alive' || text === 'suspect' || text === 'dead' || text === 'left') {
     return text
   }
-  return fail(`a member that is "${text}"`)
+  return fail(`unknown member state "${text}"`)
 }
 
 function memberOfRow(row: Row): Member {
@@ -411,11 +411,11 @@ function detailOfRow(row: Row): Detail {
 
 function textOf(bag: Bag, key: string): string {
   const v = bag[key]
-  return typeof v === 'string' ? v : fail(`hello: ${key} is no text`)
+  return typeof v === 'string' ? v : fail(`hello: ${key} is not a string`)
 }
 function numberOf(bag: Bag, key: string): number {
   const v = bag[key]
-  return typeof v === 'number' && Number.isFinite(v) ? v : fail(`hello: ${key} is no number`)
+  return typeof v === 'number' && Number.isFinite(v) ? v : fail(`hello: ${key} is not a number`)
 }
 
 function decodeText(bag: Bag): Message {
@@ -423,7 +423,7 @@ function decodeText(bag: Bag): Message {
     case 'hello': {
       const scopes: unknown = bag.scopes
       if (!Array.isArray(scopes) || !scopes.every((s) => typeof s === 'string')) {
-        fail('hello: scopes is no list of texts')
+        fail('hello: scopes is not a list of strings')
       }
       return {
         kind: 'hello',

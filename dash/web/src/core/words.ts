@@ -8,9 +8,9 @@ import type { Detail, Fleet, Region } from './types'
 export function takenText(cell: number): string {
   const level = cell & CELL_LEVEL
   if (level === 0) {
-    return 'nothing taken'
+    return 'unused'
   }
-  return level === CELL_LEVEL ? 'full' : `about ${takenPercent(cell)} % taken`
+  return level === CELL_LEVEL ? 'full' : `about ${takenPercent(cell)} % allocated`
 }
 
 /** 0 and 100 at the ends; else the middle of the level's step: level = 1 + floor(29 × part). */

@@ -1,5 +1,5 @@
 /*
- * api - what the page asks of its own dash over HTTP (docs/DASH.md). Only same-origin requests with
+ * api - what the page asks of its own dash over HTTP (docs/reference/DASH.md). Only same-origin requests with
  * the session's cookie; every failure becomes one ApiError with the server's own words.
  */
 import { takeAnswer } from '../core/early'
@@ -59,7 +59,7 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       }))
   } catch {
-    throw new ApiError(0, 'NO_ANSWER', 'The dashboard did not answer.', 'Is the node running, and the network there?', true, 0)
+    throw new ApiError(0, 'NO_ANSWER', 'The dashboard did not answer.', 'Check your network connection and that the node is running.', true, 0)
   }
   let json: unknown = null
   try {
@@ -73,7 +73,7 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
       return { list: json }
     }
     if (!isObject(json)) {
-      throw new ApiError(response.status, 'NO_JSON', 'The answer was cut short or is not JSON.', '', true, 0)
+      throw new ApiError(response.status, 'NO_JSON', 'The response is incomplete or is not valid JSON.', '', true, 0)
     }
     return json
   }

@@ -31,13 +31,13 @@ function appOf(copies: readonly Vm[]): App | null {
   const unwell = latest.map(vmTrouble).find((one) => one !== null)
   const look: Look =
     sorted.length > latest.length
-      ? { tone: 'busy', word: 'changes' }
+      ? { tone: 'busy', word: 'updating' }
       : well.length === latest.length
-        ? { tone: 'ok', word: 'runs' }
+        ? { tone: 'ok', word: 'running' }
         : unwell === undefined
           ? { tone: 'busy', word: vmLook(latest.find((vm) => vm.state !== 'started')?.state ?? '').word }
           : well.length > 0
-            ? { tone: 'warn', word: `${well.length} of ${latest.length} run` }
+            ? { tone: 'warn', word: `${well.length} of ${latest.length} healthy` }
             : { tone: unwell.tone, word: unwell.word }
   return {
     name: first.name,

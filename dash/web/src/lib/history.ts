@@ -45,18 +45,18 @@ export interface Deed {
 
 const MACHINES: Readonly<Record<string, Deed>> = {
   machine_added: { tone: 'ok', did: 'added' },
-  machine_resized: { tone: 'ok', did: 'got another size' },
+  machine_resized: { tone: 'ok', did: 'resized' },
   machine_removed: { tone: 'idle', did: 'removed' },
-  machine_cordoned: { tone: 'shut', did: 'takes nothing new' },
-  machine_uncordoned: { tone: 'ok', did: 'takes VMs again' },
+  machine_cordoned: { tone: 'shut', did: 'cordoned' },
+  machine_uncordoned: { tone: 'ok', did: 'uncordoned' },
 }
 /** Of a VM in this state: what somebody did, and what happened by itself. */
 const STATES: Readonly<Record<string, readonly [tone: Tone, asked: string, alone: string]>> = {
-  creating: ['busy', 'started again', 'starts again'],
-  started: ['ok', 'started', 'runs'],
-  stopping: ['busy', 'stopped', 'stops'],
-  stopped: ['idle', 'stopped', 'has ended'],
-  failed: ['bad', 'failed', 'is down'],
+  creating: ['busy', 'restarted', 'restarting'],
+  started: ['ok', 'started', 'running'],
+  stopping: ['busy', 'stopped', 'stopping'],
+  stopped: ['idle', 'stopped', 'stopped'],
+  failed: ['bad', 'failed', 'failed'],
 }
 
 export function deedOf(change: Change): Deed {

@@ -15,19 +15,19 @@ export const SHORTCUTS: readonly { readonly part: string; readonly all: readonly
     part: 'Everywhere',
     all: [
       { keys: '1 to 8', does: 'Overview, Apps, VMs, Machines, Members, History, Useless machine, Queues' },
-      { keys: 'g then o a v m e h u q', does: 'The same: overview, apps, vms, machines, members (e), history, useless, queues' },
-      { keys: '/', does: 'Find in what this view shows' },
-      { keys: 'Esc', does: 'Leave the field, close the dialog' },
-      { keys: 't', does: 'Colours: automatic, light, dark' },
-      { keys: 'c', does: 'Palette: standard, for colour-blind eyes' },
-      { keys: '?', does: 'This list' },
+      { keys: 'g then o a v m e h u q', does: 'Go to overview, apps, VMs, machines, members (e), history, useless, queues' },
+      { keys: '/', does: 'Search this view' },
+      { keys: 'Esc', does: 'Leave the field or close the dialog' },
+      { keys: 't', does: 'Switch the theme: automatic, light or dark' },
+      { keys: 'c', does: 'Toggle the colour-blind palette' },
+      { keys: '?', does: 'Show keyboard shortcuts' },
     ],
   },
   {
-    part: 'Machines as dots',
+    part: 'Machine grid',
     all: [
-      { keys: '← ↑ → ↓', does: 'Move the cursor over the machines, once they have the focus' },
-      { keys: 'Tab', does: 'From the dots to their table and on' },
+      { keys: '← ↑ → ↓', does: 'Move between machines while the grid has focus' },
+      { keys: 'Tab', does: 'Move from the grid to the table' },
     ],
   },
 ]

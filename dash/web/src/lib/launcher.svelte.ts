@@ -91,8 +91,8 @@ class Launcher {
     this.hint = ''
     const size = useless ? USELESS : { cores: this.cores, memory: this.memory }
     this.message = useless
-      ? `Asking ${region} for a useless machine…`
-      : `Asking ${region} for ${this.cores} ${this.cores === 1 ? 'core' : 'cores'} and ${this.memoryGb} GB…`
+      ? `Launching a useless machine in ${region}…`
+      : `Launching a VM in ${region} with ${this.cores} ${this.cores === 1 ? 'core' : 'cores'} and ${this.memoryGb} GB…`
     try {
       const launched = await this.#persist({ region, ...size, ...(useless ? { useless } : {}) }, key)
       vms.started(launched.vm)
@@ -109,7 +109,7 @@ class Launcher {
       this.message = error.message
       this.hint = error.hint
       if (error.code === 'OUTCOME_UNKNOWN' || error.status === 0) {
-        this.hint = `It may have been launched or not. flyrpc cancel ${key} settles it. ${error.hint}`
+        this.hint = `The launch may have succeeded. Run flyrpc cancel ${key} to find the VM or cancel the launch. ${error.hint}`
       }
       this.#ended('failed', null, error.retryAfterS * 1000)
     }
@@ -119,7 +119,7 @@ class Launcher {
   /** The machine's own page, once it answers; "": it does not. */
   async #answers({ vm }: Launched): Promise<string> {
     const until = performance.now() + READY_MS
-    this.message = `${vm.id} starts on ${vm.machine}…`
+    this.message = `${vm.id} is starting on ${vm.machine}…`
     while (performance.now() < until) {
       try {
         const { state, program } = await oneVm(vm.id)
@@ -148,7 +148,7 @@ class Launcher {
         if (!lost || n >= TRIES) {
           throw thrown
         }
-        this.message = 'The answer was lost. Asking again for the same launch…'
+        this.message = 'No response. Retrying the same launch…'
         await sleep(TRY_AGAIN_MS * n)
       }
     }

@@ -28,7 +28,7 @@ const AGAIN = '; starts again in '
 
 function stepOf({ timeMs, text }: Said, before: string): Step | null {
   const [, state, told = ''] = /^(creating|started|stopping|stopped|failed)(?:: (.*))?$/.exec(text) ?? []
-  const why = told.replace(/^exited with /, 'ended with exit code ')
+  const why = told.replace(/^exited with /, 'exited with code ')
   const step = (tone: Step['tone'], words: string): Step => ({ timeMs, tone, words })
   switch (state) {
     case 'creating':
@@ -38,21 +38,21 @@ function stepOf({ timeMs, text }: Said, before: string): Step | null {
       // the start that was announced: nothing new
       return told !== '' && before.startsWith(`creating: ${told}${AGAIN}`)
         ? null
-        : step('busy', why === '' ? 'is being started' : `is being started: ${why}`)
+        : step('busy', why === '' ? 'starting' : `starting: ${why}`)
     case 'started':
-      return why === '' ? step('ok', 'runs') : step('warn', `runs: ${why}`)
+      return why === '' ? step('ok', 'running') : step('warn', `running: ${why}`)
     case 'stopping':
-      return step('busy', 'is being stopped')
+      return step('busy', 'stopping')
     case 'stopped':
-      return step('idle', why === '' ? 'has stopped' : `has stopped: ${why}`)
+      return step('idle', why === '' ? 'stopped' : `stopped: ${why}`)
     case 'failed':
-      return step('bad', why === '' ? 'is down' : `is down: ${why}`)
+      return step('bad', why === '' ? 'failed' : `failed: ${why}`)
     default:
       return step('idle', text)
   }
 }
 
-const ASKED: Readonly<Record<string, string>> = { creating: 'started it again', stopping: 'stopped it' }
+const ASKED: Readonly<Record<string, string>> = { creating: 'restarted the VM', stopping: 'stopped the VM' }
 
 /** What somebody asked for after the launch; null: it happened by itself. */
 function askedOf({ timeMs, state, by }: Change): Step | null {
@@ -63,7 +63,7 @@ function askedOf({ timeMs, state, by }: Change): Step | null {
 /** Newest first. `said` in any order, and any line of it more than once. */
 export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[], goneMs: number): Step[] {
   const steps: Step[] = [
-    { timeMs: vm.createdMs, tone: 'idle', words: vm.subject === '' ? 'was launched' : `was launched by ${vm.subject}` },
+    { timeMs: vm.createdMs, tone: 'idle', words: vm.subject === '' ? 'launched' : `launched by ${vm.subject}` },
   ]
   const own = changes.filter((change) => change.vm === vm.id)
   const changed = own.filter((change) => change.type === 'vm_changed')
@@ -80,7 +80,7 @@ export function lifeOf(vm: Vm, said: readonly Said[], changes: readonly Change[]
   }
   if (goneMs > 0) {
     const by = own.find((change) => change.type === 'vm_destroyed')?.by ?? ''
-    steps.push({ timeMs: goneMs, tone: 'idle', words: by === '' ? 'was destroyed' : `was destroyed by ${by}` })
+    steps.push({ timeMs: goneMs, tone: 'idle', words: by === '' ? 'destroyed' : `destroyed by ${by}` })
   }
   // what was asked for comes before what it led to in the same moment
   return steps.sort((a, b) => a.timeMs - b.timeMs).reverse()

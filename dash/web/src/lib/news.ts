@@ -20,20 +20,20 @@ export interface News {
 
 const MACHINES: Readonly<Record<string, readonly [one: string, many: string]>> = {
   machine_added: ['joined', 'machines joined'],
-  machine_removed: ['has left', 'machines have left'],
-  machine_resized: ['has another size', 'machines have another size'],
-  machine_cordoned: ['takes nothing new', 'machines take nothing new'],
-  machine_uncordoned: ['takes VMs again', 'machines take VMs again'],
+  machine_removed: ['was removed', 'machines were removed'],
+  machine_resized: ['was resized', 'machines were resized'],
+  machine_cordoned: ['was cordoned', 'machines were cordoned'],
+  machine_uncordoned: ['was uncordoned', 'machines were uncordoned'],
 }
 /** The dash tells so many changes of before the page was opened: there may have been more. */
 const TOLD = 64
 
 const VMS: Readonly<Record<string, string>> = {
-  creating: 'starts',
+  creating: 'is starting',
   started: 'started',
-  stopping: 'stops',
-  stopped: 'has ended',
-  failed: 'is down',
+  stopping: 'is stopping',
+  stopped: 'stopped',
+  failed: 'failed',
 }
 
 function ofVm(change: Change, who: string): News {

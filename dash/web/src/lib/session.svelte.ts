@@ -28,7 +28,7 @@ export async function enter(token: string): Promise<void> {
   const { scopes } = await signIn(token)
   if (!scopes.includes('read')) {
     await signOut()
-    throw new ApiError(403, 'SCOPE_MISSING', 'This token has no scope "read": there is nothing that this page may show.', 'The command below makes one that has it.', false, 0)
+    throw new ApiError(403, 'SCOPE_MISSING', 'This token lacks the scope "read", which the dashboard requires.', 'Use the command below to create an invite with that scope.', false, 0)
   }
   fleet.renewBy(async () => {
     try {

@@ -35,7 +35,7 @@ export function regionLook(region: Region, stale: boolean): Look {
   }
 }
 
-/** In the words that flyrpc and HTTP have for it (proto/wire/machine.h). */
+/** In the words that flyrpc and HTTP have for it (proto/model/machine.h). */
 export function machineLook(machine: Detail, unreachable: boolean): Look {
   if (unreachable) {
     return { tone: 'warn', word: 'unreachable' }
@@ -76,12 +76,12 @@ export function vmLook(state: string): Look {
 }
 
 const REASONS: Readonly<Record<string, string>> = {
-  disk: 'its disk is full',
-  processes: 'it wants more processes than it may have',
-  unhealthy: 'it does not answer its health check',
-  runtime: 'its host could not start it',
-  lost: 'its host was restarted, or its keeper killed',
-  host: 'its host is gone: nobody knows whether it runs',
+  disk: 'the disk is full',
+  processes: 'process limit reached',
+  unhealthy: 'the program does not answer its health check',
+  runtime: 'the host could not start the program',
+  lost: "the host restarted, or the VM's keeper was killed",
+  host: "the host is unreachable: the VM's state is unknown",
 }
 
 /** Why the program in a VM ended, does not start or is not well; "": there is nothing to say. */
@@ -91,10 +91,10 @@ export function whyText(vm: Vm): string {
     return ''
   }
   if (program.reason === 'memory') {
-    return `killed: it wanted more than its ${bytes(vm.memory)} of memory`
+    return `killed: exceeded its ${bytes(vm.memory)} of memory`
   }
   if (program.reason === 'host' && vm.state === 'failed') {
-    return 'its host was gone: it waits for one with room and its release'
+    return 'host lost: waiting for a host with capacity and the release'
   }
   if (program.reason !== '' || vm.state === 'started') {
     return REASONS[program.reason] ?? program.reason

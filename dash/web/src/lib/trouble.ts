@@ -31,8 +31,8 @@ export function vmTrouble(vm: Vm): VmTrouble | null {
   const name = vm.name || vm.id
   const why = whyText(vm)
   const because = why === '' ? '' : `${why[0]?.toUpperCase()}${why.slice(1)}. `
-  const at = `${because}It is on ${vm.machine}.`
-  const common = { view: 'vms', act: 'See its log', href: `/vm/${vm.id}`, ended: null } as const
+  const at = `${because}The VM is on ${vm.machine}.`
+  const common = { view: 'vms', act: 'View log', href: `/vm/${vm.id}`, ended: null } as const
   if (vm.state === 'failed') {
     return { ...common, tone: 'bad', word: 'down', what: `${name} is down`, why: at, ended: vm }
   }
@@ -41,29 +41,29 @@ export function vmTrouble(vm: Vm): VmTrouble | null {
   }
   if (vm.program.restarts >= RESTARTS) {
     const often = `Restarted ${count(vm.program.restarts)} times. `
-    return { ...common, tone: 'warn', word: 'restarts', what: `${name} restarts again and again`, why: often + at }
+    return { ...common, tone: 'warn', word: 'restarting', what: `${name} keeps restarting`, why: often + at }
   }
   return vm.program.reason === 'unhealthy'
-    ? { ...common, tone: 'warn', word: 'mute', what: `${name} does not answer`, why: at }
+    ? { ...common, tone: 'warn', word: 'unhealthy', what: `${name} is unhealthy`, why: at }
     : null
 }
 
 function memberTrouble(member: Member, machines: number, now: number): Trouble | null {
-  const common = { view: 'members', act: `Look at ${member.name}`, href: `/members?q=${member.name}`, ended: null } as const
+  const common = { view: 'members', act: `View ${member.name}`, href: `/members?q=${member.name}`, ended: null } as const
   if (member.state === 'dead') {
-    const heard = member.sinceMs > 0 ? `Not heard of for ${age(now - member.sinceMs)}. ` : ''
+    const heard = member.sinceMs > 0 ? `Unreachable for ${age(now - member.sinceMs)}. ` : ''
     const left =
       machines > 0
-        ? `${plural(machines, 'machine')} cannot be changed until it is back; what runs there goes on${member.runs ? ', if its own machine is up' : ''}.`
-        : 'It may be off, or its cable out.'
+        ? `${plural(machines, 'machine')} cannot be changed until the node returns. Existing VMs keep running${member.runs ? ' if their host is up' : ''}.`
+        : 'The node may be powered off or disconnected.'
     return { ...common, tone: 'bad', what: `${member.name} is dead`, why: heard + left }
   }
   if (member.state === 'alive' && !member.serving) {
     return {
       ...common,
       tone: 'warn',
-      what: `${member.name} does not serve`,
-      why: member.note || 'It is up, and answers no requests yet.',
+      what: `${member.name} is not serving`,
+      why: member.note || 'The node is running but is not ready for requests.',
     }
   }
   return null
@@ -85,9 +85,9 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
     found.push({
       tone: 'warn',
       view: 'machines',
-      what: `${plural(unreachable, 'machine')} cannot be asked`,
-      why: `The nodes that keep them do not answer: ${where.slice(0, 3).join(', ')}${where.length > 3 ? ` and ${where.length - 3} more` : ''}.`,
-      act: 'Look at the nodes',
+      what: `${plural(unreachable, 'machine')} unreachable`,
+      why: `The nodes that own these machines are not responding in ${where.slice(0, 3).join(', ')}${where.length > 3 ? ` and ${where.length - 3} more` : ''}.`,
+      act: 'View nodes',
       href: '/members',
       ended: null,
     })
@@ -112,8 +112,8 @@ export function verdict(all: readonly Trouble[]): string {
   const nodes = of('members').length
   const unwell = of('vms').length
   const parts = [
-    ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unwell`] : []),
-    ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} a look`] : []),
+    ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unhealthy`] : []),
+    ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]
-  return parts.join(', ') || (all[0]?.what ?? 'All is well')
+  return parts.join(', ') || (all[0]?.what ?? 'Cluster is healthy')
 }

@@ -186,12 +186,12 @@ class Vms {
   /** Of a machine of this slice that no VM is known to be on. */
   emptyText(slice: string): string {
     if (!this.loaded) {
-      return this.error === null ? 'asking for the VMs…' : 'its VMs could not be listed'
+      return this.error === null ? 'loading VMs…' : 'VMs could not be listed'
     }
     if (this.unreachable.includes(slice)) {
-      return 'what runs here is not known now'
+      return 'VM list unavailable'
     }
-    return this.more ? 'none of the VMs that are listed' : 'nothing runs here'
+    return this.more ? 'none of the loaded VMs' : 'no VMs'
   }
 
   #publishSoon(): void {

@@ -28,28 +28,28 @@
   <h2 id="add-title">Add a machine</h2>
   <ol>
     <li>
-      <p>On the new one, with Debian 12, install Flylight from its source folder:</p>
+      <p>On the new Debian 12 machine, install Flylight from the source directory:</p>
       <Command text="./deploy/install" />
     </li>
     <li>
-      <p>Let it bring its cores and its memory:</p>
+      <p>Allow VMs to run on the machine:</p>
       <Command text={`sudo sed -zi '/"host"/!s/{/{ "host": true,/' /etc/flylight/flynode.json`} />
     </li>
     <li>
-      <p>Where you use <code>flyrpc</code>, make a join token. It lets one machine in, for an hour:</p>
+      <p>On your computer, create a join token. The token admits one machine and expires in an hour:</p>
       <Command text="flyrpc join-token create" />
       {#if !live.has('admin')}
-        <p class="muted small">This takes the scope "admin", which your token does not have: ask who founded the cluster.</p>
+        <p class="muted small">Your token lacks the scope "admin". Ask an administrator to run this command.</p>
       {:else if admits.length === 0}
-        <p class="muted small">No node that lets others in is alive: start one with the role "admit" first.</p>
+        <p class="muted small">No node with the role "admit" is running. Start one first.</p>
       {/if}
     </li>
     <li>
-      <p>On the new one again. It waits for the join token: paste it.</p>
+      <p>On the new machine, run this command and paste the join token:</p>
       <Command text="sudo flynode join --region {word(region)} -" />
     </li>
   </ol>
-  <p class="muted">It appears here as soon as it is in.</p>
+  <p class="muted">The machine appears here once it has joined.</p>
   <div class="acts"><button class="button" onclick={() => dialog.close()}>Close</button></div>
 </dialog>
 

@@ -41,7 +41,7 @@
 <figure>
   <figcaption>
     <h2>{title}</h2>
-    <span class="muted small numbers">{now}<span class="hidden-text">, at most {most} in the last {MINUTES} minutes</span></span>
+    <span class="muted small numbers">{now}<span class="hidden-text">, with a peak of {most} in the last {MINUTES} minutes</span></span>
   </figcaption>
   <div class="plot muted numbers" aria-hidden="true">
     <svg viewBox="0 0 {WIDTH} {HEIGHT}" preserveAspectRatio="none" focusable="false">

@@ -44,8 +44,8 @@
   {#if vm !== null}
     <h2 id="destroy-title">Destroy <span class="mono">{vm.id}</span>?</h2>
     <p>
-      {vm.name === '' ? 'It' : vm.name} runs on {vm.machine} in {vm.region}. Its cores and memory are free at once, and it does not come
-      back.
+      {vm.name === '' ? 'This VM' : vm.name} runs on {vm.machine} in {vm.region}. Destroying the VM frees its cores and memory and
+      cannot be undone.
     </p>
     <div aria-live="assertive">
       {#if error !== null}
@@ -53,7 +53,7 @@
       {/if}
     </div>
     <div class="buttons">
-      <button class="button" onclick={() => dialog.close()}>Keep it</button>
+      <button class="button" onclick={() => dialog.close()}>Cancel</button>
       <button class="button danger solid" disabled={busy} onclick={() => void yes()}>{busy ? 'Destroying…' : 'Destroy'}</button>
     </div>
   {/if}

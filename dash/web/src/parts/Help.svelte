@@ -11,7 +11,7 @@
 
 <dialog bind:this={dialog} aria-labelledby="help-title">
   <header>
-    <h2 id="help-title">Keyboard</h2>
+    <h2 id="help-title">Keyboard shortcuts</h2>
     <button class="button slim" onclick={() => dialog.close()}>Close</button>
   </header>
   {#each SHORTCUTS as { part, all } (part)}
@@ -26,8 +26,8 @@
     </dl>
   {/each}
   <p class="muted small">
-    Everything here is also there as <code>flyrpc</code> and as HTTP/JSON under <code>/v1/</code>.
-    <a href="/licenses.txt" target="_blank" rel="noopener">Licences</a> of what this page is made of.
+    All features are also available through <code>flyrpc</code> and the HTTP API under <code>/v1/</code>.
+    <a href="/licenses.txt" target="_blank" rel="noopener">Third-party licences</a>
   </p>
 </dialog>
 

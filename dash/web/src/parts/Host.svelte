@@ -31,7 +31,7 @@
 
 {#if host !== null}
   <section class="sect" aria-labelledby="host-title" data-host>
-    <div class="bar"><h2 id="host-title">The machine itself</h2></div>
+    <div class="bar"><h2 id="host-title">Host</h2></div>
     <dl class="facts">
       <div>
         <dt>Processor</dt>
@@ -44,11 +44,11 @@
       <div>
         <dt>Memory</dt>
         <dd class="numbers">
-          {bytes(used)} <span class="muted">of {bytes(host.memory)} in use, by VMs and all else; VMs may take {bytes(machine.memory - machine.memoryFree)}</span>
+          {bytes(used)} <span class="muted">of {bytes(host.memory)} used by all processes; VMs have reserved {bytes(machine.memory - machine.memoryFree)}</span>
           <span class="room" aria-hidden="true"><i style:--part={host.memory > 0 ? used / host.memory : 0}></i></span>
         </dd>
       </div>
-      <div><dt>Up for</dt><dd class="numbers">{age(host.uptimeS * 1000)}</dd></div>
+      <div><dt>Uptime</dt><dd class="numbers">{age(host.uptimeS * 1000)}</dd></div>
       <div>
         <dt>Runtimes</dt>
         <dd>

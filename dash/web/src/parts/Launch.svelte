@@ -42,16 +42,16 @@
   <button class="button main" data-launch disabled={!mayLaunch} onclick={ask}>
     Launch a VM
   </button>
-  {#if !mayLaunch}<p class="muted small" data-says>This token has no scope "launch".</p>{/if}
+  {#if !mayLaunch}<p class="muted small" data-says>This token lacks the scope "launch".</p>{/if}
   <dialog bind:this={dialog} aria-labelledby="launch-title" onclose={() => (open = false)}>
     {#if open}
       <h2 id="launch-title">Launch a VM</h2>
-      <p class="muted">Cores and memory that nobody else gets. To run a program in it: <code>flyrpc launch … -- PROGRAM</code></p>
+      <p class="muted">Reserves cores and memory. To run a program as a container, use <code>flyrpc launch … -- PROGRAM</code></p>
       <form {onsubmit}>
         <label class="all">
-          Where
+          Region
           <select class="field" bind:value={place}>
-            <option value="">{nearest === undefined ? 'No region has room for this size' : `The nearest with room: ${nearest.city || nearest.code}`}</option>
+            <option value="">{nearest === undefined ? 'No region has enough capacity' : `Nearest with capacity: ${nearest.city || nearest.code}`}</option>
             {#each places as region (region.index)}
               {@const full = fullWord(region, cores ?? 1, (memory ?? 1) * 1e9)}
               <option value={region.code} disabled={full !== null}>
@@ -61,14 +61,14 @@
           </select>
         </label>
         <label>Cores<input class="field numbers" type="number" min="1" max="1024" step="1" required bind:value={cores} /></label>
-        <label>Memory, GB<input class="field numbers" type="number" min="1" max="64000" step="1" required bind:value={memory} /></label>
+        <label>Memory (GB)<input class="field numbers" type="number" min="1" max="64000" step="1" required bind:value={memory} /></label>
         <div class="all" aria-live="polite">
           {#if !sound}
-            <p class="bad">Whole numbers: 1 to 1,024 cores, 1 to 64,000 GB.</p>
+            <p class="bad">Enter whole numbers: 1 to 1,024 cores and 1 to 64,000 GB.</p>
           {:else if (launcher.state === 'loading' || launcher.state === 'failed') && !launcher.useless}
             <p class:bad={launcher.state === 'failed'}>{launcher.message} <span class="muted">{launcher.hint}</span></p>
           {:else if launcher.limits !== null}
-            <p class="muted small numbers">{plural(launcher.limits.left, 'launch', 'launches')} left in this minute from your address.</p>
+            <p class="muted small numbers">{plural(launcher.limits.left, 'launch', 'launches')} left this minute for your IP address.</p>
           {/if}
         </div>
         <div class="acts all">

@@ -10,7 +10,7 @@
   import { poll } from '../lib/poll'
   import Timer from './Timer.svelte'
 
-  const NO_HOST = 'No machine of this cluster runs programs.'
+  const NO_HOST = 'No machine in this cluster can run programs.'
   const target = $derived(near.for(USELESS.cores, USELESS.memory, true))
   const busy = $derived(launcher.state === 'loading')
   /** The last launch was this button's. */
@@ -18,16 +18,16 @@
 
   const reason = $derived(
     !live.has('launch')
-      ? 'This token has no scope "launch": you can look, and not start.'
+      ? 'This token lacks the scope "launch", so you cannot launch VMs.'
       : launcher.limits !== null && launcher.limits.perMinute > 0 && launcher.limits.left === 0
-        ? 'No launches are left in this minute.'
+        ? 'You have reached the launch limit. Try again in a minute.'
         : target !== undefined
           ? ''
           : live.regions.length === 0
             ? 'No regions are known yet.'
             : !live.members.some((member) => member.runs)
               ? NO_HOST
-              : 'No region has room for it now.',
+              : 'No region has enough capacity.',
   )
 
   // what this address has left grows again with time
@@ -41,7 +41,7 @@
   aria-describedby="useless-says"
   data-useless
 >
-  {busy && mine ? 'Starting…' : launcher.left > 0 ? `Again in ${launcher.left} s` : 'Start it'}
+  {busy && mine ? 'Starting…' : launcher.left > 0 ? `Available in ${launcher.left} s` : 'Start'}
 </button>
 <div id="useless-says" aria-live="polite" data-says>
   {#if mine}
@@ -50,9 +50,9 @@
     {#if launcher.hint !== ''}<p class="small">{launcher.hint}</p>{/if}
   {:else if reason !== ''}
     <p>{reason}</p>
-    {#if reason === NO_HOST}<p>As root, <code>flynode run --host</code> brings one.</p>{/if}
+    {#if reason === NO_HOST}<p>To add a host, run <code>flynode run --host</code> as root.</p>{/if}
   {:else if target !== undefined}
-    <p>It goes to {target.city || target.code}, the nearest site with room.</p>
+    <p>The VM will run in {target.city || target.code}, the nearest region with capacity.</p>
   {/if}
 </div>
 

@@ -23,7 +23,7 @@
   {/each}
 </ol>
 {#if steps.length > most}
-  <button class="button slim" onclick={() => (most = Infinity)}>Show {plural(steps.length - most, 'earlier one')}</button>
+  <button class="button slim" onclick={() => (most = Infinity)}>Show {plural(steps.length - most, 'earlier event')}</button>
 {/if}
 
 <style>

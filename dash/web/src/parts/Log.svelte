@@ -21,7 +21,7 @@
 
   let box: HTMLElement
   let lines = $state.raw<readonly Line[]>([])
-  let says = $state('Asking its host…')
+  let says = $state('Loading the log…')
 
   // a burst of lines is one change of the page
   let waiting: Line[] = []
@@ -52,7 +52,7 @@
     source = new EventSource(`/v1/vms/${encodeURIComponent(vm)}/logs?follow=true&lines=${LINES}`)
     source.onopen = () => (says = '')
     source.onerror = () => {
-      says = source?.readyState === EventSource.CLOSED ? 'The log cannot be read.' : 'The log broke off: asking again…'
+      says = source?.readyState === EventSource.CLOSED ? 'The log cannot be read.' : 'Connection lost. Reconnecting…'
     }
     source.addEventListener('line', (event: MessageEvent<string>) => {
       waiting.push(lineOf(event.data))
@@ -61,7 +61,7 @@
     source.addEventListener('end', () => {
       source?.close()
       ended = true
-      says = 'That was all.'
+      says = 'End of log.'
     })
   }
   // a browser does not ask again after a refusal, such as that of a dash which was just started anew
@@ -82,7 +82,7 @@
   {#each lines as line, i (i)}
     <div><span class="muted numbers">{line.at} {line.from}</span> <span class="text">{line.text}</span></div>
   {/each}
-  {#if says !== '' || lines.length === 0}<p class="muted">{says || 'Nothing was printed yet.'}</p>{/if}
+  {#if says !== '' || lines.length === 0}<p class="muted">{says || 'No output yet.'}</p>{/if}
 </div>
 
 <style>

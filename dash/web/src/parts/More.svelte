@@ -49,12 +49,12 @@
   {#if live.who !== null}
     <h2>{live.who.subject}</h2>
     <p class="muted">
-      may {live.who.scopes.join(', ')}<br />
-      until <span class="numbers">{stamp(live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC
+      Scopes: {live.who.scopes.join(', ')}<br />
+      Expires: <span class="numbers">{stamp(live.who.expiresMs).slice(0, 16).replace('T', ' ')}</span> UTC
     </p>
   {/if}
   <fieldset>
-    <legend class="muted small">Colours</legend>
+    <legend class="muted small">Theme</legend>
     {#each THEMES as one (one)}
       <label>
         <input type="radio" name="theme" value={one} checked={theme.choice === one} onchange={() => theme.choose(one)} />
@@ -67,7 +67,7 @@
         checked={theme.palette === 'safe'}
         onchange={(event) => theme.choosePalette(event.currentTarget.checked ? 'safe' : 'standard')}
       />
-      For colour-blind eyes
+      Colour-blind palette
     </label>
   </fieldset>
   {#if live.node.cluster !== ''}
@@ -85,7 +85,7 @@
       onclick={() => {
         dialog.close()
         onhelp()
-      }}>Keyboard</button
+      }}>Shortcuts</button
     >
     <button class="button" onclick={() => dialog.close()}>Close</button>
   </div>

@@ -7,9 +7,9 @@
 </script>
 
 <label>
-  <span class="small muted">Where you are</span>
+  <span class="small muted">Your location</span>
   <select class="field" value={near.chosen} onchange={(event) => near.choose(event.currentTarget.value)}>
-    <option value="">{near.zone === '' ? 'Not known' : `By time zone (${near.zone.replace(/^.*\//, '').replaceAll('_', ' ')})`}</option>
+    <option value="">{near.zone === '' ? 'Unknown' : `By time zone (${near.zone.replace(/^.*\//, '').replaceAll('_', ' ')})`}</option>
     {#each choices as region (region.index)}
       <option value={region.code}>{region.city || region.code} ({region.code})</option>
     {/each}

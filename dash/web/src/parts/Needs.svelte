@@ -47,7 +47,7 @@
         <span class="do">
           {#if one.ended !== null && mayStart(one.ended)}
             {@const vm = one.ended}
-            <a class="button slim" href={one.href}>See why</a>
+            <a class="button slim" href={one.href}>View details</a>
             <button class="button slim" disabled={busy !== ''} onclick={() => void start(vm)}>Start {vm.name || vm.id}</button>
           {:else}
             <a class="button slim" href={one.href}>{one.act}</a>

@@ -16,7 +16,7 @@
   let { app, now, busy, onback, onupdate }: Props = $props()
 
   let all = $state.raw<readonly Release[]>([])
-  let says = $state('Asking the hosts…')
+  let says = $state('Loading releases…')
 
   $effect(() => {
     void now
@@ -24,7 +24,7 @@
     void releases(app).then(
       (found) => {
         all = latest ? found : all
-        says = 'None is kept.'
+        says = 'No stored releases.'
       },
       (thrown: unknown) => (says = thrown instanceof Error ? thrown.message : String(thrown)),
     )
@@ -36,14 +36,14 @@
   {@const [{ repository, branch }] = all}
   <p class="source small">
     <span class="muted">from</span> <a href={repository} target="_blank" rel="noreferrer">{repository.replace('https://', '')}</a>{branch === '' ? '' : `, ${branch}`}
-    <button class="button slim" disabled={busy} onclick={() => onupdate(repository, branch)} data-update>Deploy what is there now</button>
+    <button class="button slim" disabled={busy} onclick={() => onupdate(repository, branch)} data-update>Deploy latest commit</button>
   </p>
 {/if}
 <table class="rows">
   <thead>
     <tr>
-      <th scope="col" class="number">Release</th><th scope="col">What it is</th><th scope="col" class="right when">When</th>
-      <th scope="col" class="right back"><span class="hidden-text">Back to it</span></th>
+      <th scope="col" class="number">Release</th><th scope="col">Source</th><th scope="col" class="right when">Deployed</th>
+      <th scope="col" class="right back"><span class="hidden-text">Roll back</span></th>
     </tr>
   </thead>
   <tbody>
@@ -53,7 +53,7 @@
         <td><span class="cut" title={one.from}>{one.from}</span></td>
         <td class="right muted numbers" title={stamp(one.timeMs)}>{age(live.now - one.timeMs)} ago</td>
         <td class="right">
-          {#if one.number === now}<span class="muted">runs</span>{:else}
+          {#if one.number === now}<span class="muted">current</span>{:else}
             <button class="button slim" disabled={busy} onclick={() => onback(one.number)}>Roll back to {one.number}</button>
           {/if}
         </td>

@@ -34,7 +34,7 @@
 </script>
 
 <article class:large data-machine={machine.name}>
-  <ul aria-label="On {machine.name}">
+  <ul aria-label="VMs on {machine.name}">
     {#each vms.slice(0, SHOWN) as vm (vm.id)}
       <li>
         <a href="/vm/{vm.id}"><span class="cut">{vm.name || vm.id}</span>{#if large}<small>{bytes(vm.memory)}</small>{/if}</a>

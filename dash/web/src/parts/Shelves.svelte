@@ -98,7 +98,7 @@
       <Shelf {machine} {large} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} />
     {/each}
   </div>
-  <p class="key"><span><i class="taken"></i>memory promised</span><span><i></i>free</span></p>
+  <p class="key"><span><i class="taken"></i>memory allocated</span><span><i></i>free</span></p>
 {:else}
   <div class="sites" class:large>
     {#each sites as site (site.code)}
@@ -124,8 +124,8 @@
     {/each}
   </div>
   <p class="key">
-    <span>A cell fills as its machine does.</span>
-    <span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: takes nothing new</span>
+    <span>Each cell shows how much of a machine is allocated.</span>
+    <span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
   </p>
 {/if}
 

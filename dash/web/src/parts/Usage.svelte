@@ -68,13 +68,13 @@
   </div>
 {/if}
 {#if error !== null}
-  <p class="muted">What it takes is not known now: {error.message}. {error.hint}</p>
+  <p class="muted">Resource usage is unavailable: {error.message}. {error.hint}</p>
 {:else if now === undefined}
-  <p class="muted" role="status">What it takes is being measured…</p>
+  <p class="muted" role="status">Measuring resource usage…</p>
 {:else if stats !== null}
   <p class="muted small numbers" data-usage>
     {plural(stats.processes, 'process', 'processes')}{stats.disk > 0 ? `, ${bytes(stats.disk)} in /data` : ''}{stats.startedMs > 0
-      ? `, runs for ${age(live.now - stats.startedMs)}`
+      ? `, running for ${age(live.now - stats.startedMs)}`
       : ''}
   </p>
 {/if}

@@ -28,7 +28,7 @@
   <thead>
     <tr>
       <th scope="col">Name</th><th scope="col" class="wide state">State</th>
-      {#if !together}<th scope="col" class="wide on">Runs on</th>{/if}
+      {#if !together}<th scope="col" class="wide on">Machine</th>{/if}
       <th scope="col" class="wide right size">Size</th><th scope="col" class="wide right age">Age</th>
       {#if ondestroy !== undefined}<th scope="col" class="wide end"><span class="hidden-text">Destroy</span></th>{/if}
     </tr>
@@ -59,7 +59,7 @@
             <button
               class="button slim"
               disabled={!mayDestroy}
-              title={mayDestroy ? undefined : 'This token has no scope "destroy".'}
+              title={mayDestroy ? undefined : 'This token lacks the scope "destroy".'}
               onclick={() => ondestroy(vm)}
               aria-label="Destroy {vm.name || vm.id}">Destroy…</button
             >

@@ -53,7 +53,7 @@
     question.close()
     try {
       const end = await changeApp(method, path === null ? '/v1/apps' : `/v1/apps/${name}${path}`, body, (told) => (now = told))
-      failed = end.code === 0 ? '' : end.error || (end.said.at(-1) ?? 'It failed.')
+      failed = end.code === 0 ? '' : end.error || (end.said.at(-1) ?? 'The operation failed.')
     } catch (thrown) {
       failed = thrown instanceof Error ? thrown.message : String(thrown)
     }
@@ -87,12 +87,12 @@
     } else if (asks === 'log') {
       await emptyLog()
     } else {
-      await change(`Changing its size…`, 'POST', '/scale', { copies, ...(memory === null ? {} : { memory_mb: memory }) })
+      await change(`Scaling ${name}…`, 'POST', '/scale', { copies, ...(memory === null ? {} : { memory_mb: memory }) })
     }
   }
 </script>
 
-<nav class="crumb small muted" aria-label="Where you are"><a href="/apps">Apps</a> /</nav>
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
 <div class="head facts">
   <h1 tabindex="-1" bind:this={heading}>{name}</h1>
   {#if app !== undefined}
@@ -103,8 +103,8 @@
     </p>
     {#if may}
       <div class="tools">
-        <button class="button" disabled={doing !== ''} onclick={() => void change('Restarting one copy after the other…', 'POST', '/restart')}>Restart</button>
-        <button class="button" disabled={doing !== ''} onclick={() => void ask('size')}>Change size…</button>
+        <button class="button" disabled={doing !== ''} onclick={() => void change('Restarting replicas one at a time…', 'POST', '/restart')}>Restart</button>
+        <button class="button" disabled={doing !== ''} onclick={() => void ask('size')}>Scale…</button>
         <button class="button danger" disabled={doing !== ''} onclick={() => void ask('destroy')}>Destroy…</button>
       </div>
     {/if}
@@ -122,23 +122,23 @@
 
 {#if app === undefined}
   <p class="muted gap">
-    {#if !vms.loaded}Asking for the apps…{:else}There is no app of this name now. <a href="/apps">All apps</a>{/if}
+    {#if !vms.loaded}Loading apps…{:else}App not found. <a href="/apps">All apps</a>{/if}
   </p>
 {:else}
   {#if app.why !== ''}<p class="note warn">{app.why}</p>{/if}
   {#if live.who !== null && !mine}
-    <p class="muted gap">It is {app.subject}'s, or your token has no scope "run": you can look, and change nothing.</p>
+    <p class="muted gap">Read-only: the app belongs to {app.subject}, or your token lacks the scope "run".</p>
   {/if}
   <section class="sect" aria-labelledby="copies-title">
-    <div class="bar"><h2 id="copies-title">Copies</h2><span class="muted small">{plural(app.copies.length, 'copy', 'copies')}</span></div>
-    <VmTable vms={app.copies} none="There is none." full />
+    <div class="bar"><h2 id="copies-title">Replicas</h2><span class="muted small">{plural(app.copies.length, 'replica')}</span></div>
+    <VmTable vms={app.copies} none="No replicas." full />
   </section>
   {#if mine && shown !== undefined}
     <section class="sect" aria-labelledby="log-title">
       <div class="bar">
-        <h2 id="log-title">What it takes and prints</h2>
+        <h2 id="log-title">Metrics and logs</h2>
         {#if app.copies.length > 1}
-          <select class="field" aria-label="Copy" value={shown.id} onchange={(event) => (chosen = event.currentTarget.value)}>
+          <select class="field" aria-label="Replica" value={shown.id} onchange={(event) => (chosen = event.currentTarget.value)}>
             {#each app.copies as vm (vm.id)}<option value={vm.id}>{vm.id} on {vm.machine}</option>{/each}
           </select>
         {/if}
@@ -152,38 +152,38 @@
     </section>
   {/if}
   <section class="sect" aria-labelledby="releases-title">
-    <div class="bar"><h2 id="releases-title">Releases</h2><span class="muted small">the last three can come back</span></div>
+    <div class="bar"><h2 id="releases-title">Releases</h2><span class="muted small">the last three are kept for rollback</span></div>
     <Releases
       app={name}
       now={app.release}
       busy={!may || doing !== ''}
       onupdate={(source, branch) =>
-        void change('Deploying what is there now…', 'POST', null, { source, name, ...(branch === '' ? {} : { branch }) })}
-      onback={(release) => void change(`Going back to release ${release}…`, 'POST', '/rollback', { release })}
+        void change('Deploying the latest commit…', 'POST', null, { source, name, ...(branch === '' ? {} : { branch }) })}
+      onback={(release) => void change(`Rolling back to release ${release}…`, 'POST', '/rollback', { release })}
     />
   </section>
 {/if}
 <p class="same">
-  The same in a terminal: <code>flyrpc ps {name}</code>, <code>flyrpc logs {name} -f</code>, <code>flyrpc rollback {name}</code>
+  Command line: <code>flyrpc ps {name}</code>, <code>flyrpc logs {name} -f</code>, <code>flyrpc rollback {name}</code>
 </p>
 
 <dialog bind:this={question} aria-labelledby="question-title">
   <form onsubmit={(event) => void answer(event)}>
     {#if asks === 'destroy'}
       <h2 id="question-title">Destroy {name}?</h2>
-      <p>All of its copies end, and its releases are forgotten. Volumes stay.</p>
+      <p>This destroys all replicas and deletes the app's releases. Volumes are kept.</p>
     {:else if asks === 'log'}
       <h2 id="question-title">Delete the log?</h2>
-      <p>What this copy printed until now goes for good. It runs on.</p>
+      <p>This permanently deletes the replica's log. The replica keeps running.</p>
     {:else}
-      <h2 id="question-title">How large shall {name} be?</h2>
-      <label>Copies <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
-      <label>Memory of each, MB <input class="field" type="number" min="16" placeholder="as it is" bind:value={memory} /></label>
+      <h2 id="question-title">Scale {name}</h2>
+      <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
+      <label>Memory per replica (MB) <input class="field" type="number" min="16" placeholder="unchanged" bind:value={memory} /></label>
     {/if}
     <div class="buttons">
-      <button type="button" class="button" onclick={() => question.close()}>{asks === 'size' ? 'Leave it' : 'Keep it'}</button>
+      <button type="button" class="button" onclick={() => question.close()}>Cancel</button>
       <button class="button {asks === 'size' ? 'main' : 'danger solid'}">
-        {asks === 'destroy' ? `Destroy ${name}` : asks === 'log' ? 'Delete the log' : 'Change size'}
+        {asks === 'destroy' ? `Destroy ${name}` : asks === 'log' ? 'Delete the log' : 'Scale'}
       </button>
     </div>
   </form>

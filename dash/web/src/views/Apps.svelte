@@ -22,7 +22,7 @@
 <div class="head">
   <h1 tabindex="-1">Apps</h1>
   <p class="muted numbers">
-    {#if all.length > 0}{plural(all.length, 'app')}{unwell > 0 ? `, ${count(unwell)} unwell` : ''}{/if}
+    {#if all.length > 0}{plural(all.length, 'app')}{unwell > 0 ? `, ${count(unwell)} unhealthy` : ''}{/if}
   </p>
   <div class="tools">
     <input
@@ -40,19 +40,19 @@
 </div>
 
 {#if live.who !== null && !live.has('read')}
-  <p class="note warn">This token has no scope "read": apps cannot be listed.</p>
+  <p class="note warn">This token lacks the scope "read": apps cannot be listed.</p>
 {:else if vms.loaded && all.length === 0}
   <div class="none">
-    <h2>No app yet</h2>
-    <p class="muted">Deploy one from its git address, or in its folder:</p>
+    <h2>No apps yet</h2>
+    <p class="muted">Deploy from a git URL, or run this command in the app's directory:</p>
     <Command text="flyrpc deploy" />
   </div>
 {:else}
   <table class="rows">
     <thead>
       <tr>
-        <th scope="col">App</th><th scope="col" class="wide state">State</th><th scope="col" class="wide on">Runs on</th>
-        <th scope="col" class="wide right release">Release</th><th scope="col" class="wide right age">Changed</th>
+        <th scope="col">App</th><th scope="col" class="wide state">State</th><th scope="col" class="wide on">Machine</th>
+        <th scope="col" class="wide right release">Release</th><th scope="col" class="wide right age">Updated</th>
       </tr>
     </thead>
     <tbody>
@@ -64,7 +64,7 @@
             {#if app.why !== ''}<span class="muted small cut" title={app.why}>{app.why}</span>{/if}
             <span class="below muted small">
               <span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span>
-              <span>{plural(app.copies.length, 'copy', 'copies')}, {age(live.now - app.changedMs)}</span>
+              <span>{plural(app.copies.length, 'replica')}, {age(live.now - app.changedMs)}</span>
             </span>
           </td>
           <td class="wide"><span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span></td>
@@ -73,12 +73,12 @@
           <td class="wide right numbers muted">{age(live.now - app.changedMs)} ago</td>
         </tr>
       {:else}
-        <tr><td colspan="5" class="muted">{vms.loaded ? `No app is called “${route.get('q')}”.` : 'Asking for the apps…'}</td></tr>
+        <tr><td colspan="5" class="muted">{vms.loaded ? `No app matches “${route.get('q')}”.` : 'Loading apps…'}</td></tr>
       {/each}
     </tbody>
   </table>
 {/if}
-<p class="same">The same in a terminal: <code>flyrpc apps</code>, <code>flyrpc deploy</code></p>
+<p class="same">Command line: <code>flyrpc apps</code>, <code>flyrpc deploy</code></p>
 
 <style>
   table {

@@ -35,7 +35,7 @@
       if (end.code === 0) {
         return end
       }
-      failed = end.error || (end.said.at(-1) ?? 'It failed.')
+      failed = end.error || (end.said.at(-1) ?? 'The operation failed.')
     } catch (thrown) {
       failed = thrown instanceof Error ? thrown.message : String(thrown)
     } finally {
@@ -64,7 +64,7 @@
   <span class="dot" aria-hidden="true">{state === 'done' ? '✓' : state === 'fail' ? '✕' : state === 'now' ? '…' : ''}</span>
   <h2>
     {title}<span class="hidden-text">
-      {{ done: ': yes', fail: ': no', now: ': being checked', turn: ': your turn', later: ': later' }[state]}</span
+      {{ done: ': done', fail: ': failed', now: ': in progress', turn: ': needs input', later: ': pending' }[state]}</span
     >
   </h2>
   {#if answer !== ''}<p class="say">{answer}</p>{/if}
@@ -73,13 +73,13 @@
   {#if now !== null && now.said.length > 0}<pre class="say small" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
 {/snippet}
 
-<nav class="crumb small muted" aria-label="Where you are"><a href="/apps">Apps</a> /</nav>
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
 <div class="head"><h1 tabindex="-1">Deploy an app</h1></div>
 {#if live.who !== null && lacks.length > 0}
-  <p class="note warn">Your token has no scope "{lacks.join('", "')}": deploy in a terminal, or sign in with another one.</p>
+  <p class="note warn">Your token lacks the scope "{lacks.join('", "')}". Deploy from the command line, or sign in with another token.</p>
 {/if}
 <form class="ask" onsubmit={(event) => void look(event)}>
-  <label for="source">The git address of its code</label>
+  <label for="source">Git repository URL</label>
   <div class="line">
     <input
       id="source"
@@ -92,31 +92,31 @@
       spellcheck="false"
       bind:value={source}
     />
-    <input class="field branch" placeholder="branch" aria-label="Branch, or its own choice" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={branch} />
-    <button class="button" class:main={plan === null} disabled={busy || lacks.length > 0}>{plan === null ? 'Check it' : 'Check again'}</button>
+    <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={branch} />
+    <button class="button" class:main={plan === null} disabled={busy || lacks.length > 0}>{plan === null ? 'Check' : 'Check again'}</button>
   </div>
 </form>
 {#if part === 'none'}
-  <p class="muted small gap">Nothing is started before you say so. Code in a folder of your own: <code>flyrpc deploy</code> there.</p>
+  <p class="muted small gap">The app starts only after you confirm. To deploy a local directory, run <code>flyrpc deploy</code> there.</p>
 {:else}
   <ol aria-live="polite">
     <li>
-      {@render step('Can it be read?', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
+      {@render step('Clone the repository', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
       {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
     {#if plan !== null}
       <li>
-        {@render step('What is it?', 'done', `${String(plan['found'])}. It starts ${text(plan['start']) || text(plan['image']) || 'as a web site'}.`)}
+        {@render step('Detect the app', 'done', `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
         {#if Array.isArray(plan['notes']) && plan['notes'].length > 0}
           <ul class="say small muted">{#each plan['notes'] as note (note)}<li>{note}</li>{/each}</ul>
         {/if}
       </li>
       <li>
-        {@render step('What shall it be called?', part === 'plan' ? 'turn' : 'done', part === 'plan' ? '' : name)}
+        {@render step('Choose a name', part === 'plan' ? 'turn' : 'done', part === 'plan' ? '' : name)}
         {#if part === 'plan'}
           <form class="say fields" onsubmit={(event) => void deploy(event)}>
             <label>Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
-            <label>Copies <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
+            <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
             <button class="button main">Deploy {name}</button>
           </form>
         {/if}
@@ -124,22 +124,22 @@
     {/if}
     {#if part === 'deploy'}
       <li>
-        {@render step('Install and start it, until it answers', busy ? 'now' : done ? 'done' : 'fail', failed)}
+        {@render step('Install, start and check health', busy ? 'now' : done ? 'done' : 'fail', failed)}
         {#if !done}{@render lines()}{/if}
       </li>
       {#if done}
         <li data-live>
-          {@render step('It runs', 'done', '')}
+          {@render step('The app is live', 'done', '')}
           <p class="say fields">
             {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
-            <a class="button" href="/app/{name}">Its page</a>
+            <a class="button" href="/app/{name}">View details</a>
           </p>
         </li>
       {/if}
     {/if}
   </ol>
 {/if}
-<p class="same">The same in a terminal: <code>flyrpc deploy {source || 'https://git.example/you/app'}</code></p>
+<p class="same">Command line: <code>flyrpc deploy {source || 'https://git.example/you/app'}</code></p>
 
 <style>
   .ask {

@@ -87,9 +87,9 @@
   <h1>History</h1>
   <div class="tools">
     <label>
-      <span class="hidden-text">Kind</span>
+      <span class="hidden-text">Event type</span>
       <select class="field" value={kind} onchange={(event) => route.set('kind', event.currentTarget.value)}>
-        <option value="">Everything</option>
+        <option value="">All events</option>
         <option value="vms">VMs</option>
         {#each VMS as one (one)}<option value={one}>&nbsp; {changeLook(one).word}</option>{/each}
         <option value="machines">Machines</option>
@@ -109,7 +109,7 @@
       class="field"
       type="search"
       placeholder="Find  /"
-      aria-label="Filter by person, VM or machine"
+      aria-label="Filter by user, VM or machine"
       autocomplete="off"
       data-filter
       value={route.get('q')}
@@ -119,12 +119,12 @@
 </div>
 
 {#if !mayRead}
-  <p class="muted">This token has no scope "watch": here is only what this page has heard.</p>
+  <p class="muted">This token lacks the scope "watch", so only recent events are shown.</p>
 {/if}
 {#if error !== null}
   <p class="note bad" role="alert">
     {error.message} <span class="muted">{error.hint}</span>
-    <button class="button slim" onclick={() => void load('')}>Ask again</button>
+    <button class="button slim" onclick={() => void load('')}>Retry</button>
   </p>
 {/if}
 
@@ -142,7 +142,7 @@
       <table class="rows">
         <colgroup><col class="time" /><col class="person" /><col /><col class="where" /></colgroup>
         <thead class="hidden-text">
-          <tr><th scope="col">Time</th><th scope="col">Who</th><th scope="col">What</th><th scope="col">Where</th></tr>
+          <tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Event</th><th scope="col">Location</th></tr>
         </thead>
         <tbody>
           {#each one.rows as { change, more, regions } (`${change.slice}:${change.seq}`)}
@@ -175,7 +175,7 @@
   {:else}
     {#if error === null}
       <p class="muted none" role="status">
-        {waits > 0 ? 'Asking…' : list.changes.length > 0 || kind !== '' || region !== '' ? 'Nothing like that is known.' : 'Nothing has happened yet.'}
+        {waits > 0 ? 'Loading…' : list.changes.length > 0 || kind !== '' || region !== '' ? 'No matching events.' : 'No events yet.'}
       </p>
     {/if}
   {/each}
@@ -184,7 +184,7 @@
   <p class="older"><button class="button" onclick={() => void load(list.next)}>Show older</button></p>
 {/if}
 
-<p class="same">The same in a terminal, as it happens: <code>flyrpc watch</code></p>
+<p class="same">Follow events on the command line: <code>flyrpc watch</code></p>
 
 <style>
   h2 {

@@ -159,11 +159,11 @@
 
   function summaryText(): string {
     if (sums.state === 'connecting') {
-      return 'Asking for the fleet.'
+      return 'Loading machines.'
     }
     const many = `${sums.machines.toLocaleString('en')} machines in ${sums.regions} regions`
     if (sums.state !== 'live') {
-      return `${many}. The dashboard is silent: all of it is stale.`
+      return `${many}. Connection lost: this data may be out of date.`
     }
     return sums.unreachable === 0 ? `${many}, live.` : `${many}${exceptText(sums)}.`
   }
@@ -355,16 +355,16 @@
 </script>
 
 {#if !plain}
-  <div class="tools" role="group" aria-label="View of the machines">
-    <button class="button slim" onclick={() => zoom(ZOOM_STEP)} aria-label="Larger cells" title="Larger (+)">+</button>
+  <div class="tools" role="group" aria-label="Machine view controls">
+    <button class="button slim" onclick={() => zoom(ZOOM_STEP)} aria-label="Zoom in" title="Zoom in (+)">+</button>
     <button
       class="button slim"
       onclick={() => zoom(1 / ZOOM_STEP)}
-      aria-label="Smaller cells"
-      title="Smaller (−)"
+      aria-label="Zoom out"
+      title="Zoom out (−)"
       disabled={!zoomed}>−</button
     >
-    <button class="button slim" onclick={fit} disabled={!zoomed} title="See all of it (0)">Fit</button>
+    <button class="button slim" onclick={fit} disabled={!zoomed} title="Show all machines (0)">Fit</button>
     <button class="button slim" aria-pressed={table} onclick={() => (table = !table)}>Table</button>
   </div>
 {/if}
@@ -376,7 +376,7 @@
     class:zoomed
     bind:this={stage}
     role="application"
-    aria-label="Machines as cells"
+    aria-label="Machine grid"
     aria-describedby="fleet-keys"
     tabindex="0"
     data-cursor={cursor ?? ''}
@@ -401,7 +401,7 @@
           <strong>{shown.name}</strong>
           <span>{codeOf(shown.region)} · slice {shown.slice}</span>
           <span>{detailText(shown)}</span>
-          {#if lateWord(about) !== ''}<span class="late">{lateWord(about)}: this was true when it was last heard</span>{/if}
+          {#if lateWord(about) !== ''}<span class="late">{lateWord(about)}: showing the last known state</span>{/if}
         {:else}
           <strong>machine {about}</strong>
           <span>{takenText(shownCell)}{isCordoned(shownCell) ? ', cordoned' : ''}</span>
@@ -421,7 +421,7 @@
 </div>
 
 <div class="foot">
-  <div class="legend" role="img" aria-label="Colours: from nothing taken to nothing left; cordoned apart, with a stroke; hatched where the owner cannot be asked">
+  <div class="legend" role="img" aria-label="Colours: from unused to full. Cordoned machines are struck through, and unreachable machines are hatched.">
     <span>free</span>
     <span class="ramp">
       {#each levels as colour, i (i)}<i style:background={colour}></i>{/each}
@@ -435,15 +435,15 @@
       <a class="name" href="/machine/{shown.name}">{shown.name}</a> in {codeOf(shown.region)}: {detailText(shown)}
     {:else if !plain}
       <span class="quiet" aria-hidden="true"
-        >Arrows move, Home and End to a region's ends, Page Up and Down by region, Enter selects, + − 0
-        zoom.</span
+        >Arrows: move. Home, End: first or last in region. Page Up, Page Down: change region. Enter: select.
+        + − 0: zoom.</span
       >
     {/if}
   </p>
 </div>
 <p class="spoken" id="fleet-keys">
-  Arrow keys move over the machines, Home and End to the ends of a region, Page Up and Page Down by region;
-  Enter selects; plus, minus and zero zoom. The button Table shows the same machines as rows.
+  Arrow keys move between machines. Home and End go to a region's first and last machine. Page Up and Page Down
+    change the region. Enter selects. Plus, minus and zero zoom. The Table button lists the same machines.
 </p>
 <p class="spoken" aria-live="polite">{spoken}</p>
 

@@ -35,14 +35,14 @@
     void findMachine(name).then(
       (found) => {
         index = found
-        error = found === null ? `There is no machine ${name}.` : ''
+        error = found === null ? `Machine ${name} was not found.` : ''
       },
       (thrown: unknown) => (error = thrown instanceof Error ? thrown.message : String(thrown)),
     )
   })
 </script>
 
-<nav class="crumb small muted" aria-label="Where you are">
+<nav class="crumb small muted" aria-label="Breadcrumb">
   <a href="/machines">Machines</a> /
   {#if region !== undefined}<a href="/machines?region={region.code}">{region.city || region.code}</a> /{/if}
 </nav>
@@ -61,24 +61,24 @@
       <div><dt>Cores</dt><dd class="numbers">{count(machine.coresFree)} of {count(machine.cores)} free</dd></div>
       <div><dt>Memory</dt><dd class="numbers">{bytes(machine.memoryFree)} of {bytes(machine.memory)} free</dd></div>
       <div>
-        <dt>Kept by</dt>
+        <dt>Owner</dt>
         <dd>{#if owner !== undefined}<a href="/members?q={owner.name}">{owner.name}</a>{:else}slice <span class="mono">{machine.slice}</span>{/if}</dd>
       </div>
     </dl>
   </div>
 
   <section class="sect" aria-labelledby="on-title">
-    <div class="bar"><h2 id="on-title">On it</h2></div>
+    <div class="bar"><h2 id="on-title">VMs</h2></div>
     <VmTable vms={on} together none={vms.emptyText(machine.slice)} />
   </section>
   <Host {machine} />
 {:else if error !== ''}
-  <p class="muted">{error} It may have left, or the link has a typing mistake. <a href="/machines">All machines</a></p>
+  <p class="muted">{error} The machine may have been removed, or the link may be wrong. <a href="/machines">All machines</a></p>
 {:else}
-  <p class="muted" role="status">Asking for it…</p>
+  <p class="muted" role="status">Loading the machine…</p>
 {/if}
 <p class="same">
-  The same in a terminal: <code>flyrpc machines{region === undefined ? '' : ` --region ${region.code}`}</code>
+  Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${region.code}`}</code>
 </p>
 
 <style>

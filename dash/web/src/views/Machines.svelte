@@ -88,11 +88,11 @@
     <Shelves machines={shown} large />
   {:else if sums.machines === 0 && live.link !== 'connecting'}
     <p class="muted">
-      No machine yet{region === undefined ? '' : ` in ${region.city || code}`}. Add one; or let a node bring its own, with <code>"host": true</code>
+      No machines yet{region === undefined ? '' : ` in ${region.city || code}`}. Add a machine, or make an existing node a host with <code>"host": true</code>
       in <code>/etc/flylight/flynode.json</code>.
     </p>
   {:else if q !== ''}
-    <p class="muted">No machine is called “{route.get('q')}”. Names are matched anywhere.</p>
+    <p class="muted">No machine matches “{route.get('q')}”. The search matches any part of a name.</p>
   {/if}
 </div>
 {#if ready}
@@ -101,7 +101,7 @@
       {count(sums.coresFree)} of {count(sums.cores)} cores and {bytes(sums.memoryFree)} of {bytes(sums.memory)} memory are free.
     </p>
   {/if}
-  <p class="same">The same in a terminal: <code>flyrpc machines{region === undefined ? '' : ` --region ${word(region.code)}`}</code></p>
+  <p class="same">Command line: <code>flyrpc machines{region === undefined ? '' : ` --region ${word(region.code)}`}</code></p>
 {/if}
 
 <style>

@@ -11,10 +11,10 @@
 
   const RANK = { dead: 0, suspect: 1, alive: 2, left: 3 } as const
   const DOES: Readonly<Record<string, string>> = {
-    peer: 'keeps machines',
-    edge: 'answers requests',
-    dash: 'serves this page',
-    admit: 'lets nodes in',
+    peer: 'peer',
+    edge: 'edge',
+    dash: 'dashboard',
+    admit: 'admits nodes',
   }
 
   const q = $derived(route.get('q').trim().toLowerCase())
@@ -33,13 +33,13 @@
 
   function does(roles: string, runs: boolean): string {
     const all = roles.split(',').map((role) => DOES[role] ?? role)
-    return [...(runs ? ['runs VMs'] : []), ...all].join(', ')
+    return [...(runs ? ['host'] : []), ...all].join(', ')
   }
 </script>
 
 <div class="head">
   <h1>Members</h1>
-  <p class="muted numbers">{alive} of {plural(live.members.length, 'node')} alive, as {live.node.name || 'this node'} sees them</p>
+  <p class="muted numbers">{alive} of {plural(live.members.length, 'node')} alive, as seen by {live.node.name || 'this node'}</p>
   <div class="tools">
     <input
       class="field"
@@ -59,7 +59,7 @@
   <table class="rows">
     <thead>
       <tr>
-        <th scope="col">Name</th><th scope="col">State</th><th scope="col" class="wide">Does</th>
+        <th scope="col">Name</th><th scope="col">State</th><th scope="col" class="wide">Roles</th>
         <th scope="col" class="wide">Region</th><th scope="col" class="wide">Address</th><th scope="col" class="right">Round trip</th>
       </tr>
     </thead>
@@ -72,10 +72,10 @@
           <td class="wide muted">{does(member.roles, member.runs)}{member.note !== '' ? `; ${member.note}` : ''}</td>
           <td class="wide">{#if member.region !== ''}<a href="/machines?region={member.region}">{member.region}</a>{:else}–{/if}</td>
           <td class="wide mono">{member.address || '–'}</td>
-          <td class="right numbers muted">{member.self ? 'itself' : `${member.state === 'dead' && member.rttUs > 0 ? 'last ' : ''}${rtt(member.rttUs)}`}</td>
+          <td class="right numbers muted">{member.self ? 'local' : `${member.state === 'dead' && member.rttUs > 0 ? 'last ' : ''}${rtt(member.rttUs)}`}</td>
         </tr>
       {:else}
-        <tr><td colspan="6" class="muted">{live.members.length === 0 ? 'No nodes are known yet.' : `No node fits “${route.get('q')}”.`}</td></tr>
+        <tr><td colspan="6" class="muted">{live.members.length === 0 ? 'No nodes are known yet.' : `No node matches “${route.get('q')}”.`}</td></tr>
       {/each}
     </tbody>
   </table>
@@ -87,21 +87,21 @@
       <div><dt>Name</dt><dd><strong>{one.name}</strong>{one.self ? ', this node' : ''}</dd></div>
       <div><dt>State</dt><dd><span class="tag"><Shape tone={look.tone} />{look.word}</span></dd></div>
       <div><dt>Since</dt><dd class="numbers" title={stamp(one.sinceMs)}>{one.sinceMs > 0 ? `${age(live.now - one.sinceMs)} ago` : '–'}</dd></div>
-      <div><dt>Does</dt><dd>{does(one.roles, one.runs)}</dd></div>
+      <div><dt>Roles</dt><dd>{does(one.roles, one.runs)}</dd></div>
       <div><dt>Region</dt><dd>{#if one.region !== ''}<a href="/machines?region={one.region}">{one.region}</a>{:else}–{/if}</dd></div>
       <div><dt>Address</dt><dd class="mono">{one.address || '–'}</dd></div>
-      <div><dt>Round trip</dt><dd class="numbers">{one.self ? 'itself' : rtt(one.rttUs)}</dd></div>
+      <div><dt>Round trip</dt><dd class="numbers">{one.self ? 'local' : rtt(one.rttUs)}</dd></div>
       <div><dt>Slices</dt><dd class="mono">{one.slices.map((slice) => `${slice.slice} (epoch ${slice.epoch})`).join(', ') || '–'}</dd></div>
       <div><dt>Version</dt><dd class="numbers">{one.version || '–'}, generation {one.generation}</dd></div>
       {#if one.note !== ''}<div><dt>Note</dt><dd>{one.note}</dd></div>{/if}
     </dl>
     {#if one.state === 'dead'}
-      <p class="muted">If its machine is up, start the node there: <code>sudo systemctl start flynode</code></p>
+      <p class="muted">If the machine is up, start its node with <code>sudo systemctl start flynode</code></p>
     {/if}
     <p><a href="/members">All nodes</a></p>
   </section>
 {/if}
-<p class="same">The same in a terminal: <code>flyrpc members</code></p>
+<p class="same">Command line: <code>flyrpc members</code></p>
 
 <style>
   .loud {

@@ -47,7 +47,7 @@
       cordoned += region.cordoned
       room ||= region.coresFree > 0 && region.memoryFree > 0
     }
-    const left = room ? 'with room for more' : cordoned > 0 ? 'and full or cordoned' : 'and full'
+    const left = room ? 'with free capacity' : cordoned > 0 ? 'but full or cordoned' : 'but full'
     return { cores, coresFree, unreachable, left }
   })
   const runs = $derived(vms.all.filter((vm) => vm.state === 'started').length)
@@ -78,16 +78,16 @@
   <div class="says">
     <h1>
       {live.link === 'connecting'
-        ? 'Asking how it is…'
+        ? 'Connecting…'
         : live.link === 'stale'
-          ? 'Nothing is heard of the cluster'
+          ? 'Cluster is unreachable'
           : bare
             ? 'Ready for the first machine'
             : verdict(trouble.all)}
     </h1>
     <p class="numbers">
-      {#if bare}<b>{live.node.name}</b> is up, and has no machine to run VMs on.
-      {:else if vms.loaded}<b>{runs === 0 ? 'No VM' : plural(runs, 'VM')}{vms.more ? ' and more' : ''}</b> {runs < 2 ? 'runs' : 'run'}{vms.unreachable.length > 0 ? ', as far as is known' : ''}.{/if}
+      {#if bare}<b>{live.node.name}</b> is running, but the cluster has no machines for VMs.
+      {:else if vms.loaded}<b>{runs === 0 ? 'No VM' : plural(runs, 'VM')}{vms.more ? ' and more' : ''}</b> {runs < 2 ? 'is' : 'are'} running{vms.unreachable.length > 0 ? ' in the reachable slices' : ''}.{/if}
       {#if live.machines > 0}
         <b>{sums.unreachable > 0 ? `${count(live.machines - sums.unreachable)} of ` : ''}{plural(live.machines, 'machine')}</b>
         {live.machines === 1 ? 'is' : 'are'} up, {sums.left}.
@@ -101,22 +101,22 @@
 {#if ready && !bare}
   <div class="two">
     <section class="sect" aria-labelledby="runs-title">
-      <div class="bar"><h2 id="runs-title">What runs</h2>{#if vms.all.length > ROWS}<a href="/vms">All {count(vms.all.length)} VMs</a>{/if}</div>
+      <div class="bar"><h2 id="runs-title">VMs</h2>{#if vms.all.length > ROWS}<a href="/vms">All {count(vms.all.length)} VMs</a>{/if}</div>
       {#if !mayRead && live.who !== null}
-        <p class="muted">This token has no scope "read": VMs are not shown.</p>
+        <p class="muted">This token lacks the scope "read": VMs are not shown.</p>
       {:else if vms.loaded && vms.all.length === 0}
         <ul class="start">
-          <li><h3>Nothing yet. Begin with a folder, as a web site:</h3><Command text="{launch} --dir ." /></li>
-          <li><h3>Or with a program:</h3><Command text="{launch} --port 8080 -- python3 -m http.server 8080" /></li>
-          <li><h3>Or just see it work:</h3><a class="button" href="/useless">The useless machine</a></li>
+          <li><h3>No VMs yet. Serve a directory as a static site:</h3><Command text="{launch} --dir ." /></li>
+          <li><h3>Or run a program:</h3><Command text="{launch} --port 8080 -- python3 -m http.server 8080" /></li>
+          <li><h3>Or try the demo:</h3><a class="button" href="/useless">The useless machine</a></li>
         </ul>
       {:else}
-        <VmTable vms={shown} none={vms.error === null ? 'Asking for the VMs…' : `The VMs could not be listed: ${vms.error.message}`} />
+        <VmTable vms={shown} none={vms.error === null ? 'Loading VMs…' : `The VMs could not be listed: ${vms.error.message}`} />
       {/if}
     </section>
 
     <section class="sect" aria-labelledby="news-title">
-      <div class="bar"><h2 id="news-title">What changed</h2><a href="/history">History</a></div>
+      <div class="bar"><h2 id="news-title">Recent events</h2><a href="/history">History</a></div>
       <ol>
         {#each latest as one (one.key)}
           <li>
@@ -125,7 +125,7 @@
             <span class="when" title={stamp(one.timeMs)}>{one.who === '' ? '' : `${one.who}, `}{age(live.now - one.timeMs)} ago</span>
           </li>
         {:else}
-          <li><span class="when">Nothing since this node has looked.</span></li>
+          <li><span class="when">No events since this node started.</span></li>
         {/each}
       </ol>
     </section>
@@ -138,14 +138,14 @@
       <a href="/machines">All machines</a>
     </div>
     {#if live.machines > NAMED_MAX}
-      {#if Dots !== null}<Dots plain />{:else if failed}<p class="muted">They could not be loaded. Reload the page.</p>{/if}
+      {#if Dots !== null}<Dots plain />{:else if failed}<p class="muted">The machines could not be loaded. Reload the page.</p>{/if}
     {:else if machines.all.length > 0}
       <Shelves machines={machines.all} />
     {/if}
   </section>
 {/if}
 {#if ready}
-  <p class="same">The same in a terminal: <code>flyrpc top</code>, <code>flyrpc list</code>, <code>flyrpc watch</code></p>
+  <p class="same">Command line: <code>flyrpc top</code>, <code>flyrpc list</code>, <code>flyrpc watch</code></p>
 {/if}
 
 <style>

@@ -62,18 +62,18 @@
     <Mark size={48} />
     <h1>{who === '' ? 'Your VMs, on your own machines' : `Welcome back, ${who}`}</h1>
     <p class="muted">
-      Flylight runs them on the machines of this network, and <b>{live.node.name || window.location.host}</b> is one of its nodes. To come
-      in, paste your token, or the invite that somebody gave you.
+      Flylight runs VMs as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes. To sign
+      in, paste your token or invite code.
     </p>
     {#if who !== ''}
       <p class="note">
         {Number(until) <= live.now
-          ? `You were signed out because your token was good until ${day(Number(until))}. With a new one`
-          : 'Your session was ended elsewhere, or this browser has forgotten it. With your token'}
-        you go on where you were.
+          ? `Your token expired on ${day(Number(until))}. Sign in with a new token`
+          : 'Your session was ended elsewhere, or its cookie was deleted. Sign in again'}
+        to continue.
       </p>
     {/if}
-    <label for="token">Token or invite</label>
+    <label for="token">Token or invite code</label>
     <input
       id="token"
       class="field mono"
@@ -89,14 +89,14 @@
     />
     <dl class="small" aria-live="polite">
       {#if claims !== null}
-        <dt>You are</dt><dd><b>{claims.subject}</b></dd>
-        <dt>You may</dt><dd>{claims.scopes.join(', ')}</dd>
-        <dt>{ended ? 'It ended' : 'Until'}</dt>
-        <dd class="numbers">{day(claims.expiresMs)}, {ended ? `${age(live.now - claims.expiresMs)} ago: you need a new one` : `for ${age(claims.expiresMs - live.now)}`}</dd>
+        <dt>User</dt><dd><b>{claims.subject}</b></dd>
+        <dt>Scopes</dt><dd>{claims.scopes.join(', ')}</dd>
+        <dt>{ended ? 'Expired' : 'Expires'}</dt>
+        <dd class="numbers">{day(claims.expiresMs)}, {ended ? `${age(live.now - claims.expiresMs)} ago: you need a new token` : `in ${age(claims.expiresMs - live.now)}`}</dd>
       {:else if token.trim().startsWith('fly-invite-')}
-        <dt>An invite: it lets you in once, and this browser then stays signed in.</dt>
+        <dt>This invite code works once. This browser then stays signed in.</dt>
       {:else if token.trim().startsWith('fly-join-')}
-        <dt>This lets machines in, not people: see <code>flynode join</code>.</dt>
+        <dt>This is a join token for a machine. Use it with <code>flynode join</code>.</dt>
       {/if}
     </dl>
     <div aria-live="assertive">
@@ -110,11 +110,11 @@
     </div>
     <button class="button main" disabled={busy}>{busy ? 'Signing in…' : 'Sign in'}</button>
     <details class="small">
-      <summary>I have neither</summary>
+      <summary>How do I get an invite code?</summary>
       <div class="how">
-        <p>Who founded the cluster makes an invite, on that machine; so does anybody whose token has the scope admin:</p>
+        <p>Run this command on the cluster's first machine, or ask a user with the scope "admin":</p>
         <Command text="sudo flyrpc invite {who || 'ada'}" />
-        <p class="muted">With <code>--scope regions,read,watch</code> everything can be seen and nothing changed.</p>
+        <p class="muted">Add <code>--scope regions,read,watch</code> for read-only access.</p>
       </div>
     </details>
   </form>

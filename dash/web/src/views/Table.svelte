@@ -208,15 +208,15 @@
         return
       }
       if (!answer.ok) {
-        searchNote = 'The dashboard did not answer the search.'
+        searchNote = 'The search request failed.'
         return
       }
       const found = indicesOf(body)
       among = found.indices
-      searchNote = found.more ? `the first ${found.indices.length} that match` : ''
+      searchNote = found.more ? `the first ${found.indices.length} matches` : ''
     } catch {
       if (life === searches) {
-        searchNote = 'The dashboard did not answer the search.'
+        searchNote = 'The search request failed.'
       }
     }
   }
@@ -317,14 +317,14 @@
       autocomplete="off"
       spellcheck="false"
     />
-    <select bind:value={taken} aria-label="How much is taken">
-      <option value="any">any use</option>
-      <option value="free">nothing taken</option>
+    <select bind:value={taken} aria-label="Filter by allocation">
+      <option value="any">any allocation</option>
+      <option value="free">unused</option>
       <option value="high">over 85 %</option>
       <option value="full">full</option>
     </select>
     <label><input type="checkbox" bind:checked={cordoned} /> cordoned</label>
-    <button type="button" onclick={repick} title="Sort and filter by the numbers of now">Again</button>
+    <button type="button" onclick={repick} title="Sort and filter with current values">Refresh</button>
     <span class="quiet found" role="status">{numbers(total)} {total === 1 ? 'machine' : 'machines'} {searchNote}</span>
   </div>
   <div
@@ -351,7 +351,7 @@
       </span>
       <span role="columnheader" aria-sort={ariaSort('level')}>
         <button type="button" tabindex="-1" onclick={() => sortBy('level')}
-          >Taken{sort === 'level' ? (down ? ' ↓' : ' ↑') : ''}</button
+          >Allocated{sort === 'level' ? (down ? ' ↓' : ' ↑') : ''}</button
         >
       </span>
       <span role="columnheader">Cores free</span>
@@ -403,7 +403,7 @@
           </div>
         {/each}
       </div>
-      {#if total === 0}<p class="none quiet">No machine is like that.</p>{/if}
+      {#if total === 0}<p class="none quiet">No machines match the filters.</p>{/if}
     </div>
   </div>
 </section>

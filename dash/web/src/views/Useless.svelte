@@ -52,11 +52,11 @@
 
 <div class="useless">
   <h1>The useless machine</h1>
-  <p class="muted">It starts near you, says hello, and turns itself off.</p>
+  <p class="muted">This demo VM starts near you, says hello, and turns itself off.</p>
   <svg
     viewBox="0 0 {WIDTH} {HEIGHT}"
     role="img"
-    aria-label="A map of the world with a light at {sites.map((region) => region.city || region.code).join(', ') || 'no place yet'}"
+    aria-label="World map of regions: {sites.map((region) => region.city || region.code).join(', ') || 'none yet'}"
   >
     <defs>
       <pattern id="dots" width="8" height="8" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><circle cx="4" cy="4" r="2.2" /></pattern>
@@ -77,7 +77,7 @@
   </div>
 </div>
 <p class="same">
-  The same in a terminal: <code>flyrpc launch --region {word(target ?? 'SIN')} --memory 100MB --cores 1 --useless --wait</code>
+  Command line: <code>flyrpc launch --region {word(target ?? 'SIN')} --memory 100MB --cores 1 --useless --wait</code>
 </p>
 
 <style>

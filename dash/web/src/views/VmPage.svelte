@@ -48,9 +48,9 @@
   /** Why its program can only be looked at from afar. */
   const barred = $derived(
     !live.has('run')
-      ? 'This token has no scope "run": you can look, and neither stop or start it nor read its log.'
+      ? 'This token lacks the scope "run", so you cannot start or stop the VM or read its log.'
       : vm !== null && vm.subject !== live.who?.subject && !live.has('admin')
-        ? `It is ${vm.subject}'s: to stop or start it and to read its log takes the scope "admin".`
+        ? `This VM belongs to ${vm.subject}. You need the scope "admin" to manage it or read its log.`
         : '',
   )
   const near = $derived(runs && barred === '')
@@ -107,7 +107,7 @@
   })
 </script>
 
-<nav class="crumb small muted" aria-label="Where you are"><a href="/vms">VMs</a> /</nav>
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/vms">VMs</a> /</nav>
 <div class="head facts">
   <h1 tabindex="-1" bind:this={heading}>{vm?.name || (vm?.id ?? id)}</h1>
   {#if vm !== null}
@@ -131,7 +131,7 @@
         <button
           class="button danger"
           disabled={!live.has('destroy')}
-          title={live.has('destroy') ? undefined : 'This token has no scope "destroy".'}
+          title={live.has('destroy') ? undefined : 'This token lacks the scope "destroy".'}
           onclick={() => vm !== null && destroy.ask(vm)}>Destroy…</button
         >
       {/if}
@@ -146,20 +146,20 @@
   <p class="note bad" role="alert">
     {error.message}
     {#if error.hint !== ''}<span class="muted">{error.hint}</span>{/if}
-    <button class="button slim" onclick={() => void read()}>Ask again</button>
+    <button class="button slim" onclick={() => void read()}>Retry</button>
   </p>
 {/if}
 
 {#if vm !== null}
   {#if vm.program === null}
-    <p class="muted gap">Nothing runs in it: it is an allocation, {plural(vm.cores, 'core')} and {bytes(vm.memory)} that nobody else gets.</p>
+    <p class="muted gap">This VM runs no program: it is an allocation that reserves {plural(vm.cores, 'core')} and {bytes(vm.memory)}.</p>
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
 
   {#if near}
-    <section class="sect" aria-label="What it takes">
-      {#if ended}<p class="muted">It takes nothing now: its program has ended.</p>{:else}<Usage {vm} />{/if}
+    <section class="sect" aria-label="Resource usage">
+      {#if ended}<p class="muted">No metrics: the program has exited.</p>{:else}<Usage {vm} />{/if}
     </section>
     <section class="sect" aria-labelledby="log-title">
       <div class="bar"><h2 id="log-title">Log</h2></div>
@@ -168,14 +168,14 @@
   {/if}
 
   <section class="sect" aria-labelledby="life-title">
-    <div class="bar"><h2 id="life-title">What it went through</h2></div>
+    <div class="bar"><h2 id="life-title">Timeline</h2></div>
     <Life steps={lifeOf(vm, said, past.length > 0 ? past : heard, gone)} />
   </section>
 {:else if error === null}
-  <p class="muted" role="status">Asking its owner…</p>
+  <p class="muted" role="status">Loading the VM…</p>
 {/if}
 <p class="same">
-  The same in a terminal: <code>flyrpc status {vm?.id ?? id}</code>{#if near}, <code>flyrpc stats {vm?.id} -f</code>,
+  Command line: <code>flyrpc status {vm?.id ?? id}</code>{#if near}, <code>flyrpc stats {vm?.id} -f</code>,
     <code>flyrpc logs {vm?.id} -f</code>{/if}
 </p>
 <Destroy bind:this={destroy} ondestroyed={onDestroyed} />

@@ -36,7 +36,7 @@
   <h1 tabindex="-1" bind:this={heading}>VMs</h1>
   <p class="muted numbers" id="vms-title">
     {#if vms.all.length > 0}
-      <span class="numbers">{plural(vms.all.length, 'VM')}{vms.more ? ' and more' : ''}</span>{trouble.vms.length > 0 ? `, ${count(trouble.vms.length)} unwell` : ''}
+      <span class="numbers">{plural(vms.all.length, 'VM')}{vms.more ? ' and more' : ''}</span>{trouble.vms.length > 0 ? `, ${count(trouble.vms.length)} unhealthy` : ''}
     {/if}
   </p>
   <div class="tools">
@@ -55,14 +55,14 @@
 </div>
 
 {#if live.who !== null && !live.has('read')}
-  <p class="note warn">This token has no scope "read": the VMs cannot be listed.</p>
+  <p class="note warn">This token lacks the scope "read": the VMs cannot be listed.</p>
 {:else}
   {#if vms.error !== null}
     <p class="note bad">The VMs could not be listed: {vms.error.message} <span class="muted">{vms.error.hint}</span></p>
   {/if}
   {#if vms.unreachable.length > 0}
     <p class="note warn">
-      {plural(vms.unreachable.length, 'slice')} did not answer ({vms.unreachable.join(', ')}): VMs there may be missing here.
+      {plural(vms.unreachable.length, 'slice')} did not answer ({vms.unreachable.join(', ')}), so this list may be incomplete.
     </p>
   {/if}
   <VmTable
@@ -70,12 +70,12 @@
     full
     ondestroy={(vm) => destroy.ask(vm)}
     none={!vms.loaded
-      ? 'Asking for the VMs…'
+      ? 'Loading VMs…'
       : live.machines === 0
-        ? 'Nothing can run yet: add a machine first, under Machines.'
+        ? 'The cluster has no machines. Add one on the Machines page.'
         : q === ''
-          ? 'Nothing runs yet. Launch a VM, here or in a terminal.'
-          : `No VM fits “${route.get('q')}”. Names, ids, machines and states are looked through.`}
+          ? 'No VMs yet. Launch one here or from the command line.'
+          : `No VM matches “${route.get('q')}”. The search covers names, IDs, machines and states.`}
   />
   {#if matching.length > shown.length}
     <p class="more">
@@ -84,7 +84,7 @@
     </p>
   {/if}
 {/if}
-<p class="same">The same in a terminal: <code>flyrpc list</code>, <code>flyrpc launch</code></p>
+<p class="same">Command line: <code>flyrpc list</code>, <code>flyrpc launch</code></p>
 <Destroy bind:this={destroy} ondestroyed={() => heading.focus()} />
 
 <style>

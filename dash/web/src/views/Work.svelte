@@ -70,11 +70,11 @@
 </div>
 
 {#if live.who !== null && !live.has('read')}
-  <p class="note warn">This token has no scope "read": queues cannot be listed.</p>
+  <p class="note warn">This token lacks the scope "read": queues cannot be listed.</p>
 {:else if loaded && all.length === 0}
   <div class="none">
-    <h2>No queue yet</h2>
-    <p class="muted">A queue is there as soon as it has a job, and any program can be its worker:</p>
+    <h2>No queues yet</h2>
+    <p class="muted">Submit a job to create a queue. Any program can be a worker:</p>
     <Command text="flyrpc work put thumbs <photo.json" />
     <Command text="flyrpc work run thumbs -- ./resize.sh" />
   </div>
@@ -99,13 +99,13 @@
             <td class="right numbers muted wide">{speed(queue)}</td>
           </tr>
         {:else}
-          <tr><td colspan="6" class="muted">Asking for the queues…</td></tr>
+          <tr><td colspan="6" class="muted">Loading queues…</td></tr>
         {/each}
       </tbody>
     </table>
   {:else}
     <Chart
-      title="Jobs that have not ended"
+      title="Unfinished jobs"
       now={count(moments.at(-1)?.open ?? 0)}
       most={count(most)}
       limit={count(most)}
@@ -123,7 +123,7 @@
               <span class="numbers">{job.id}</span>
               <span class="muted small cut">
                 {one === undefined ? `${job.queue}, ` : ''}{job.status}
-                {job.times === '' ? `for ${age(live.now - job.changedMs)}, put ${age(live.now - job.putMs)} ago` : `at ${job.times} UTC`} by
+                {job.times === '' ? `for ${age(live.now - job.changedMs)}, submitted ${age(live.now - job.putMs)} ago` : `at ${job.times} UTC`} by
                 {job.user}{job.attempts > 0 ? `, attempt ${job.attempts} of ${job.attemptsMax}` : ''}{job.worker === '' ? '' : ` by ${job.worker}`}
               </span>
               {#if job.error !== ''}<span class="small">{job.error}</span>{/if}
@@ -148,7 +148,7 @@
         {#each busy.filter((worker) => one === undefined || worker.queue === one.name) as worker (worker.name + worker.queue)}
           <tr>
             <td><span class="cut">{worker.name}</span></td>
-            <td class="muted"><span class="cut">{worker.job === '' ? `waits for ${worker.queue}` : `works on ${worker.job}`}</span></td>
+            <td class="muted"><span class="cut">{worker.job === '' ? `waiting for ${worker.queue}` : `working on ${worker.job}`}</span></td>
             <td class="right numbers muted">{age(live.now - worker.sinceMs)}</td>
             <td class="right numbers muted wide">{plural(worker.done, 'job')} done</td>
           </tr>
@@ -157,7 +157,7 @@
     </table>
   {/if}
 {/if}
-<p class="same">The same in a terminal: <code>flyrpc work stats</code>, <code>flyrpc work dead</code>, <code>flyrpc work workers</code></p>
+<p class="same">Command line: <code>flyrpc work stats</code>, <code>flyrpc work dead</code>, <code>flyrpc work workers</code></p>
 
 <style>
   .none {
