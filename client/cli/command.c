@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/hint.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/config/context_renew.h"
@@ -92,14 +93,13 @@ static void add_hint(struct failure *failure)
     if (failure->status == FLY_UNAUTHENTICATED) {
         (void)fly_copy_string(
             failure->hint, sizeof failure->hint,
-            "flyrpc login INVITE signs you in, with a word that an admin has from "
-            "flyrpc invite; where the cluster was founded: export "
-            "FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
+            "sign in with flyrpc login INVITE (an admin creates the code with flyrpc invite), or "
+            "on the first node: export FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
             "regions,launch,run,read,destroy,watch)");
     } else if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
         (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "'flynode dev' starts a cluster here; --addr HOST:PORT names another "
-                              "one's edge");
+                              "start a local cluster with 'flynode dev', or connect to another "
+                              "cluster with --addr HOST:PORT");
     }
 }
 
@@ -109,6 +109,7 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     const struct failure *failure = &hinted;
 
     add_hint(&hinted);
+    hint_fit(hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 
@@ -150,7 +151,7 @@ int command_fail_text(const struct command *command, const char *message)
 
 static _Noreturn void no_memory(void)
 {
-    (void)fputs("flyrpc: no memory\n", stderr);
+    (void)fputs("flyrpc: out of memory\n", stderr);
     exit(EXIT_ERROR);
 }
 
@@ -381,14 +382,14 @@ void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
 int command_show_vm(const struct command *command, const Fly__V1__Vm *vm)
 {
     if (vm == NULL || vm->id == NULL || vm->id[0] == '\0') {
-        return command_fail_text(command, "the edge answered OK without a VM");
+        return command_fail_text(command, "the edge reported success but returned no VM");
     }
     if (command->json) {
         command_put_json(shape_vm(vm));
     } else {
         command_put_vm(command, vm);
         if (vm->want == FLY__V1__VM_WANT__VM_WANT_NONE) {
-            command_put_line("runs", "nothing: it is an allocation of cores and memory");
+            command_put_line("runs", "nothing: the VM only reserves cores and memory");
         }
     }
     return EXIT_DONE;
@@ -400,10 +401,10 @@ void command_explain_old(const struct command *command, struct failure *failure)
 
     if (failure->status == FLY_UNIMPLEMENTED && failure->refusal == NULL && hello != NULL) {
         (void)snprintf(failure->message, sizeof failure->message,
-                       "the edge %.64s runs Flylight %.32s, which cannot do this", hello->node,
-                       hello->version);
+                       "the edge %.64s runs Flylight %.32s, which does not support this request",
+                       hello->node, hello->version);
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "upgrade it, or name a newer one with --addr");
+                       "upgrade the edge, or select a newer edge with --addr");
     }
 }
 
@@ -416,7 +417,7 @@ int command_fail_vm(struct command *command, struct failure *failure, bool doubt
                        command->nameless ? "" : " or the name", command->words[0]);
         if (command->nameless) {
             (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                                  "names are found with a token that has scope read");
+                                  "finding a VM by name requires a token with scope read");
         }
     }
     return doubtful && !session_interrupted()

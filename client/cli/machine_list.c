@@ -60,8 +60,9 @@ int machine_list_fetch(struct command *command, const char *region, const char *
         const Fly__V1__ListMachinesReply *page = (const Fly__V1__ListMachinesReply *)reply->message;
         if (page->n_machines > request.limit ||
             (page->next[0] != '\0' && strcmp(page->next, request.after) == 0)) {
-            return command_fail_text(command, "the edge's pages make no sense: more than was asked "
-                                              "for, or the same place again");
+            return command_fail_text(
+                command,
+                "the edge returned an invalid page: too many results, or a repeated cursor");
         }
         drop_told_again(list, first, page);
         for (size_t i = 0; i < page->n_machines; i++) {
@@ -69,8 +70,9 @@ int machine_list_fetch(struct command *command, const char *region, const char *
         }
         request.after = page->next;
         if (request.after[0] != '\0' && list->page_count >= PAGES_MAX) {
-            return command_fail_text(command, "the edge has more than 250 pages of machines: ask "
-                                              "for less, such as --region or --limit");
+            return command_fail_text(
+                command, "the edge returned more than 250 pages of machines: narrow the request, "
+                         "as in 'flyrpc machines --region SIN --limit 100'");
         }
     } while (request.after[0] != '\0' && (limit == 0 || list->count - first < limit));
     return EXIT_DONE;
@@ -110,8 +112,8 @@ int command_say_unheard(const struct command *command, char *const *slices, size
 {
     for (size_t i = 0; i < count; i++) {
         command_say(command,
-                    "not complete: the owner of slice %.15s has not answered, its machines "
-                    "are missing here",
+                    "incomplete result: the owner of slice %.15s did not answer, so its machines "
+                    "are missing",
                     slices[i]);
     }
     return count > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;

@@ -12,6 +12,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/hint.h"
 #include "client/cli/print.h"
 #include "client/lib/input/keytext.h"
 #include "client/lib/output/shape.h"
@@ -23,20 +24,22 @@
 #include "proto/base/time.h"
 #include "proto/wire/trace.h"
 
-enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 3600000, OPTIONS_MAX = 48 };
+enum { TIMEOUT_DEFAULT_MS = 5000, TIMEOUT_MAX_MS = 3600000, OPTIONS_MAX = HINT_OPTIONS_MAX };
 enum { KEY_ADDR = 0x1000, KEY_CA, KEY_TOKEN, KEY_TOKEN_FILE, KEY_TIMEOUT, KEY_TRACE, KEY_JSON };
 
 static const struct argp_option edge_options[] = {
-    {"addr", KEY_ADDR, "ADDR", 0, "Edge to call, host:port; several with commas, or given again",
-     90},
+    {"addr", KEY_ADDR, "ADDR", 0,
+     "Edge address (host:port); repeat the option or use commas for several edges", 90},
     {"edge", KEY_ADDR, NULL, OPTION_ALIAS, NULL, 90},
-    {"ca", KEY_CA, "FILE", 0, "The cluster's TLS certificate: tls-ca.pem of a state folder", 90},
-    {"token", KEY_TOKEN, "TOKEN", 0, "Token (others can see it in ps; better: FLYRPC_TOKEN)", 90},
-    {"token-file", KEY_TOKEN_FILE, "FILE", 0, "File that holds the token", 90},
+    {"ca", KEY_CA, "FILE", 0,
+     "The cluster's CA certificate (tls-ca.pem in a node's state directory)", 90},
+    {"token", KEY_TOKEN, "TOKEN", 0,
+     "Access token (visible to other users in ps; prefer FLYRPC_TOKEN)", 90},
+    {"token-file", KEY_TOKEN_FILE, "FILE", 0, "Read the access token from this file", 90},
     {"timeout", KEY_TIMEOUT, "TIME", 0,
-     "Give up after so long, such as 500ms, 5s, 2m (5s; 1m for many pages)", 90},
+     "Timeout, such as 500ms, 5s or 2m (default 5s; 1m for paginated lists)", 90},
     {"trace", KEY_TRACE, "TRACEPARENT", OPTION_ARG_OPTIONAL,
-     "Belong to this W3C trace; without a value: begin one and say which", 90},
+     "Join this W3C trace; without a value, start a trace and print its id", 90},
     {0},
 };
 static const struct argp_option print_options[] = {
@@ -64,7 +67,7 @@ _Noreturn void command_usage(const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    text_clean(text, failure.message, sizeof failure.message);
+    text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
     (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
     if (usage_json) {
         json_t *object = shape_error(&failure);
@@ -104,7 +107,9 @@ static error_t parse_edge(int key, char *arg, struct argp_state *state)
     case KEY_TIMEOUT:
         if (!fly_duration_parse(arg, &command->timeout_given_ms) ||
             command->timeout_given_ms > TIMEOUT_MAX_MS) {
-            command_usage("--timeout: '%.40s' is not a time up to 1h such as 500ms, 5s or 2m", arg);
+            command_usage(
+                "--timeout: invalid duration '%.40s': must be at most 1h, such as 500ms, 5s or 2m",
+                arg);
         }
         command->timeout_ms = command->timeout_given_ms;
         return 0;
@@ -151,7 +156,7 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (parse->command->word_count == parse->spec->words_max) {
-            command_usage("'%.80s' is one argument too many", arg);
+            command_usage("unexpected argument '%.80s'", arg);
         }
         parse->command->words[parse->command->word_count++] = arg;
         return 0;
@@ -229,15 +234,15 @@ static bool check_long(const struct known *known, const char *word)
     char typed[64];
 
     if (at == -2) {
-        command_usage("'--%.*s' may be several options", (int)size, name);
+        command_usage("option '--%.*s' is ambiguous", (int)size, name);
     }
     if (at == -1) {
         (void)snprintf(typed, sizeof typed, "%.*s", (int)size, name);
         const char *near = text_nearest(typed, known->names, known->count);
         if (near != NULL) {
-            command_usage("there is no option '--%s'; did you mean '--%s'?", typed, near);
+            command_usage("unknown option '--%s'; did you mean '--%s'?", typed, near);
         }
-        command_usage("there is no option '--%s'", typed);
+        command_usage("unknown option '--%s'", typed);
     }
     if (name[size] == '=' && !known->valued[at]) {
         command_usage("option '--%s' takes no value", known->names[at]);
@@ -260,6 +265,7 @@ static int check_options(const struct command_spec *spec, int argc, char **argv)
     know(&known, spec->local ? NULL : edge_options);
     know(&known, print_options);
     know(&known, builtin);
+    hint_set_options(known.names, known.count);
     for (int k = 1; k < argc && !(spec->program && strcmp(argv[k], "--") == 0); k++) {
         usage_json = usage_json || strcmp(argv[k], "--json") == 0 || strcmp(argv[k], "-j") == 0;
     }
@@ -273,10 +279,10 @@ static int check_options(const struct command_spec *spec, int argc, char **argv)
             }
         } else if (argv[i][0] == '-' && argv[i][1] != '\0' &&
                    strspn(argv[i] + 1, known.letters) != strlen(argv[i] + 1)) {
-            command_usage("there is no option '%.40s'", argv[i]);
+            command_usage("unknown option '%.40s'", argv[i]);
         } else if (argv[i][0] != '-' && spec->program && spec->words_max == 0) {
-            command_usage("'%.80s': a program to run stands behind --, as in -- %.80s", argv[i],
-                          argv[i]);
+            command_usage("unexpected argument '%.80s': give the program after --, as in -- %.80s",
+                          argv[i], argv[i]);
         }
     }
     return i;
@@ -303,7 +309,7 @@ static void parse_line(struct command *command, const struct command_spec *spec,
     argv[0] = (char *)(uintptr_t)spec->name;
     argp_err_exit_status = EXIT_USAGE;
     if (fly_help_parse(&argp, help, argc, argv, &parse) != 0) {
-        command_usage("the command line is not understood");
+        command_usage("invalid command line");
     }
 }
 
@@ -394,7 +400,7 @@ void command_region_list(const char *value, char out[static COMMAND_REGIONS_SIZE
 
     for (const char *at = command_plain(value); word_list_next(&at, word); count++) {
         if (count == REGION_LIST_MAX) {
-            command_usage("--region: at most %d regions", REGION_LIST_MAX);
+            command_usage("--region: at most %d regions are allowed", REGION_LIST_MAX);
         }
         out[size] = ',';
         size += count > 0;
@@ -431,8 +437,8 @@ static void put_help(const char *name, const char *doc, const struct command_ent
             (void)printf("  %-11s %s\n", e->name, e->help);
         }
     }
-    (void)printf("%s\n'%s COMMAND --help' says more about each.\n",
-                 headed && !all ? "\n\n--help=all says in a line what each does." : "", name);
+    (void)printf("%s\nRun '%s COMMAND --help' for details.\n",
+                 headed && !all ? "\n\nUse --help=all for a summary of each command." : "", name);
 }
 
 /* The command that is meant by what other tools call it, or by a typo; NULL: none. */
@@ -474,7 +480,7 @@ int command_dispatch(const char *name, const char *doc, const struct command_ent
         return EXIT_DONE;
     }
     if (argc < 2) {
-        command_usage("which command? '%s --help' lists them", name);
+        command_usage("missing command; '%s --help' lists the commands", name);
     }
     for (size_t i = 0; i < count; i++) {
         names[known] = entries[i].name;
@@ -486,7 +492,7 @@ int command_dispatch(const char *name, const char *doc, const struct command_ent
     }
     const char *near = likeliest(argv[1], names, known);
     if (near != NULL) {
-        command_usage("there is no command '%.40s'; did you mean '%s'?", argv[1], near);
+        command_usage("unknown command '%.40s'; did you mean '%s'?", argv[1], near);
     }
-    command_usage("there is no command '%.40s'", argv[1]);
+    command_usage("unknown command '%.40s'", argv[1]);
 }

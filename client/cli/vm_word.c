@@ -106,7 +106,7 @@ static void look_at(struct search *search, const Fly__V1__Vm *vm)
     }
     if (search->count < SHOWN_MAX) {
         (void)snprintf(hint + used, sizeof search->failure.hint - used, "%s%.16s (%.63s)",
-                       search->count == 0 ? "give the id of one: " : ", ", vm->id, vm->name);
+                       search->count == 0 ? "use one of these ids: " : ", ", vm->id, vm->name);
     } else if (search->count == SHOWN_MAX) {
         (void)snprintf(hint + used, sizeof search->failure.hint - used, ", ...");
     }
@@ -173,21 +173,21 @@ static _Noreturn void refuse(struct command *command, struct search *search)
     failure->reason = FLY__V1__REASON__REASON_NOT_FOUND;
     if (search->count > 1) {
         failure->status = FLY_INVALID_ARGUMENT;
-        (void)snprintf(failure->message, sizeof failure->message, "'%.63s' may be %u VMs",
+        (void)snprintf(failure->message, sizeof failure->message, "'%.63s' matches %u VMs",
                        search->name, search->count);
     } else if (!search->whole) {
         failure->status = FLY_UNAVAILABLE;
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
         failure->retryable = true;
         (void)snprintf(failure->message, sizeof failure->message,
-                       "not all VMs could be asked whether they are called '%.63s'", search->name);
-        (void)snprintf(failure->hint, sizeof failure->hint,
-                       "give the VM's id: 'flyrpc list' shows it");
+                       "cannot resolve the name '%.63s': some VMs could not be listed",
+                       search->name);
+        (void)snprintf(failure->hint, sizeof failure->hint, "use the VM's id from 'flyrpc list'");
     } else {
         failure->status = FLY_NOT_FOUND;
         (void)snprintf(failure->message, sizeof failure->message, "no VM has the name '%.63s'",
                        search->name);
-        (void)snprintf(failure->hint, sizeof failure->hint, "'flyrpc list' shows them");
+        (void)snprintf(failure->hint, sizeof failure->hint, "run 'flyrpc list' to see the VMs");
     }
     exit(command_end(command, command_fail(command, failure)));
 }
@@ -223,7 +223,7 @@ const char *command_vm_word(struct command *command, int index, char out[static 
     }
     const bool named = nametext_read(word, name, &error) == FLY_OK;
     if (!named && (keytext_read(word, &text, &error) != FLY_OK || strlen(text.text) > 63)) {
-        command_usage("'%.40s' is neither a VM's id, nor the beginning of one, nor a name", word);
+        command_usage("'%.40s' is not a valid VM id, id prefix or name", word);
     }
     search.name = named ? name : text.text;
     if (is_whole_id(command, out)) {

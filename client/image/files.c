@@ -30,7 +30,7 @@ struct files_entry {
     uint64_t size;
 };
 
-static const char damaged[] = "is cut off or damaged: save the image again";
+static const char damaged[] = "is truncated or damaged: save the image again";
 
 static enum fly_status refuse(struct fly_error *error, const char *why)
 {
@@ -118,7 +118,7 @@ static enum fly_status list(struct files *files, struct fly_error *error)
     FLY_CHECK(files->entries != NULL);
     while (status == FLY_OK && next(reader, &entry, &got)) {
         if (files->count == ENTRIES_MAX) {
-            status = refuse(error, "has more files than an image is stored in");
+            status = refuse(error, "has too many files for an image archive");
         } else {
             take_entry(files, reader, entry);
         }
@@ -133,7 +133,7 @@ static enum fly_status list(struct files *files, struct fly_error *error)
 static enum fly_status no_room(struct fly_error *error)
 {
     return fly_error_set(error, FLY_UNAVAILABLE,
-                         "cannot be unpacked: %s; $TMPDIR may name a folder with room",
+                         "cannot be unpacked: %s; set $TMPDIR to a directory with free space",
                          strerror(errno));
 }
 
@@ -176,15 +176,14 @@ static enum fly_status refuse_other(int fd, struct fly_error *error)
 
     start[size > 0 ? size : 0] = '\0';
     if (strncmp(start, "PK\003\004", 4) == 0) {
-        return refuse(error, "is a zip archive or an office document, and no image: 'docker save "
-                             "NAME -o FILE' makes a file of one");
+        return refuse(error, "is a zip archive or an office document, not an image: create an "
+                             "image file with 'docker save NAME -o FILE'");
     }
     if (strncmp(start, "FROM ", 5) == 0 || strstr(start, "\nFROM ") != NULL) {
-        return refuse(error,
-                      "is a Dockerfile, from which an image is made: 'docker build -t NAME .', "
-                      "then 'docker save NAME -o FILE'");
+        return refuse(error, "is a Dockerfile, not an image: run 'docker build -t NAME .', then "
+                             "'docker save NAME -o FILE'");
     }
-    return refuse(error, "is no image: 'docker save NAME -o FILE' makes a file of one");
+    return refuse(error, "is not an image: create an image file with 'docker save NAME -o FILE'");
 }
 
 static enum fly_status open_archive(struct files *files, uint64_t size, struct fly_error *error)
@@ -223,7 +222,8 @@ enum fly_status files_open(struct files *files, const char *path, struct fly_err
     }
     return S_ISREG(info.st_mode)
                ? open_archive(files, (uint64_t)info.st_size, error)
-               : refuse(error, "is neither a file nor a folder: save the image to a file first");
+               : refuse(error,
+                        "is not a regular file or a directory: save the image to a file first");
 }
 
 void files_close(struct files *files)

@@ -63,7 +63,7 @@ enum fly_status image_read(struct image *image, const char *from, const char *ar
 
     *image = (struct image){.name = from};
     if (from[0] == '\0') {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is empty: name an image");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is empty: specify an image");
     }
     if (!is_file(from, path, &wish.tag)) {
         return registry_read(image, from, &wish, error);

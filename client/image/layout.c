@@ -211,10 +211,10 @@ enum fly_status layout_read(struct image *image, const char *path, const struct 
     } else if (status == FLY_OK) {
         status = fly_error_set(
             error, FLY_INVALID_ARGUMENT, "%s",
-            files.is_folder ? "is a folder without an image: for a folder of your own use --dir; a "
-                              "registry's image has a tag, as in nginx:latest"
-                            : "has files, but no image: 'docker save NAME -o FILE' makes a file of "
-                              "one, and 'docker export' does not");
+            files.is_folder ? "is a directory without an image: to run its files, use 'flyrpc "
+                              "launch --dir'; for a registry image, add a tag, as in nginx:latest"
+                            : "contains files but no image: use 'docker save NAME -o FILE', not "
+                              "'docker export'");
     }
     files_close(&files);
     return status;

@@ -21,7 +21,7 @@ enum fly_status manifest_digest(const json_t *descriptor, uint8_t out[static IMA
 
     if (text == NULL || strncmp(text, "sha256:", 7) != 0 ||
         !fly_hex_decode(text + 7, strlen(text + 7), out, IMAGE_DIGEST_SIZE)) {
-        return refuse(error, "names a part otherwise than by its SHA-256: save the image again");
+        return refuse(error, "uses a digest other than SHA-256: save the image again");
     }
     return FLY_OK;
 }
@@ -86,7 +86,7 @@ enum fly_status manifest_take_layers(const json_t *manifest, struct image *image
         uint8_t digest[IMAGE_DIGEST_SIZE];
         if (type == NULL || !is_layer(type)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "holds '%.100s', and no image of a program",
+                                 "contains '%.100s', not a container image",
                                  type != NULL ? type : "");
         }
         enum fly_status status = manifest_digest(one, digest, error);
@@ -112,7 +112,7 @@ static enum fly_status take_words(const json_t *config, const char *name, struct
     {
         if (!json_is_string(one) || out->count == WORKLOAD_WORDS_MAX) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "has an %s that is not a list of at most %d texts", name,
+                                 "has an %s that is not a list of at most %d strings", name,
                                  WORKLOAD_WORDS_MAX);
         }
         out->list[out->count++] = json_string_value(one);
@@ -153,15 +153,14 @@ enum fly_status manifest_take_config(json_t *config, const struct manifest_wish 
     image->folder = manifest_text(run, "WorkingDir");
     image->stop_signal = manifest_text(run, "StopSignal");
     if (image->arch[0] == '\0') {
-        return refuse(error,
-                      "does not say for which machines it is: it holds no image of a program");
+        return refuse(error, "specifies no platform, so it is not a container image");
     }
     if (strcmp(manifest_text(config, "os"), "linux") != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, and VMs run linux",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, but VMs run linux",
                              manifest_text(config, "os"));
     }
     if (wish->arch_given && strcmp(image->arch, wish->arch) != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, and --arch says %.32s",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, but --arch is %.32s",
                              image->arch, wish->arch);
     }
     take_ports(run, image);

@@ -114,12 +114,12 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
 
     if (any.first == NULL && wish->tag != NULL) {
         put_names(index, tag_of, names);
-        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image '%.64s': it has %s",
-                            wish->tag, names[0] != '\0' ? names : "none with a name");
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image '%.64s'; it contains %s",
+                            wish->tag, names[0] != '\0' ? names : "only unnamed images");
         return NULL;
     }
     if (any.first == NULL) {
-        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image in it: save it again");
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image: save the image again");
         return NULL;
     }
     if (!any.more) {
@@ -136,8 +136,7 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
     if (fit.more && wish->tag == NULL && tag_of(fit.first)[0] != '\0') {
         put_names(index, tag_of, names);
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "has several images: put the name of one behind it, with a colon: %s",
-                            names);
+                            "has several images: append a colon and one of these names: %s", names);
         return NULL;
     }
     return fit.first;

@@ -36,7 +36,7 @@ static void put_words(int fd, char out[static WORDS_SIZE])
 static enum fly_status no_room(struct fly_error *error)
 {
     return fly_error_set(error, FLY_UNAVAILABLE,
-                         "cannot be fetched: %s; $TMPDIR may name a folder with room",
+                         "cannot be fetched: %s; set $TMPDIR to a directory with free space",
                          strerror(errno));
 }
 
@@ -74,7 +74,7 @@ static enum fly_status run_skopeo(const char *const *argv, int out, struct fly_e
     }
     return status == 0 ? FLY_OK
                        : fly_error_set(error, FLY_FAILED_PRECONDITION, "cannot be fetched: %.280s",
-                                       words[0] != '\0' ? words : "skopeo was ended");
+                                       words[0] != '\0' ? words : "skopeo was terminated");
 }
 
 /* A text that skopeo tells of an image, as it is; NULL: `error` says why. */
@@ -89,7 +89,7 @@ static char *ask(const char *image, bool config, size_t *size, struct fly_error 
 
     *size = (size_t)end;
     if (status == FLY_OK && (text == NULL || pread(fd, text, *size, 0) != (ssize_t)*size)) {
-        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has a description that is too large");
+        (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has metadata that is too large");
         free(text);
         text = NULL;
     }
@@ -135,7 +135,7 @@ static json_t *read_manifest(struct image *image, const char *name,
         free(text);
         pin(image, name, digest);
         if (manifest == NULL) {
-            (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has a damaged description");
+            (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "has damaged metadata");
         }
         if (chosen || json_object_get(manifest, "manifests") == NULL) {
             return manifest;
@@ -156,7 +156,7 @@ enum fly_status registry_read(struct image *image, const char *name,
     size_t size = 0;
 
     if (strlen(name) > IMAGE_ORIGIN_SIZE - 100) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is too long for an image's name");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is too long for an image name");
     }
     json_t *manifest = read_manifest(image, name, wish, error);
     if (manifest == NULL) {
@@ -185,7 +185,7 @@ static enum fly_status open_layers(struct image *image, const char *folder, stru
         (void)snprintf(path, sizeof path, "%s/%s", folder, hex);
         image->layers[i].fd = open(path, O_RDONLY | O_CLOEXEC);
         if (image->layers[i].fd < 0) {
-            return fly_error_set(error, FLY_UNAVAILABLE, "came without its layer %s: %s", hex,
+            return fly_error_set(error, FLY_UNAVAILABLE, "is missing layer %s: %s", hex,
                                  strerror(errno));
         }
     }

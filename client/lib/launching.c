@@ -275,7 +275,7 @@ static enum fly_status no_vm(struct launching_result *result)
 {
     result->failure = (struct failure){.status = FLY_INTERNAL, .connected = true, .sent = true};
     (void)fly_copy_string(result->failure.message, sizeof result->failure.message,
-                          "the edge answered OK without a VM");
+                          "the edge reported success but returned no VM");
     return FLY_INTERNAL;
 }
 
@@ -366,7 +366,7 @@ static enum fly_status check_text(struct session *session, const struct keytext 
     *failure = (struct failure){.status = error.status,
                                 .reason = FLY__V1__REASON__REASON_KEY_INVALID,
                                 .connected = true,
-                                .hint = "give it as the launch printed it"};
+                                .hint = "use the key exactly as the launch printed it"};
     (void)fly_copy_string(failure->message, sizeof failure->message, error.text);
     return error.status;
 }

@@ -99,7 +99,7 @@ static enum fly_status read_stream(struct reading *r, struct failure *failure)
         } else if (fly_clock_boot_ms() >= r->until_ms) {
             status = FLY_DEADLINE_EXCEEDED;
             (void)fly_copy_string(failure->message, sizeof failure->message,
-                                  "the log did not come whole within the time");
+                                  "timed out before the whole log was received");
         }
         rpc_reply_fini(&reply);
         r->enough = !r->logs->more(r->logs->user);

@@ -30,7 +30,7 @@ static size_t find_path(Fly__V1__Volume *const *list, size_t count, const char *
 static void add_volume(struct vm_volumes *volumes, Fly__V1__Volume *volume)
 {
     if (volumes->count == WORKLOAD_VOLUMES_MAX) {
-        command_usage("with the volumes that it keeps, the app would have more than %d",
+        command_usage("including its existing volumes, the app would have more than %d volumes",
                       WORKLOAD_VOLUMES_MAX);
     }
     (void)fly_copy_string(volumes->paths[volumes->count], sizeof volumes->paths[0], volume->path);
@@ -50,8 +50,8 @@ static void mark_unmounted(const struct attached *a, const Fly__V1__Workload *pr
         at = at < count ? at : find_path(previous->volumes, count, word);
         at = at < count ? at : find_name(previous->volumes, count, prefixed);
         if (at == count || at >= WORKLOAD_VOLUMES_MAX) {
-            command_usage("--unmount: %s has no volume '%.80s': `flyrpc volume list` shows them",
-                          a->app, word);
+            command_usage("--unmount: %s has no volume '%.80s': see `flyrpc volume list`", a->app,
+                          word);
         }
         marks[at] = true;
     }

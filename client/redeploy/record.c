@@ -33,8 +33,9 @@ void record_set_command(json_t *options, char *const *words, size_t count)
 
     FLY_CHECK(json_object_set_new(options, "command", list) == 0);
     if (count > WORKLOAD_WORDS_MAX) {
-        command_usage("the command has %zu words, and may have %d: put it into a script", count,
-                      WORKLOAD_WORDS_MAX);
+        command_usage(
+            "the command has %zu arguments; the limit is %d: put the command into a script", count,
+            WORKLOAD_WORDS_MAX);
     }
     for (size_t i = 0; i < count; i++) {
         if (json_array_append_new(list, json_string(words[i])) != 0) {

@@ -14,15 +14,15 @@
 int command_rpc(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", command_rpc_list, "Services, or the methods of one", NULL},
-        {"describe", command_rpc_describe, "A service, method, message or enum",
+        {"list", command_rpc_list, "List services, or the methods of a service", NULL},
+        {"describe", command_rpc_describe, "Describe a service, method, message or enum",
          "fly.v1.Edge/Launch"},
         {"call", command_rpc_call, "Call a method with JSON", "fly.v1.Edge/Regions"},
-        {"metrics", command_rpc_metrics, "The server's own counters", NULL},
-        {"health", command_rpc_health, "Whether the server, or one service, serves", NULL},
+        {"metrics", command_rpc_metrics, "Show the server's metrics", NULL},
+        {"health", command_rpc_health, "Check the health of the server or a service", NULL},
     };
 
-    return command_dispatch("flyrpc rpc", "Any method of any server that offers reflection.",
+    return command_dispatch("flyrpc rpc", "Inspects and calls any server that supports reflection.",
                             commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }
 

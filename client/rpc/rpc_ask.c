@@ -39,7 +39,7 @@ int rpc_fail_reflection(struct command *command, struct failure *failure)
     }
     if (failure->hint[0] == '\0' && failure->status == FLY_UNAUTHENTICATED) {
         (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "say who you are with FLYRPC_TOKEN or --token-file");
+                              "authenticate with FLYRPC_TOKEN or --token-file");
     }
     return rpc_fail(command, failure);
 }
@@ -126,7 +126,7 @@ bool rpc_put_message(struct command *command, const struct schema_method *method
 
     free(bytes);
     if (status != FLY_OK) {
-        command_say(command, "the answer is not what the server says it is: %s", error.text);
+        command_say(command, "the response does not match the server's schema: %s", error.text);
         return false;
     }
     transcode_print(json, command->json, stdout);
@@ -138,6 +138,6 @@ bool rpc_put_message(struct command *command, const struct schema_method *method
 void rpc_did(struct command *command, const struct schema_method *method)
 {
     if (method->rule == NULL || !method->rule->read_only) {
-        command_did(command, "%s was called, and answered OK", method->name);
+        command_did(command, "%s was called and returned OK", method->name);
     }
 }

@@ -18,7 +18,7 @@ enum { KEY_METADATA = 1, KEY_VERBOSE = 'v' };
 
 static const struct argp_option options[] = {
     {"metadata", KEY_METADATA, "KEY:VALUE", 0,
-     "Send this along; repeatable. The value of a key that ends in -bin is base64", 0},
+     "Send request metadata (repeatable); keys that end in -bin take base64 values", 0},
     {"verbose", KEY_VERBOSE, NULL, 0, "Show initial and trailing metadata on stderr", 0},
     {0},
 };
@@ -96,7 +96,7 @@ static ProtobufCMessage *make_request(const struct command *command,
     ProtobufCMessage *message = NULL;
 
     if (all && read == NULL) {
-        command_usage("stdin cannot be read, or holds more than %d MiB", TRANSCODE_TEXT_MAX >> 20);
+        command_usage("stdin is unreadable or exceeds %d MiB", TRANSCODE_TEXT_MAX >> 20);
     }
     enum fly_status status = transcode_parse(text == NULL ? "{}"
                                              : all        ? read
@@ -188,12 +188,11 @@ int command_rpc_call(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc rpc call",
         .args_doc = "METHOD [JSON|-]",
-        .doc = "Calls a method with the fields of its request as JSON ({} without any), and prints "
-               "what comes back.\v"
-               "METHOD: fly.v1.Edge/Status. With - the JSON is read from stdin. Where the client "
-               "streams, JSON objects are sent one behind another, from stdin if none is given; "
-               "where the server streams, each message is printed as it comes, and --timeout "
-               "bounds the whole stream. With --json each message is one line.",
+        .doc = "Calls a method with a JSON request (default {}) and prints the response.\v"
+               "METHOD has the form fly.v1.Edge/Status. Use - to read the JSON from stdin. A "
+               "client-streaming method takes a sequence of JSON objects, by default from stdin. "
+               "For a server-streaming method, each message is printed as it arrives, and "
+               "--timeout limits the whole stream. With --json, each message is one line.",
         .words_min = 1,
         .words_max = 2,
         .options = options,

@@ -64,7 +64,7 @@ static int describe(struct command *command, const char *name)
         return code;
     }
     if (!put_symbol(command, schema, name)) {
-        command_say(command, "the server described something else than %s", name);
+        command_say(command, "the server's description does not include %s", name);
         code = EXIT_ERROR;
     }
     schema_destroy(schema);
@@ -99,8 +99,8 @@ int command_rpc_describe(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc rpc describe",
         .args_doc = "[SYMBOL]",
-        .doc = "Shows a service, method, message or enum as a .proto file has it, with the rules "
-               "of methods in words; without SYMBOL all services.\v"
+        .doc = "Shows a service, method, message or enum in .proto syntax, with each method's call "
+               "policy. Without SYMBOL, shows all services.\v"
                "SYMBOL: fly.v1.Edge, fly.v1.Edge/Launch, fly.v1.Vm",
         .words_max = 1,
     };

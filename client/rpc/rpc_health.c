@@ -13,7 +13,7 @@ enum { KEY_WATCH = 1, SLICE_OF_TIME_MS = 200 };
 typedef Fly__V1__HealthCheckResponse__ServingStatus Status;
 
 static const struct argp_option options[] = {
-    {"follow", KEY_WATCH, NULL, 0, "Go on: print each change", 0},
+    {"follow", KEY_WATCH, NULL, 0, "Keep running and print each change", 0},
     {"watch", KEY_WATCH, NULL, OPTION_ALIAS, NULL, 0},
     {0},
 };
@@ -104,9 +104,9 @@ int command_rpc_health(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc rpc health",
         .args_doc = "[SERVICE]",
-        .doc = "Says whether a server, or one service of it, serves: 0 if so.\v"
-               "Needs no token. With --follow it goes on until it is interrupted (130) or the "
-               "server is gone.",
+        .doc = "Checks the health of a server or one of its services. Exits 0 if healthy.\v"
+               "Needs no token. With --follow, runs until interrupted (exit code 130) or until the "
+               "server disconnects.",
         .words_max = 1,
         .options = options,
         .take = command_take_flag,

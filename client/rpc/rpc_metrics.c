@@ -28,7 +28,7 @@ int command_rpc_metrics(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc rpc metrics",
-        .doc = "Prints a server's own counters and latencies, as Prometheus reads them.",
+        .doc = "Prints a server's counters and latencies in Prometheus format.",
     };
     Fly__V1__MetricsRequest request = FLY__V1__METRICS_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -43,7 +43,8 @@ int command_rpc_metrics(int argc, char **argv)
         const Fly__V1__MetricsReply *said = (const Fly__V1__MetricsReply *)reply.message;
         put(&command, said);
         if (said->cut) {
-            command_say(&command, "not all of it: the server has more than one answer holds");
+            command_say(&command,
+                        "output truncated: the server's metrics do not fit in one response");
         }
     }
     rpc_reply_fini(&reply);

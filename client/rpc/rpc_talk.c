@@ -95,7 +95,7 @@ static void take_input(struct talk *t)
         take_object(t, start, end);
         return;
     case TRANSCODE_BAD:
-        (void)fly_error_set(&error, FLY_INVALID_ARGUMENT, "a JSON object is needed");
+        (void)fly_error_set(&error, FLY_INVALID_ARGUMENT, "expected a JSON object");
         refuse_input(t, &error);
         return;
     case TRANSCODE_SHORT:
@@ -105,7 +105,7 @@ static void take_input(struct talk *t)
         rpc_stream_finish(t->stream);
         t->finished = true;
     } else if (t->input_over) {
-        (void)fly_error_set(&error, FLY_INVALID_ARGUMENT, "the JSON is cut short");
+        (void)fly_error_set(&error, FLY_INVALID_ARGUMENT, "the JSON is truncated");
         refuse_input(t, &error);
     } else if (t->input_size == TRANSCODE_TEXT_MAX) {
         (void)fly_error_set(&error, FLY_INVALID_ARGUMENT, "more than %d MiB",
@@ -130,7 +130,7 @@ static void send_some(struct talk *t)
         }
         if (status == FLY_INVALID_ARGUMENT) {
             struct fly_error error;
-            (void)fly_error_set(&error, status, "larger than the server takes");
+            (void)fly_error_set(&error, status, "larger than the server accepts");
             refuse_input(t, &error);
         }
         t->finished = status == FLY_UNAVAILABLE; /* the end tells why */

@@ -38,7 +38,7 @@ enum fly_status schema_create(struct schema **out, struct fly_bytes descriptor_s
         &allocator, descriptor_set.size, descriptor_set.data);
     if (set == NULL) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "the server's descriptors do not read, or are too large");
+                               "the server's descriptors are invalid or too large");
     } else {
         status = schema_add_types(s, set);
     }

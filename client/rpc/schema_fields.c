@@ -68,7 +68,7 @@ static enum fly_status resolve_type(struct schema *s, const struct made_message 
         return FLY_OK;
     }
     if (name == NULL || name[0] != '.') { /* protoc resolves all of them */
-        return bad_field(s, of, from, "does not say of which type it is");
+        return bad_field(s, of, from, "has no type name");
     }
     if (to->type == SCHEMA_ENUM) {
         to->enumeration = schema_enum(s, name + 1);
@@ -77,7 +77,7 @@ static enum fly_status resolve_type(struct schema *s, const struct made_message 
     }
     return to->message != NULL || to->enumeration != NULL
                ? FLY_OK
-               : bad_field(s, of, from, "is of a type that is not there");
+               : bad_field(s, of, from, "refers to an undefined type");
 }
 
 static enum fly_status make_field(struct schema *s, const struct made_message *of,
@@ -87,7 +87,7 @@ static enum fly_status make_field(struct schema *s, const struct made_message *o
         return bad_field(s, of, from, "has no name or no number");
     }
     if ((int)from->type < SCHEMA_DOUBLE || (int)from->type > SCHEMA_SINT64) {
-        return bad_field(s, of, from, "is of a type that nobody knows");
+        return bad_field(s, of, from, "has an unknown type");
     }
     to->name = from->name;
     to->json_name = is_json_name(from->json_name) ? from->json_name : json_name_of(s, from->name);
@@ -100,7 +100,7 @@ static enum fly_status make_field(struct schema *s, const struct made_message *o
     to->oneof = -1;
     if (from->has_oneof_index && !from->proto3_optional) {
         if (from->oneof_index < 0 || (size_t)from->oneof_index >= of->message.oneof_count) {
-            return bad_field(s, of, from, "is in a oneof that is not there");
+            return bad_field(s, of, from, "refers to an undefined oneof");
         }
         to->oneof = from->oneof_index;
     }
@@ -177,7 +177,7 @@ static enum fly_status make_message(struct schema *s, struct made_message *made)
     }
     if (m->map_entry && !is_map_entry(m)) {
         return fly_error_set(s->error, FLY_INVALID_ARGUMENT,
-                             "the server's descriptors: %.120s is no entry of a map", m->name);
+                             "the server's descriptors: %.120s is not a valid map entry", m->name);
     }
     return check_json_names(s, m);
 }
@@ -232,7 +232,7 @@ static enum fly_status make_method(struct schema *s, const char *service, const 
     return to->input != NULL && to->output != NULL
                ? FLY_OK
                : fly_error_set(s->error, FLY_INVALID_ARGUMENT,
-                               "the server's descriptors: %.200s is of types that are not there",
+                               "the server's descriptors: %.200s refers to undefined types",
                                to->name);
 }
 

@@ -129,7 +129,7 @@ static void say_retry(struct words *w, const Fly__V1__RetryRule *r)
     unsigned first_ms = r->initial_backoff_ms != 0 ? r->initial_backoff_ms : 50;
     unsigned most_ms = r->max_backoff_ms != 0 ? r->max_backoff_ms : 1000;
 
-    say(w, "up to %u attempts when it ends with ", r->max_attempts);
+    say(w, "up to %u attempts on ", r->max_attempts);
     say_codes(w, r->codes, r->n_codes);
     say(w, ", after at most %u ms, later %u ms; ", first_ms, most_ms);
 }
@@ -138,17 +138,17 @@ static void say_rule(struct words *w, const Fly__V1__MethodRule *rule)
 {
     static const char *const slow[] = {
         [FLY__V1__SLOW_READER__DROP_OLDEST] = "a slow reader loses the oldest messages; ",
-        [FLY__V1__SLOW_READER__END] = "a slow reader's stream is ended; "};
+        [FLY__V1__SLOW_READER__END] = "a slow reader's stream is closed; "};
 
-    say(w, "%s", rule->read_only ? "changes nothing; " : "");
-    say(w, "%s", rule->open ? "anybody may call it; " : "");
-    say(w, "%s", rule->inline_ ? "answered at once, never waits; " : "");
-    say(w, "%s", rule->finish ? "finishes what was begun: goes before other calls; " : "");
+    say(w, "%s", rule->read_only ? "read-only; " : "");
+    say(w, "%s", rule->open ? "no authentication required; " : "");
+    say(w, "%s", rule->inline_ ? "never blocks; " : "");
+    say(w, "%s", rule->finish ? "completes earlier work, so has priority; " : "");
     if (rule->retry != NULL) {
         say_retry(w, rule->retry);
     }
     if (rule->hedge != NULL) {
-        say(w, "hedged: up to %u attempts, one each %u ms; ", rule->hedge->max_attempts,
+        say(w, "hedged: up to %u attempts, one every %u ms; ", rule->hedge->max_attempts,
             rule->hedge->delay_ms);
     }
     if ((size_t)rule->slow_reader < FLY_ARRAY_COUNT(slow) && slow[rule->slow_reader] != NULL) {

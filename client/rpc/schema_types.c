@@ -71,7 +71,7 @@ enum fly_status schema_join_name(struct schema *s, const char *scope, char separ
 
     if (!schema_is_name(name, false)) {
         return fly_error_set(s->error, FLY_INVALID_ARGUMENT,
-                             "the server's descriptors: something in '%.80s' has no name", scope);
+                             "the server's descriptors: an element of '%.80s' has no name", scope);
     }
     size_t size = scope_size + (scope_size > 0) + strlen(name);
     if (size > SCHEMA_NAME_MAX) {
@@ -193,7 +193,7 @@ enum fly_status schema_check_twice(struct schema *s, const void *array, size_t c
         const char *const *b = (const void *)((const char *)array + i * size);
         if (strcmp(*a, *b) == 0) {
             return fly_error_set(s->error, FLY_INVALID_ARGUMENT,
-                                 "the server's descriptors have %.200s twice", *a);
+                                 "the server's descriptors define %.200s twice", *a);
         }
     }
     return FLY_OK;

@@ -302,7 +302,7 @@ static enum fly_status decode_packed(struct decoder *d, const struct schema_mess
                                  : take_fixed(&run, 4, &part.bits);
         json_t *element = NULL;
         if (!whole) {
-            return bad(d, type, field, "cut short");
+            return bad(d, type, field, "truncated");
         }
         enum fly_status status = json_of_part(d, type, field, &part, NULL, &element);
         if (status != FLY_OK) {

@@ -204,7 +204,7 @@ static enum fly_status encode_array(struct encoder *e, const struct schema_field
     enum fly_status status = FLY_OK;
 
     if (!json_is_array(value)) {
-        return encoder_wrong(e, "this is %s, and an array is needed", encoder_kind(value));
+        return encoder_wrong(e, "got %s, expected an array", encoder_kind(value));
     }
     if (json_array_size(value) == 0) {
         return FLY_OK;
@@ -246,7 +246,7 @@ static enum fly_status encode_map(struct encoder *e, const struct schema_field *
     enum fly_status status = FLY_OK;
 
     if (!json_is_object(object)) {
-        return encoder_wrong(e, "this is %s, and an object is needed", encoder_kind(object));
+        return encoder_wrong(e, "got %s, expected an object", encoder_kind(object));
     }
     for (void *at = json_object_iter(object); at != NULL && status == FLY_OK;
          at = json_object_iter_next(object, at)) {
@@ -303,8 +303,8 @@ static enum fly_status field_value(struct encoder *e, const struct schema_field 
     *seen += (by_json != NULL) + (size_t)(by_name != NULL);
     *out = by_json != NULL ? by_json : by_name;
     if (by_json != NULL && by_name != NULL) {
-        return encoder_wrong(e, "'%.60s' and '%.60s' are one field: it stands here twice",
-                             field->json_name, field->name);
+        return encoder_wrong(e, "'%.60s' and '%.60s' set the same field twice", field->json_name,
+                             field->name);
     }
     return FLY_OK;
 }
@@ -337,7 +337,7 @@ static enum fly_status encode_fields(struct encoder *e, const struct schema_mess
             const struct schema_field *other = chosen[field->oneof];
             if (other != NULL) {
                 return encoder_wrong(
-                    e, "'%.60s' and '%.60s' are of oneof %.60s: only one may be set",
+                    e, "'%.60s' and '%.60s' belong to oneof %.60s: only one may be set",
                     other->json_name, field->json_name, type->oneofs[field->oneof]);
             }
             chosen[field->oneof] = field;
@@ -374,7 +374,7 @@ enum fly_status transcode_encode(const struct schema_message *type, json_t *obje
     *out = NULL;
     *size = 0;
     if (!json_is_object(object)) {
-        return encoder_wrong(&e, "this is %s, and an object is needed: the fields of %.100s",
+        return encoder_wrong(&e, "got %s, expected an object with the fields of %.100s",
                              encoder_kind(object), type->name);
     }
     status = encode_message(&e, type, object);

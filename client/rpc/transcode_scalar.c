@@ -32,7 +32,7 @@ const char *encoder_kind(const json_t *value)
     case JSON_ARRAY:
         return "an array";
     case JSON_STRING:
-        return "a text";
+        return "a string";
     case JSON_INTEGER:
     case JSON_REAL:
         return "a number";
@@ -42,7 +42,7 @@ const char *encoder_kind(const json_t *value)
     case JSON_NULL:
         return "null";
     }
-    return "something else";
+    return "another type";
 }
 
 enum fly_status encoder_other_kind(struct encoder *e, const struct schema_field *field,
@@ -51,7 +51,7 @@ enum fly_status encoder_other_kind(struct encoder *e, const struct schema_field 
     char type[SCHEMA_TYPE_TEXT];
 
     schema_type_text(field, type);
-    return encoder_wrong(e, "this is %s, and %.120s is needed", encoder_kind(value), type);
+    return encoder_wrong(e, "got %s, expected %.120s", encoder_kind(value), type);
 }
 
 /* --- scalars --- */
@@ -125,7 +125,7 @@ static enum fly_status take_whole(struct encoder *e, const struct schema_field *
         return encoder_other_kind(e, field, value);
     }
     if (!good) {
-        return encoder_wrong(e, "not a whole number, or past 64 bits");
+        return encoder_wrong(e, "not an integer that fits in 64 bits");
     }
     unsigned bits = is_wide(field->type) ? 64 : 32;
     uint64_t most = is_signed(field->type) ? UINT64_MAX >> (65 - bits) : UINT64_MAX >> (64 - bits);
@@ -133,7 +133,7 @@ static enum fly_status take_whole(struct encoder *e, const struct schema_field *
     if (w.size > (w.negative ? least : most)) {
         char type[SCHEMA_TYPE_TEXT];
         schema_type_text(field, type);
-        return encoder_wrong(e, "%s%llu is not within %.60s", w.negative ? "-" : "",
+        return encoder_wrong(e, "%s%llu is out of range for %.60s", w.negative ? "-" : "",
                              (unsigned long long)w.size, type);
     }
     *out = w.negative ? (uint64_t)0 - w.size : w.size;
@@ -166,7 +166,7 @@ static enum fly_status take_real(struct encoder *e, const struct schema_field *f
         }
     }
     double most = field->type == SCHEMA_FLOAT ? (double)FLT_MAX : DBL_MAX;
-    return fabs(*out) <= most ? FLY_OK : encoder_wrong(e, "past what the type holds");
+    return fabs(*out) <= most ? FLY_OK : encoder_wrong(e, "out of range for the type");
 }
 
 static enum fly_status take_enum(struct encoder *e, const struct schema_field *field,

@@ -184,7 +184,7 @@ enum fly_status transcode_parse(const char *text, size_t size, json_t **out,
     *out = json_loadb(text, size, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &where);
     if (*out == NULL && json_error_code(&where) == json_error_numeric_overflow) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "JSON, line %d, column %d: write a number of this size as a text",
+                             "JSON, line %d, column %d: write a number of this size as a string",
                              where.line, where.column);
     }
     if (*out == NULL) {

@@ -25,7 +25,8 @@ static enum fly_status put(struct packing *p, const void *bytes, size_t size)
     return fwrite(bytes, 1, size, p->dir->archive) == size
                ? FLY_OK
                : fly_error_set(p->error, FLY_UNAVAILABLE,
-                               "cannot write a copy of it: %s; $TMPDIR may name a folder with room",
+                               "cannot write a temporary archive: %s; set $TMPDIR to a directory "
+                               "with free space",
                                strerror(errno));
 }
 
@@ -35,14 +36,16 @@ static enum fly_status put_entry(struct packing *p, enum archive_kind kind, cons
     uint8_t head[ARCHIVE_HEAD_SIZE + ARCHIVE_NAME_MAX];
 
     if (++p->entries > 2 * ARCHIVE_ENTRIES_MAX) {
-        return fly_error_set(p->error, FLY_INVALID_ARGUMENT,
-                             "it has more than %d files: leave out what the program does not need",
-                             ARCHIVE_ENTRIES_MAX);
+        return fly_error_set(
+            p->error, FLY_INVALID_ARGUMENT,
+            "the directory has more than %d files: remove files that the program does not need",
+            ARCHIVE_ENTRIES_MAX);
     }
     if (p->dir->size + size > ARCHIVE_SIZE_MAX - sizeof head) {
-        return fly_error_set(p->error, FLY_INVALID_ARGUMENT,
-                             "it has more than %d MB: leave out what the program does not need",
-                             ARCHIVE_SIZE_MAX / 1000000);
+        return fly_error_set(
+            p->error, FLY_INVALID_ARGUMENT,
+            "the directory has more than %d MB: remove files that the program does not need",
+            ARCHIVE_SIZE_MAX / 1000000);
     }
     return put(p, head, archive_put(kind, name, size, head));
 }
@@ -60,8 +63,7 @@ static enum fly_status put_contents(struct packing *p, const FTSENT *entry, int 
     while (size > 0 && status == FLY_OK) {
         ssize_t got = read(fd, bytes, size < sizeof bytes ? (size_t)size : sizeof bytes);
         if (got <= 0) {
-            return refuse(p, entry,
-                          got == 0 ? "became shorter while it was read" : strerror(errno));
+            return refuse(p, entry, got == 0 ? "was truncated while being read" : strerror(errno));
         }
         status = put(p, bytes, (size_t)got);
         size -= (uint64_t)got;
@@ -96,11 +98,12 @@ static enum fly_status put_link(struct packing *p, const FTSENT *entry)
     ssize_t size = readlink(entry->fts_accpath, target, sizeof target);
 
     if (size <= 0 || size > ARCHIVE_TARGET_MAX) {
-        return refuse(p, entry, "is a link that cannot be read");
+        return refuse(p, entry, "is an unreadable symlink");
     }
     target[size] = '\0';
     if (!archive_link_ok(target, (uint32_t)entry->fts_level - 1)) {
-        return refuse(p, entry, "is a link that leads out of the folder: put a copy there");
+        return refuse(p, entry,
+                      "is a symlink that points outside the directory: replace it with a copy");
     }
     enum fly_status status = put_entry(p, ARCHIVE_LINK, entry->fts_name, (uint64_t)size);
     return status == FLY_OK ? put(p, target, (size_t)size) : status;
@@ -110,29 +113,29 @@ static enum fly_status put_any(struct packing *p, const FTSENT *entry)
 {
     /* Windows' file systems have such names */
     if (entry->fts_level > 0 && entry->fts_namelen > ARCHIVE_NAME_MAX) {
-        return refuse(p, entry, "has a name of over 255 bytes: give it a shorter one");
+        return refuse(p, entry, "has a name longer than 255 bytes: rename it");
     }
     switch (entry->fts_info) {
     case FTS_D:
         if (entry->fts_level > ARCHIVE_DEPTH_MAX) {
-            return refuse(p, entry, "is in too many folders");
+            return refuse(p, entry, "is nested too deeply");
         }
         return entry->fts_level == 0 ? FLY_OK : put_entry(p, ARCHIVE_FOLDER, entry->fts_name, 0);
     case FTS_DP:
         return entry->fts_level == 0 ? FLY_OK : put_entry(p, ARCHIVE_UP, "", 0);
     case FTS_F:
-        return entry->fts_level == 0 ? refuse(p, entry, "is not a folder") : put_file(p, entry);
+        return entry->fts_level == 0 ? refuse(p, entry, "is not a directory") : put_file(p, entry);
     case FTS_SL:
         return put_link(p, entry);
     case FTS_SLNONE: /* without an errno */
-        return refuse(p, entry, "is a link that leads nowhere");
+        return refuse(p, entry, "is a broken symlink");
     case FTS_DNR:
     case FTS_ERR:
     case FTS_NS:
         return fly_error_set(p->error, FLY_UNAVAILABLE, "%s: %s", entry->fts_path,
                              strerror(entry->fts_errno));
     default:
-        return refuse(p, entry, "is neither a file nor a folder nor a link");
+        return refuse(p, entry, "is not a regular file, directory or symlink");
     }
 }
 
@@ -186,10 +189,10 @@ enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
     int fd = scratch_file();
     dir->archive = fd >= 0 ? fdopen(fd, "w+") : NULL;
     if (dir->archive == NULL) {
-        return fly_error_set(error, FLY_UNAVAILABLE,
-                             "cannot write a copy of it: %s; $TMPDIR may "
-                             "name a folder with room",
-                             strerror(errno));
+        return fly_error_set(
+            error, FLY_UNAVAILABLE,
+            "cannot write a temporary archive: %s; set $TMPDIR to a directory with free space",
+            strerror(errno));
     }
     enum fly_status status = put_folder(&p, dir->path, dir->without);
     if (status == FLY_OK && dir->with != NULL) {
@@ -198,8 +201,8 @@ enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
     status = status == FLY_OK ? put_entry(&p, ARCHIVE_UP, "", 0) : status;
     (void)crypto_generichash_final(&p.hash, dir->digest, sizeof dir->digest);
     if (status == FLY_OK && fflush(dir->archive) != 0) {
-        status =
-            fly_error_set(error, FLY_UNAVAILABLE, "cannot write a copy of it: %s", strerror(errno));
+        status = fly_error_set(error, FLY_UNAVAILABLE, "cannot write a temporary archive: %s",
+                               strerror(errno));
     }
     return status;
 }

@@ -29,66 +29,65 @@ enum {
 };
 
 const struct argp_option launch_options[] = {
-    {"region", KEY_REGION, "CODE", 0, "SIN; or the first with room of SIN,NRT,any", 0},
+    {"region", KEY_REGION, "CODE", 0, "Region (SIN), or preferred order (SIN,NRT,any)", 0},
     {"vm-region", KEY_REGION, NULL, OPTION_ALIAS, NULL, 0},
-    {"memory", KEY_MEMORY, "SIZE", 0, "Memory: 6 is 6 GB; also 512MB, 4GiB", 0},
+    {"memory", KEY_MEMORY, "SIZE", 0, "Memory, such as 6 (GB), 512MB or 4GiB", 0},
     {"vm-memory", KEY_VM_MEMORY, NULL, OPTION_ALIAS, NULL, 0},
-    {"cores", KEY_CORES, "N", 0, "Cores", 0},
+    {"cores", KEY_CORES, "N", 0, "Number of CPU cores", 0},
     {"vm-cores", KEY_CORES, NULL, OPTION_ALIAS, NULL, 0},
-    {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never makes a second VM", 0},
-    {"name", KEY_NAME, "NAME", 0, "What it is called and reached by: a-z, 0-9, -", 0},
-    {"spread", KEY_SPREAD, NULL, 0, "Take a machine with the most free cores of the region", 0},
+    {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never creates a second VM", 0},
+    {"name", KEY_NAME, "NAME", 0, "Name, also used as the hostname (a-z, 0-9, -)", 0},
+    {"spread", KEY_SPREAD, NULL, 0, "Prefer the machine with the most free cores in the region", 0},
     {"binpack", KEY_BINPACK, NULL, 0,
      "Fill machines that are in use, so that others stay empty for large VMs", 0},
-    {"count", KEY_COUNT, "N", 0, "So many VMs, all or none, at most 1000", 0},
-    {"partial", KEY_PARTIAL, NULL, 0, "Of --count, take as many as there is room for", 0},
+    {"count", KEY_COUNT, "N", 0, "Number of VMs, all or none (at most 1000)", 0},
+    {"partial", KEY_PARTIAL, NULL, 0, "With --count, launch as many VMs as fit", 0},
     {"label", KEY_LABEL, "WORD", 0,
-     "Give the VM this label, by which --not-with and list --label find it. Again for more", 0},
+     "Add a label, for --not-with and 'flyrpc list --label' (repeatable)", 0},
     {"not-with", KEY_NOT_WITH, "WORD", 0,
-     "Take no machine that has a VM of yours with this label. Again for more", 0},
-    {"port", PROGRAM_PORT, "PORT", 0, "Where the program listens; it is told in $PORT", 1},
+     "Avoid machines where one of your VMs has this label (repeatable)", 0},
+    {"port", PROGRAM_PORT, "PORT", 0, "Port that the program listens on; sets $PORT", 1},
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
-     "Run a file of 'docker save', an OCI layout, or a name such as nginx:1.27", 1},
-    {"entrypoint", PROGRAM_ENTRYPOINT, "PROGRAM", 0,
-     "Run this program of the image, and not what it begins with itself (ENTRYPOINT)", 1},
-    {"dir", PROGRAM_DIR, "FOLDER", 0,
-     "Send this folder (without .git); the program begins in it, at /app. Without a program it is "
-     "a "
-     "web site, on port 8080 or --port",
+     "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
+    {"entrypoint", PROGRAM_ENTRYPOINT, "PROGRAM", 0, "Override the image's ENTRYPOINT", 1},
+    {"dir", PROGRAM_DIR, "DIR", 0,
+     "Upload this directory (without .git) as the working directory /app. Without a program, serve "
+     "it as a static site on port 8080 or --port",
      1},
-    {"env", PROGRAM_ENV, "NAME[=VALUE]", 0, "A variable; NAME alone: yours. Again for more", 1},
+    {"env", PROGRAM_ENV, "NAME[=VALUE]", 0,
+     "Set an environment variable (repeatable); NAME alone passes your value", 1},
     {"env-file", PROGRAM_ENV_FILE, "FILE", 0,
-     "Give it the variables of a file with lines NAME=VALUE; --env wins", 1},
+     "Read environment variables from a file of NAME=VALUE lines; --env takes precedence", 1},
     {"health", PROGRAM_HEALTH, "CHECK", 0,
-     "The program is well when its port answers (tcp), when a GET of /PATH does, or when it runs "
-     "(none); without it tcp if there is a port. With any, another port that speaks HTTP serves "
-     "too",
+     "Health check: tcp (the port accepts connections; default with a port), /PATH (an HTTP GET "
+     "succeeds), none (the program is running), or any (like tcp, but another HTTP port also "
+     "counts)",
      1},
-    {"restart", PROGRAM_RESTART, "WHEN", 0,
-     "Start the program again when it has ended: on-failure (without it), always or no", 1},
+    {"restart", PROGRAM_RESTART, "WHEN", 0, "Restart policy: on-failure (default), always or no",
+     1},
     {"stop-timeout", PROGRAM_STOP_TIMEOUT, "TIME", 0,
      "How long requests may take to finish, and then the program to exit, before it is killed "
      "(default 10s)",
      1},
     {"stop-signal", PROGRAM_STOP_SIGNAL, "SIGNAL", 0,
      "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)", 1},
-    {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after so long, such as 10m or 2h", 1},
+    {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after this time, such as 10m or 2h", 1},
     {"disk", PROGRAM_DISK, "SIZE", 0,
-     "Disk of the program, at /data: 2 is 2 GB; also 500MB. 1 GB without it", 1},
+     "Size of the disk at /data, such as 2 (GB) or 500MB (default 1 GB)", 1},
     {"volume", PROGRAM_VOLUME, "NAME:/PATH[:SIZE][:ro]", 0,
-     "Give it a disk that outlives the VM: the next one that names it finds it there. SIZE is for "
-     "a new one, 1 GB without it; ro mounts it read-only, rw is the default. Again for more",
+     "Mount a persistent volume that outlives the VM (repeatable). SIZE applies to a new volume "
+     "(default 1 GB); the mode is rw (default) or ro (read-only)",
      1},
     {"link", PROGRAM_LINK, "NAME:PORT", 0,
-     "Let the program reach this port of another VM of yours by its name, such as db:5432, "
-     "wherever "
-     "it runs. Again for more",
+     "Let the program connect by name to a port of another of your VMs on any host, such as "
+     "db:5432 (repeatable)",
      1},
-    {"open", PROGRAM_OPEN, NULL, 0, "Let VMs of other users have links to this one too", 1},
-    {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program has ended for good", 1},
+    {"open", PROGRAM_OPEN, NULL, 0, "Allow links from other users' VMs", 1},
+    {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program exits and will not be restarted",
+     1},
     {"useless", PROGRAM_USELESS, NULL, 0,
-     "Run the useless machine: it greets its visitors, counts down and switches itself off", 1},
-    {"arch", KEY_ARCH, "ARCH", 0, "Run the program on a host of this kind, such as arm64", 1},
+     "Run the useless machine, a demo that greets visitors, counts down and turns itself off", 1},
+    {"arch", KEY_ARCH, "ARCH", 0, "Host architecture, such as arm64", 1},
     {"wait", KEY_WAIT, NULL, 0, "Wait until the program has started, or failed", 1},
     {0},
 };
@@ -112,7 +111,7 @@ static uint32_t take_number(const char *option, const char *value)
     const uint32_t number = command_number(command_plain(value), 9);
 
     if (number == 0) {
-        command_usage("%s: '%.40s' is not a whole number, at least 1", option, value);
+        command_usage("%s: '%.40s' is not a positive integer", option, value);
     }
     return number;
 }
@@ -126,8 +125,8 @@ static void take_label(const char *option, const char *value, char labels[static
 
     if (size >= (int)sizeof all || !labels_ok(all) ||
         !fly_copy_string(labels, FLY_LABELS_SIZE, all)) {
-        command_usage("%s: labels are words of letters, digits and ._=/:-, each once and 63 "
-                      "characters in all, not '%.40s'",
+        command_usage("%s: labels must be unique, use only letters, digits and ._=/:-, and total "
+                      "at most 63 characters; got '%.40s'",
                       option, value);
     }
 }

@@ -35,7 +35,7 @@ static void take_port(struct program *program, const char *value)
     const uint32_t port = command_number(value, 5);
 
     if (port == 0 || port > PORT_MAX) {
-        command_usage("--port: '%.40s' is not a port, 1 to %d", value, PORT_MAX);
+        command_usage("--port: invalid port '%.40s': must be 1 to %d", value, PORT_MAX);
     }
     program->workload.port = port;
 }
@@ -58,8 +58,8 @@ static void take_ttl(struct program *program, const char *value)
 
     if (!fly_duration_parse(value, &ttl_ms) || ttl_ms < 1000 ||
         ttl_ms / 1000 > WORKLOAD_TTL_MAX_S) {
-        command_usage("--ttl: '%.40s' is not a time from 1s to %dd such as 10m or 2h", value,
-                      WORKLOAD_TTL_MAX_S / 86400);
+        command_usage("--ttl: invalid duration '%.40s': must be 1s to %dd, such as 10m or 2h",
+                      value, WORKLOAD_TTL_MAX_S / 86400);
     }
     program->workload.ttl_s = (uint32_t)(ttl_ms / 1000);
     program->ttl = value;
@@ -143,10 +143,9 @@ static void pack_dir(struct program *program, size_t words)
 
     (void)snprintf(first, sizeof first, "%s/index.html", dir->path);
     if (words == 0 && access(dir->path, F_OK) == 0 && access(first, R_OK) != 0) {
-        command_usage(
-            "--dir: %.200s has no index.html, the first page of a web site: add it, or put "
-            "a program behind --",
-            dir->path);
+        command_usage("--dir: %.200s has no index.html to serve as a static site: add the file, or "
+                      "give a program after --",
+                      dir->path);
     }
     if (dir_pack(dir, &error) != FLY_OK) {
         command_usage("--dir: %s", error.text);
@@ -187,8 +186,8 @@ struct fly_bytes program_bytes(struct program *program)
         (ProtobufCBinaryData){workload->n_env > 0 ? sizeof no_commitment : 0, no_commitment};
     size_t size = fly__v1__workload__get_packed_size(workload);
     if (size > sizeof packed) {
-        command_usage("command and variables have %zu bytes, and may have %zu: put some of them "
-                      "into files",
+        command_usage("the command and environment variables total %zu bytes; the limit is %zu: "
+                      "move some values into files",
                       size, sizeof packed);
     }
     struct fly_bytes bytes = {packed, fly__v1__workload__pack(workload, packed)};
@@ -209,7 +208,7 @@ struct fly_bytes program_pack(struct program *program, struct command *command)
     if (program->image_from != NULL) {
         program_take_image(program, command);
     } else if (program->entrypoint != NULL) {
-        command_usage("--entrypoint is for a program of an --image");
+        command_usage("--entrypoint requires an image");
     } else {
         workload->command = command->program;
         workload->n_command = command->program_count;
@@ -217,10 +216,10 @@ struct fly_bytes program_pack(struct program *program, struct command *command)
     if (program->dir.path != NULL && !program->workload.useless) {
         pack_dir(program, workload->n_command);
     } else if (program->dir.path != NULL) {
-        command_usage("a useless machine has its own folder: leave --dir out");
+        command_usage("--useless cannot be combined with --dir");
     }
     if (workload->n_command == 0 && program->dir.path == NULL && !program->workload.useless) {
-        command_usage("what is to run? put it behind --, as in -- python3 -m http.server 8080");
+        command_usage("missing program: give it after --, as in -- python3 -m http.server 8080");
     }
     workload->links = program->links.list;
     workload->n_links = program->links.count;
@@ -267,7 +266,7 @@ void program_put_options(const struct program *program)
 void program_put_command(const struct program *program)
 {
     (void)fputs(program->workload.useless          ? "a useless machine"
-                : program->workload.n_command == 0 ? "a web site"
+                : program->workload.n_command == 0 ? "a static site"
                                                    : "",
                 stdout);
     for (size_t i = 0; i < program->workload.n_command; i++) {

@@ -45,7 +45,8 @@ static void take_command(struct program *program, const struct command *command)
         add_words(workload, image->arguments.list, image->arguments.count);
     }
     if (workload->n_command == 0) {
-        command_usage("--image: %.80s names no program: put one behind --", program->image_from);
+        command_usage("--image: %.80s has no default command: give a program after --",
+                      program->image_from);
     }
 }
 
@@ -56,7 +57,7 @@ static void take_variables(struct program *program, const struct command *comman
 
     for (size_t i = 0; i < list->count; i++) {
         if (!variables_take_image(&program->variables, list->list[i], &error)) {
-            command_say(command, "left out of the image: %s", error.text);
+            command_say(command, "ignored a variable of the image: %s", error.text);
         }
     }
 }
@@ -71,7 +72,8 @@ static void take_port(struct program *program, const struct command *command)
         program->workload.port = image->port;
         if (image->others > 0) {
             command_say(command,
-                        "the image has %u ports, of which the VM shows %u: --port chooses another",
+                        "the image exposes %u ports, and the VM publishes port %u: use --port to "
+                        "choose another",
                         image->others + 1, image->port);
         }
     }
@@ -89,7 +91,7 @@ static void take_stop_signal(struct program *program, const struct command *comm
     (void)snprintf(variable, sizeof variable, "FLYLIGHT_STOP_SIGNAL=%u", number);
     if (!known ||
         (number != SIGTERM && !variables_take_image(&program->variables, variable, &error))) {
-        command_say(command, "the image wants %.32s as its sign to stop, and gets SIGTERM", wish);
+        command_say(command, "the image's stop signal %.32s is not supported: using SIGTERM", wish);
     }
 }
 
@@ -111,7 +113,7 @@ static void tell_volumes(const struct program *program, const struct command *co
         if (!kept) {
             command_say(
                 command,
-                "what the image keeps in %.80s goes with the VM: --volume NAME:%.80s keeps it",
+                "data in %.80s is deleted with the VM: use --volume NAME:%.80s to keep the data",
                 path, path);
         }
     }
@@ -161,7 +163,7 @@ void program_take_image(struct program *program, struct command *command)
     struct fly_error error = {0};
 
     if (program->workload.useless) {
-        command_usage("a useless machine has its own program: leave --image out");
+        command_usage("--useless cannot be combined with --image");
     }
     if (image_read(image, program->image_from, program->arch, &error) != FLY_OK) {
         refuse(program, command, &error);

@@ -54,7 +54,7 @@ static enum fly_status read_part(const struct sending *s, const struct parcel *p
                        (ssize_t)size
                    ? FLY_OK
                    : failure_set(s->failure, FLY_UNAVAILABLE,
-                                 "the copy of the folder cannot be read");
+                                 "cannot read the temporary archive of the directory");
     }
     enum fly_status status = image_read_layer(&s->program->image, parcel->layer - 1, offset,
                                               request->bytes.data, size, &error);
@@ -71,7 +71,7 @@ static enum fly_status wait_for_host(const struct sending *s, unsigned waits)
 {
     if (waits > COMES_WAITS_MAX) {
         return failure_set(s->failure, FLY_UNAVAILABLE,
-                           "the host does not get ready with the image: try again");
+                           "the host did not finish preparing the image: try again");
     }
     return session_pause(COMES_PAUSE_MS) ? FLY_OK
                                          : failure_set(s->failure, FLY_CANCELLED, "interrupted");
@@ -116,7 +116,7 @@ static enum fly_status send_parcel(const struct sending *s, const struct parcel 
         first = false;
         have = told->have;
         rpc_reply_fini(&reply);
-        progress_show("sending the program", s->done + have, s->total);
+        progress_show("uploading the program", s->done + have, s->total);
         if (comes) {
             request.bytes.len = 0;
             waits = moves ? 0 : waits + 1;
@@ -125,7 +125,7 @@ static enum fly_status send_parcel(const struct sending *s, const struct parcel 
             return FLY_OK;
         } else if (!moves && ++standstills > STANDSTILLS_MAX) {
             status = failure_set(s->failure, FLY_UNAVAILABLE,
-                                 "the host does not take the program: try again");
+                                 "the host did not accept the upload: try again");
         } else {
             status = read_part(s, parcel, have, &request);
         }

@@ -32,18 +32,19 @@ static bool add(struct variables *v, char *name, char *value, const char *path, 
     const size_t at = find(v, name);
 
     if (at < v->count && path != NULL && path[0] != '\0' && v->files[at] != NULL) {
-        command_usage("--env-file: %s:%u: %.64s stands in %s:%u too: leave one out", path, line,
-                      name, v->files[at], v->lines[at]);
+        command_usage("--env-file: %s:%u: %.64s is also set in %s:%u: remove one", path, line, name,
+                      v->files[at], v->lines[at]);
     }
     if (at < v->count && path == NULL && v->files[at] == NULL) {
-        command_usage("--env: %.64s is given twice: leave one out", name);
+        command_usage("--env: %.64s is given twice: remove one", name);
     }
     if (at < v->count && path != NULL) {
         return false;
     }
     if (at == WORKLOAD_VARIABLES_MAX) {
-        command_usage("a program may have %d variables: put some of them into a file",
-                      WORKLOAD_VARIABLES_MAX);
+        command_usage(
+            "a program can have at most %d environment variables: move some values into a file",
+            WORKLOAD_VARIABLES_MAX);
     }
     if (at == v->count) {
         v->list[at] = malloc(sizeof *v->list[at]);
@@ -74,11 +75,13 @@ static Fly__V1__Variable *take(struct variables *v, const char *option, const ch
         command_usage("%s: %s", option, error.text);
     }
     if (value == NULL && (value = getenv(name)) == NULL) {
-        command_usage("%s %s: there is no such variable here: write %s=VALUE", option, name, name);
+        command_usage("%s %s: the environment variable is not set: use %s=VALUE", option, name,
+                      name);
     }
     if (!validate_utf8((const uint8_t *)value, strlen(value))) {
-        command_usage("%s: the value of %.64s is no UTF-8 text: encode it, such as by base64",
-                      option, name);
+        command_usage(
+            "%s: the value of %.64s is not valid UTF-8: encode the value, for example with base64",
+            option, name);
     }
     (void)add(v, name, value, NULL, 0);
     return v->list[find(v, name)];
@@ -105,7 +108,9 @@ static char *read_secret(const char *name)
         command_usage("secret %.64s: the value must be smaller than %d bytes", name, ENV_BYTES_MAX);
     }
     if (strlen(value) != size || !validate_utf8((const uint8_t *)value, size)) {
-        command_usage("secret %.64s: stdin is not UTF-8 text: encode it, such as by base64", name);
+        command_usage(
+            "secret %.64s: stdin is not UTF-8 text: encode the value, for example with base64",
+            name);
     }
     char *end = value + strcspn(value, "\r\n");
     if (strcmp(end, "\n") == 0 || strcmp(end, "\r\n") == 0) {
@@ -208,7 +213,7 @@ static char *read_file(const char *path, size_t *size)
     }
     (void)fclose(file);
     if (*size > FILE_SIZE_MAX) {
-        command_usage("--env-file: %.200s has more than 1 MiB: is it the right file?", path);
+        command_usage("--env-file: %.200s is larger than the limit of 1 MiB", path);
     }
     FLY_CHECK(fly_text_decode(text, size, room));
     text[*size] = '\0';

@@ -17,15 +17,15 @@ void vm_links_take(struct vm_links *links, const char *value)
     unsigned long number = digits <= PORT_DIGITS ? strtoul(port, NULL, 10) : 0;
 
     if (links->count == WORKLOAD_LINKS_MAX) {
-        command_usage("--link: a VM may have %d", WORKLOAD_LINKS_MAX);
+        command_usage("--link: a VM can have at most %d links", WORKLOAD_LINKS_MAX);
     }
     char *name = links->names[links->count];
     if (size < FLY_NAME_SIZE) {
         memcpy(name, value, size);
     }
     if (!fly_name_ok(name) || port[digits] != '\0' || number == 0 || number > PORT_MAX) {
-        command_usage("--link: '%.80s' is not the name of a VM and a port of it, such as db:5432",
-                      value);
+        command_usage(
+            "--link: invalid link '%.80s': expected a VM name and a port, such as db:5432", value);
     }
     Fly__V1__Link *link = &links->links[links->count];
     fly__v1__link__init(link);

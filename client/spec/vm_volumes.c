@@ -10,8 +10,8 @@
 
 static _Noreturn void refuse(const char *value)
 {
-    command_usage("--volume: '%.80s' is not a name and a place in the VM, such as "
-                  "data:/var/lib/db, or data:/var/lib/db:2GB for a new one of that size",
+    command_usage("--volume: invalid volume '%.80s': expected a name and a mount path, such as "
+                  "data:/var/lib/db, or data:/var/lib/db:2GB to set the size of a new volume",
                   value);
 }
 
@@ -72,7 +72,7 @@ void vm_volumes_take(struct vm_volumes *volumes, const char *value)
     const char *colon = strchr(value, ':');
 
     if (volumes->count == WORKLOAD_VOLUMES_MAX) {
-        command_usage("--volume: a VM may have %d", WORKLOAD_VOLUMES_MAX);
+        command_usage("--volume: a VM can have at most %d volumes", WORKLOAD_VOLUMES_MAX);
     }
     if (colon != NULL && strchr("/.~", value[0]) != NULL) {
         command_usage("--volume: '%.80s' names a host directory, which cannot be mounted: use a "

@@ -19,9 +19,10 @@
 enum { FRAME_MS = 100, FIRST_MS = 20, DELAY_MIN_MS = 100, DELAY_MAX_S = 86400, BATCH_MS = 1000 };
 
 static const struct argp_option options[] = {
-    {"batch", 'b', NULL, 0, "Snapshots on stdout in place of a screen; --json: an object each", 0},
-    {"count", 'n', "N", 0, "So many snapshots, then end; without it: no end", 0},
-    {"delay", 'd', "SECONDS", 0, "Between two snapshots (1), or two frames (0.1); 0.1 to 86400", 0},
+    {"batch", 'b', NULL, 0, "Print snapshots to stdout; with --json, one object per snapshot", 0},
+    {"count", 'n', "N", 0, "Exit after this many snapshots (default: unlimited)", 0},
+    {"delay", 'd', "SECONDS", 0,
+     "Seconds between snapshots (default 1) or frames (default 0.1); 0.1 to 86400", 0},
     {0},
 };
 
@@ -38,7 +39,7 @@ static void take(int key, const char *value, void *user)
     case 'n':
         input->count = strtol(value, &end, 10);
         if (errno != 0 || end == value || *end != '\0' || input->count < 1) {
-            command_usage("--count: '%.40s' is not a number of snapshots", value);
+            command_usage("--count: invalid snapshot count '%.40s'", value);
         }
         return;
     case 'd': {
@@ -199,7 +200,7 @@ static int run_screen(struct command *command, struct top *top, const struct top
     if (wait_first(top, &failure)) {
         top->terminal = top_terminal_open();
         if (top->terminal == NULL) {
-            command_say(command, "this terminal is not known here: set TERM, or use -b");
+            command_say(command, "unknown terminal type: set TERM, or use -b");
             code = EXIT_USAGE;
         } else {
             show(top, input->delay_ms > 0 ? input->delay_ms : FRAME_MS, &failure);
@@ -234,10 +235,9 @@ int command_top(int argc, char **argv)
     struct top_input input = {.batch = false};
     const struct command_spec spec = {
         .name = "flyrpc top",
-        .doc = "Shows the cluster as it changes: regions, a grid of all machines, members, the "
-               "latest changes.\v"
-               "Needs a token with the scopes regions, read and watch. Keys: ? lists them, q ends. "
-               "With -b: text for a script, or with --json one object a line.",
+        .doc = "Shows a live view of the cluster: regions, machines, members and recent events.\v"
+               "Needs a token with scopes regions, read and watch. Press ? for help and q to quit. "
+               "For scripts, -b prints text, and -b --json prints one object per line.",
         .options = options,
         .take = take,
         .user = &input,
@@ -248,10 +248,10 @@ int command_top(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (!input.batch && (command.json || input.count > 0)) {
-        command_usage("--json and --count are for -b");
+        command_usage("--json and --count require -b");
     }
     if (!input.batch && (isatty(STDIN_FILENO) == 0 || isatty(STDOUT_FILENO) == 0)) {
-        command_usage("not a terminal: use -b for text, -b --json for a program");
+        command_usage("not a terminal: use -b for text, or -b --json for JSON");
     }
     input.delay_ms = input.delay_ms > 0 || !input.batch ? input.delay_ms : BATCH_MS;
     top.signals = input.batch ? -1 : read_signals();

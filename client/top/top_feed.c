@@ -171,12 +171,12 @@ static enum fly_status load(struct top_feed *feed, struct failure *failure)
         if (status == FLY_OK && after[0] != '\0' && ++pages == PAGES_MAX) {
             status = failure->status = FLY_INTERNAL;
             (void)fly_copy_string(failure->message, sizeof failure->message,
-                                  "the edge's pages of machines have no end");
+                                  "the edge returned too many pages of machines");
         }
         if (status == FLY_OK && feed->session->hello_boot_ms != hello_ms) {
             status = failure->status = FLY_ABORTED;
             (void)fly_copy_string(failure->message, sizeof failure->message,
-                                  "another edge while the machines were fetched");
+                                  "the edge changed while fetching machines");
         }
     }
     free(after);
@@ -231,7 +231,7 @@ static void take_members(struct top_feed *feed, struct rpc_reply *reply, int64_t
         feed->status.note[0] = '\0';
     } else if (refused) {
         (void)fly_copy_string(feed->status.note, sizeof feed->status.note,
-                              "no members: they need scope read");
+                              "listing members needs scope read");
         feed->members.next_ms = now + REFUSED_MS;
     }
     unlock(feed);

@@ -325,7 +325,7 @@ void top_draw_grid_detail(const struct top_drawing *d, struct top_box box)
         (void)snprintf(unreachable, sizeof unreachable, ", %u unreachable", t.unreachable);
     }
     top_print(d->screen, box.row, box.column, box.columns, TOP_PLAIN,
-              " %s  %u machines %s .. %s: mean %u %%, fullest %u %% taken%s%s", span.region->code,
+              " %s  %u machines %s .. %s: mean %u %%, fullest %u %% used%s%s", span.region->code,
               span.count, d->model->machines[slots[0]].name,
               d->model->machines[slots[span.count - 1]].name,
               t.sum * 100 / (span.count * TOP_LEVEL_MAX), t.worst * 100U / TOP_LEVEL_MAX, cordoned,

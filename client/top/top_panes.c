@@ -272,7 +272,7 @@ static void detail_of_event(const struct top_drawing *d, struct top_box box)
     fly_size_format(event->memory_bytes, memory[0]);
     fly_size_format(event->machine_memory_free_bytes, memory[1]);
     top_print(d->screen, box.row, box.column, box.columns, TOP_PLAIN,
-              " %06x/%llu %s  %s%s%s  %s  %u cores, %s  left there: %u cores, %s", event->slice,
+              " %06x/%llu %s  %s%s%s  %s  %u cores, %s  now free: %u cores, %s", event->slice,
               (unsigned long long)event->seq, shape_event_type(event->type), event->vm,
               event->vm[0] != '\0' ? " on " : "", event->machine, event->region, event->cores,
               memory[0], event->machine_cores_free, memory[1]);

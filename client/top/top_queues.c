@@ -87,6 +87,6 @@ void top_draw_queue_detail(const struct top_drawing *d, struct top_box box)
     }
     const struct top_queue *q = &d->model->queues[d->view->queues.at];
     top_print(d->screen, box.row, box.column, box.columns, TOP_PLAIN,
-              " %s  %u wait, %u are worked on by %u workers, %u failed, %llu ended", q->name,
+              " %s  %u waiting, %u running on %u workers, %u failed, %llu finished", q->name,
               q->waiting, q->working, q->workers, q->failed, (unsigned long long)q->done);
 }

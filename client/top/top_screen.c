@@ -176,8 +176,7 @@ static void draw_keys(const struct top_drawing *d, uint32_t row)
 
     top_put(d->screen, row, 0, end, TOP_PLAIN, "");
     if (d->view->typing) {
-        top_print(d->screen, row, 0, end, TOP_BOLD, " Region or beginning of a name: %s_",
-                  d->view->typed);
+        top_print(d->screen, row, 0, end, TOP_BOLD, " Region or name prefix: %s_", d->view->typed);
         return;
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(keys); i++) {
@@ -193,23 +192,23 @@ static void draw_keys(const struct top_drawing *d, uint32_t row)
 static void draw_help(const struct top_drawing *d)
 {
     static const char *const lines[] = {
-        "flyrpc top: the cluster as it is, told by an edge as it changes",
+        "flyrpc top: a live view of the cluster, streamed from an edge",
         "",
-        "Tab, Shift-Tab   the next pane, the one before",
-        "arrows, j k      move; PgUp, PgDn, Home, End (g G) too",
-        "Enter            in Regions: machines of that region only; again: of all",
-        "/                filter: a region, or how machines' names begin; Esc: none",
-        "s                sort: by name, or the fullest first",
-        "m                a cell of several machines: their mean, or the fullest",
-        "+ -              fewer machines a cell, more",
+        "Tab, Shift-Tab   next pane, previous pane",
+        "arrows, j k      move (also PgUp, PgDn, Home, End, g, G)",
+        "Enter            in Regions: toggle showing only that region's machines",
+        "/                filter by region or machine name prefix; Esc clears",
+        "s                sort by name or by usage",
+        "m                show mean or highest usage in cells of several machines",
+        "+ -              fewer or more machines per cell",
         "c                colours: green to red, blue to yellow, letters",
-        "p, space         pause: what is shown stays as it is",
+        "p, space         pause or resume the display",
         "q                quit",
         "",
-        "A cell is how much of a machine is taken, of cores or memory, whichever is scarcer.",
-        "Letters: . idle, 0 to 9 tenths taken, # full, x cordoned, ? unreachable.",
-        "~ or a hatch: nothing was heard of that region for 3 s. The bars tell",
-        "what is free of how much; their filled part is what is taken.",
+        "A cell shows a machine's core or memory usage, whichever is higher.",
+        "Letters: . idle, 0 to 9 tenths used, # full, x cordoned, ? unreachable.",
+        "~ or hatching: no update from the region for 3 s. Bars are labelled",
+        "with free and total capacity; the filled part is in use.",
     };
 
     for (uint32_t i = 0; i < FLY_ARRAY_COUNT(lines); i++) {
@@ -230,7 +229,7 @@ static void draw_title(const struct top_drawing *d, struct top_box box, enum top
     switch (pane) {
     case TOP_PANE_REGIONS:
         (void)snprintf(text, sizeof text, " Regions %u%s%s%s  free cores, memory",
-                       view->regions.count, view->sort == TOP_SORT_TAKEN ? " by taken" : "",
+                       view->regions.count, view->sort == TOP_SORT_TAKEN ? " by usage" : "",
                        view->filter[0] != '\0' ? " /" : "", view->filter);
         break;
     case TOP_PANE_GRID:

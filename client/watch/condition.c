@@ -40,7 +40,7 @@ static enum fly_status parse_state(const char *state, struct condition *out,
     }
     const char *near = text_nearest(state, states, FLY_ARRAY_COUNT(states));
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "'%.40s' is not a state to wait for: started or destroyed%s%s%s", state,
+                         "invalid state '%.40s': must be started or destroyed%s%s%s", state,
                          near != NULL ? " (did you mean " : "", near != NULL ? near : "",
                          near != NULL ? "?)" : "");
 }
@@ -51,8 +51,7 @@ static enum fly_status parse_vm(struct condition *out, const char *state, struct
 
     if (!keytext_vm(out->word, vm)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "'%.40s' is not a VM's id or the beginning of one (1 to %d letters "
-                             "and digits)",
+                             "'%.40s' is not a VM id or id prefix (1 to %d letters and digits)",
                              out->word, VMID_DIGITS);
     }
     (void)fly_copy_string(out->word, sizeof out->word, vm);
@@ -66,8 +65,8 @@ static enum fly_status parse_name(struct condition *out, const char *state, stru
     if (size == 0 || size > NAME_LENGTH_MAX ||
         strspn(out->word, "abcdefghijklmnopqrstuvwxyz0123456789-") != size) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "'%.63s' is not a VM's name (1 to %d of a-z, 0-9 and -)", out->word,
-                             NAME_LENGTH_MAX);
+                             "'%.63s' is not a VM name (1 to %d characters from a-z, 0-9 and -)",
+                             out->word, NAME_LENGTH_MAX);
     }
     return parse_state(state, out, error);
 }
@@ -84,7 +83,7 @@ static enum fly_status parse_region(struct condition *out, const char *what,
     if (what == NULL || strncasecmp(what, "free", 4) != 0 || (what[4] != '>' && what[4] != '<') ||
         what[5] != '=') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "behind region=%s there must be :free>=CORES or :free<=CORES",
+                             "region=%s must be followed by :free>=CORES or :free<=CORES",
                              out->word);
     }
     const char *digits = what + 6;
@@ -109,15 +108,16 @@ enum fly_status condition_parse(const char *text, struct condition *out, struct 
     enum fly_status status = FLY_OK;
 
     if (equals == NULL || key_size >= sizeof key) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.60s' is none of " WORDS, text);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.60s' is not one of " WORDS, text);
     }
     memcpy(key, text, key_size);
     const char *value = equals + 1;
     const char *colon = strchr(value, ':');
     size_t size = colon != NULL ? (size_t)(colon - value) : strlen(value);
     if (size >= sizeof c.word) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "what follows %s= is longer than %zu",
-                             key, sizeof c.word - 1);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the value after %s= is longer than %zu bytes", key,
+                             sizeof c.word - 1);
     }
     memcpy(c.word, value, size);
     const char *rest = colon != NULL ? colon + 1 : NULL;
@@ -132,9 +132,10 @@ enum fly_status condition_parse(const char *text, struct condition *out, struct 
         status = parse_region(&c, rest, error);
     } else {
         const char *near = text_nearest(key, keys, FLY_ARRAY_COUNT(keys));
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.15s=' is none of " WORDS "%s%s%s",
-                               key, near != NULL ? " (did you mean " : "", near != NULL ? near : "",
-                               near != NULL ? "=?)" : "");
+        status =
+            fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.15s=' is not one of " WORDS "%s%s%s",
+                          key, near != NULL ? " (did you mean " : "", near != NULL ? near : "",
+                          near != NULL ? "=?)" : "");
     }
     if (status == FLY_OK) {
         *out = c;

@@ -21,11 +21,10 @@ enum { KEY_SINCE = 1, KEY_REGION, KEY_TYPE, KEY_FOR, TYPES_MAX = 16, CONNECT_MS 
 enum { TICK_MS = 200, STANDS_MS = 1000 };
 
 static const struct argp_option options[] = {
-    {"since", KEY_SINCE, "CURSOR", 0, "Resume behind this cursor, as --json prints it", 0},
-    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
-    {"type", KEY_TYPE, "TYPE", 0,
-     "Only of this type, such as vm_started; may be given again for more", 0},
-    {"for", KEY_FOR, "COND", 0, "End with 0 as soon as COND holds: see below", 0},
+    {"since", KEY_SINCE, "CURSOR", 0, "Resume after this cursor (printed by --json)", 0},
+    {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
+    {"type", KEY_TYPE, "TYPE", 0, "Filter by type, such as vm_started (repeatable)", 0},
+    {"for", KEY_FOR, "COND", 0, "Exit 0 as soon as COND is met (see below)", 0},
     {0},
 };
 
@@ -66,7 +65,7 @@ static void take_type(struct input *input, const char *value)
                       near != NULL ? "?)" : "");
     }
     if (input->type_count == TYPES_MAX) {
-        command_usage("--type: more than %d of them", TYPES_MAX);
+        command_usage("--type: at most %d types are allowed", TYPES_MAX);
     }
     input->types[input->type_count++] = (Fly__V1__EventType)type;
 }
@@ -106,7 +105,7 @@ static void screen_reset(struct watch *w)
     const Fly__V1__WatchReply *message = w->watching.message;
     char line[SCREEN_LINE_SIZE];
 
-    (void)snprintf(line, sizeof line, "reset: %.200s; %zu VMs run", message->reset_reason,
+    (void)snprintf(line, sizeof line, "reset: %.200s; %zu VMs running", message->reset_reason,
                    message->n_vms);
     screen_note(&w->screen, line);
 }
@@ -163,7 +162,7 @@ static void say_lost(struct watch *w)
     }
     (void)fly_copy_string(said, sizeof said, why);
     command_say(&w->command, "connection lost (%s); resuming %s%s", why,
-                cursor[0] != '\0' ? "behind " : "from now: events may be missed", cursor);
+                cursor[0] != '\0' ? "after " : "from now: events may be missed", cursor);
     if (cursor[0] == '\0' && w->command.json && watching->losses == 1) {
         watch_put_gap();
     }
@@ -225,7 +224,7 @@ static const char *edge_name(const struct watch *w)
 static int time_over(struct watch *w)
 {
     if (w->waits.condition.kind != CONDITION_NONE) {
-        command_say(&w->command, "%s did not come", w->waits.text);
+        command_say(&w->command, "%s was not met", w->waits.text);
         return EXIT_DEADLINE;
     }
     if (!w->connected) { /* the end of what was seen is not the end of what was to be seen */
@@ -281,7 +280,7 @@ static int watch_run(struct watch *w)
             connection(w, true, now_ms);
             watch_for_missed(&w->waits);
             if (!w->painted) {
-                command_say(&w->command, "connected again");
+                command_say(&w->command, "reconnected");
             }
             break;
         case WATCHING_END:
@@ -314,14 +313,14 @@ static void say_end(struct watch *w)
     char cursor[CURSORS_TEXT_SIZE];
 
     if (w->holds) {
-        command_say(&w->command, "%s holds", w->waits.text);
+        command_say(&w->command, "%s is met", w->waits.text);
     }
     if (w->watching.twice + w->watching.skipped > 0) {
-        command_say(&w->command, "%llu events came twice and were left out, %llu never came",
+        command_say(&w->command, "%llu duplicate events were dropped, %llu events were missed",
                     (unsigned long long)w->watching.twice, (unsigned long long)w->watching.skipped);
     }
     if (watching_cursor(&w->watching, cursor)[0] != '\0') {
-        command_say(&w->command, "to go on: --since %s", cursor);
+        command_say(&w->command, "to resume: --since %s", cursor);
     }
 }
 
@@ -330,22 +329,19 @@ int command_watch(int argc, char **argv)
     static struct watch w = {.input = {.since = ""}};
     const struct command_spec spec = {
         .name = "flyrpc watch",
-        .doc =
-            "Shows every change, once, as it happens; resumes by itself when it loses the edge.\v"
-            "On a terminal it repaints a few lines; else each event is a line, with --json an "
-            "object.\n\n"
-            "COND is one of\n"
-            "  vm=ID                 the VM runs (id, or a prefix that only one has)\n"
-            "  vm=ID:destroyed       it is destroyed\n"
-            "  name=NAME             a VM of this name runs\n"
-            "  name=NAME:destroyed   one of it was destroyed and none runs\n"
-            "  region=CODE:free>=N   at least N cores are free there (or free<=N)\n"
-            "It may hold from the start: that is looked at too, and needs the scope read "
-            "(regions for a region). --type and --region say what is shown, not what is waited "
-            "for.\n\n"
-            "With --timeout the watch lasts so long: then it ends with 124 if there was a COND, "
-            "with 0 if there was none and the edge is connected, and like a call that failed if "
-            "it is not. Else it ends when it is interrupted (130), or when going on cannot help.",
+        .doc = "Streams each event once, as it happens, and reconnects automatically.\v"
+               "A terminal shows a live summary. Other output is one line per event.\n\n"
+               "COND is one of\n"
+               "  vm=ID                 the VM is running (id or unique id prefix)\n"
+               "  vm=ID:destroyed       the VM is destroyed\n"
+               "  name=NAME             a VM with this name is running\n"
+               "  name=NAME:destroyed   a VM with this name was destroyed and none is running\n"
+               "  region=CODE:free>=N   the region has at least N free cores (or free<=N)\n"
+               "COND is also checked at the start, which needs scope read (scope regions for a "
+               "region). --type and --region filter the output and do not affect COND.\n\n"
+               "When --timeout expires, the exit code is 124 with a COND; otherwise 0 if the edge "
+               "is connected, or that of a failed call if not. Without --timeout, the watch runs "
+               "until an interrupt (130) or a permanent error.",
         .options = options,
         .take = take,
         .user = &w,

@@ -120,7 +120,7 @@ static enum watch_for_says look_at_vm(struct watch_for *w, struct failure *failu
             says = WATCH_FOR_HOLDS;
         } else if (destroyed) {
             says = never(failure, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                         "VM %s is destroyed: it will not start again", vm->id);
+                         "VM %s is destroyed and will not start again", vm->id);
         } else if (vm != NULL && !w->condition.destroyed &&
                    vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED) {
             const struct running running = running_of_vm(vm);
@@ -205,7 +205,7 @@ static enum watch_for_says look_at_region(struct watch_for *w, struct failure *f
         }
         if (!known && r->n_unheard == 0) {
             says = never(failure, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_REGION_UNKNOWN,
-                         "region '%.15s' is not known here", w->condition.word);
+                         "unknown region '%.15s'", w->condition.word);
         }
     }
     rpc_reply_fini(&reply);

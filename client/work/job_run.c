@@ -131,9 +131,9 @@ static void take_end(const struct running *r, int status, bool stopped, struct j
     char why[64];
 
     if (stopped) {
-        fail(end, JOB_LATER, "its worker was stopped", (struct fly_bytes){.size = 0});
+        fail(end, JOB_LATER, "the worker was stopped", (struct fly_bytes){.size = 0});
     } else if (WIFSIGNALED(status)) {
-        (void)snprintf(why, sizeof why, "ended by signal %d", WTERMSIG(status));
+        (void)snprintf(why, sizeof why, "killed by signal %d", WTERMSIG(status));
         fail(end, JOB_LATER, why, last_line(r));
     } else if (WEXITSTATUS(status) != 0) {
         (void)snprintf(why, sizeof why, "exit code %d", WEXITSTATUS(status));
@@ -143,7 +143,7 @@ static void take_end(const struct running *r, int status, bool stopped, struct j
         end->data = work_read_file(r->output, WORK_DATA_MAX, &end->size);
         if (end->size > WORK_DATA_MAX) {
             free(end->data);
-            (void)snprintf(why, sizeof why, "its result has more than %d bytes", WORK_DATA_MAX);
+            (void)snprintf(why, sizeof why, "the result exceeds %d bytes", WORK_DATA_MAX);
             fail(end, JOB_NEVER, why, (struct fly_bytes){.size = 0});
         }
     }

@@ -35,7 +35,8 @@ const Fly__V1__WorkJob *work_job_of(const struct rpc_reply *reply)
 int work_say_missing(const struct command *command, const Fly__V1__WorkReply *told)
 {
     for (size_t i = 0; i < told->n_unreachable; i++) {
-        command_say(command, "not complete: slice %.16s does not answer", told->unreachable[i]);
+        command_say(command, "incomplete result: slice %.16s does not answer",
+                    told->unreachable[i]);
     }
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
@@ -45,7 +46,7 @@ int64_t work_duration(const char *name, const char *value)
     int64_t ms = 0;
 
     if (!fly_duration_parse(value, &ms) || ms < 0) {
-        command_usage("%s takes a time such as 30s or 5m, not '%.40s'", name, value);
+        command_usage("%s must be a duration such as 30s or 5m, not '%.40s'", name, value);
     }
     return ms;
 }
@@ -107,7 +108,7 @@ int work_await(struct command *command, const char *id, int64_t time_ms)
         const Fly__V1__WorkJob *job = work_job_of(&reply);
         if (job == NULL || has_ended(job) || left_ms <= 0) {
             code = job != NULL ? show_end(command, job)
-                               : command_fail_text(command, "the edge told of no job");
+                               : command_fail_text(command, "the edge returned no job");
             rpc_reply_fini(&reply);
             return code;
         }

@@ -23,14 +23,14 @@ static void put_job(const Fly__V1__WorkJob *job)
     command_put_line("queue", job->queue);
     command_put_line("status", shape_job_state(job->state));
     if (job->plan[0] != '\0') {
-        command_put_line("plan", job->plan);
+        command_put_line("schedule", job->plan);
         command_put_line("times", job->times);
     }
     if (job->plan[0] == '\0') {
         (void)snprintf(attempts, sizeof attempts, "%u of %u", job->attempts, job->attempts_max);
         command_put_line("attempts", attempts);
     }
-    command_put_line("put by", job->user);
+    command_put_line("added by", job->user);
     fly_time_format(job->put_at_ms, text);
     command_put_line(job->plan[0] != '\0' ? "next" : "put", text);
     fly_time_format(job->changed_at_ms, text);
@@ -58,7 +58,7 @@ static int about_job(int argc, char **argv, const struct about *about)
     if (work_call(&command, &q, &reply, &code) == FLY_OK) {
         const Fly__V1__WorkJob *job = work_job_of(&reply);
         if (job == NULL) {
-            code = command_fail_text(&command, "the edge told of no job");
+            code = command_fail_text(&command, "the edge returned no job");
         } else if (command.json) {
             command_put_json(shape_job(job));
         } else if (about->did != NULL) {
@@ -76,7 +76,7 @@ static int work_status(int argc, char **argv)
 {
     return about_job(argc, argv,
                      &(struct about){.name = "flyrpc work status",
-                                     .doc = "Shows how a job stands.",
+                                     .doc = "Shows the status of a job.",
                                      .kind = FLY__V1__WORK_KIND__WORK_KIND_GET});
 }
 
@@ -84,22 +84,21 @@ static int work_retry(int argc, char **argv)
 {
     return about_job(argc, argv,
                      &(struct about){.name = "flyrpc work retry",
-                                     .doc =
-                                         "Lets a failed job wait for a worker again, with all its "
-                                         "attempts.",
+                                     .doc = "Requeues a failed job and resets its attempts.",
                                      .kind = FLY__V1__WORK_KIND__WORK_KIND_RETRY,
                                      .did = "retried"});
 }
 
 static int work_cancel(int argc, char **argv)
 {
-    return about_job(argc, argv,
-                     &(struct about){.name = "flyrpc work cancel",
-                                     .doc = "Cancels a job that has not ended.\v"
-                                            "It counts as failed then. What a worker answers about "
-                                            "it later changes nothing.",
-                                     .kind = FLY__V1__WORK_KIND__WORK_KIND_CANCEL,
-                                     .did = "cancelled"});
+    return about_job(
+        argc, argv,
+        &(struct about){.name = "flyrpc work cancel",
+                        .doc =
+                            "Cancels an unfinished job.\v"
+                            "The job is marked as failed. A later result from a worker is ignored.",
+                        .kind = FLY__V1__WORK_KIND__WORK_KIND_CANCEL,
+                        .did = "cancelled"});
 }
 
 static void take_wait(int key, const char *value, void *user)
@@ -111,15 +110,16 @@ static void take_wait(int key, const char *value, void *user)
 static int work_result(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"wait", 'w', "TIME", 0, "Wait so long for the job's end", 0},
+        {"wait", 'w', "TIME", 0, "Wait up to this long for the job to finish", 0},
         {0},
     };
     int64_t wait_ms = 0;
     const struct command_spec spec = {
         .name = "flyrpc work result",
         .args_doc = "ID",
-        .doc = "Prints what a job gave.\v"
-               "Exit codes: 0 it worked, 1 it failed (stderr says why), 75 it has not ended.",
+        .doc = "Prints the result of a job.\v"
+               "Exit codes: 0 the job succeeded, 1 the job failed (reason on stderr), 75 the job "
+               "has not finished.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -135,23 +135,22 @@ static int work_result(int argc, char **argv)
 int command_work(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"put", work_put, "Put a job into a queue; its data is read from standard input",
+        {"put", work_put, "Add a job to a queue, with data from standard input",
          "mail --data hello"},
-        {"cron", work_cron, "Put jobs at the times of a crontab; list these plans",
+        {"cron", work_cron, "Add jobs on a cron schedule, or list schedules",
          "mail nightly '0 3 * * *'"},
-        {"run", work_run, "Be a worker: run a program for each job of a queue", "mail -- ./send"},
-        {"status", work_status, "How a job stands", "JOB"},
-        {"result", work_result, "What it gave", "JOB --wait 1m"},
-        {"list", work_list, "Jobs", "mail"},
-        {"dead", work_dead, "Jobs that failed, with their last error", "mail"},
-        {"retry", work_retry, "Let a failed job wait again", "JOB"},
-        {"cancel", work_cancel, "Cancel a job that has not ended", "JOB"},
-        {"workers", work_workers, "Who works, on what, since when", NULL},
-        {"stats", work_stats, "Queues: how many jobs wait, work, worked, failed", NULL},
-        {"set", work_set, "Attempts, lease, and how long results of a queue are kept",
-         "mail --attempts 3"},
+        {"run", work_run, "Start a worker that runs a program for each job", "mail -- ./send"},
+        {"status", work_status, "Show the status of a job", "JOB"},
+        {"result", work_result, "Print the result of a job", "JOB --wait 1m"},
+        {"list", work_list, "List jobs", "mail"},
+        {"dead", work_dead, "List failed jobs with their last error", "mail"},
+        {"retry", work_retry, "Requeue a failed job", "JOB"},
+        {"cancel", work_cancel, "Cancel an unfinished job", "JOB"},
+        {"workers", work_workers, "List workers and their current jobs", NULL},
+        {"stats", work_stats, "List queues with job counts by state", NULL},
+        {"set", work_set, "Set a queue's attempts, lease and retention", "mail --attempts 3"},
     };
 
-    return command_dispatch("flyrpc work", "Queues of jobs, and the workers that do them.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch("flyrpc work", "Manages job queues and their workers.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -11,7 +11,7 @@
 static void put_plans(const struct command *command, const Fly__V1__WorkReply *told)
 {
     static const struct table_column columns[] = {
-        {"ID", false}, {"QUEUE", false}, {"PLAN", false}, {"TIMES", false}, {"NEXT", false}};
+        {"ID", false}, {"QUEUE", false}, {"SCHEDULE", false}, {"TIMES", false}, {"NEXT", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     for (size_t i = 0; i < told->n_jobs; i++) {
@@ -40,7 +40,7 @@ static void put_plan(struct command *command, const Fly__V1__WorkJob *plan)
     if (command->json) {
         command_put_json(shape_job(plan));
     } else {
-        command_did(command, "plan %s puts its next job at %s", plan->plan, next);
+        command_did(command, "schedule %s adds its next job at %s", plan->plan, next);
         (void)puts(plan->id);
     }
 }
@@ -56,17 +56,18 @@ static void take(int key, const char *value, void *user)
 int work_cron(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"data", 'd', "TEXT", 0, "What its jobs have as data (nothing)", 0},
+        {"data", 'd', "TEXT", 0, "Data for each job (default: empty)", 0},
         {0},
     };
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
     const struct command_spec spec = {
         .name = "flyrpc work cron",
         .args_doc = "[QUEUE [NAME TIMES]]",
-        .doc = "Puts a job into a queue at certain times, or lists such plans.\v"
-               "TIMES are minute, hour, day, month and day of the week, as in a crontab: "
-               "'0 3 * * *' is each night at three; or @hourly, @daily, @weekly, @monthly. They "
-               "are UTC. The same name again changes the plan; 'flyrpc work cancel ID' ends it.",
+        .doc = "Adds jobs to a queue on a schedule, or lists schedules.\v"
+               "TIMES is a cron expression in UTC: minute, hour, day, month and day of the week. "
+               "For example, '0 3 * * *' is daily at 03:00. @hourly, @daily, @weekly and @monthly "
+               "also work. Reusing a name updates the schedule; 'flyrpc work cancel ID' removes "
+               "the schedule.",
         .words_max = 3,
         .options = options,
         .take = take,
@@ -78,8 +79,8 @@ int work_cron(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (command.word_count == 2) {
-        command_usage("at which times? flyrpc work cron %s %s '0 3 * * *'", command.words[0],
-                      command.words[1]);
+        command_usage("missing cron expression, as in: flyrpc work cron %s %s '0 3 * * *'",
+                      command.words[0], command.words[1]);
     }
     const bool sets = command.word_count == 3;
     q.kind = sets ? FLY__V1__WORK_KIND__WORK_KIND_PLAN : FLY__V1__WORK_KIND__WORK_KIND_LIST;
@@ -96,12 +97,12 @@ int work_cron(int argc, char **argv)
             json_t *kept = json_pack("{ss}", q.plan, plan->id);
             put_plan(&command, plan);
             if (!work_plans_end(&command, q.queue, q.plan, kept)) {
-                command_say(&command, "a slice did not answer, and may still have an earlier plan "
-                                      "of this name: `flyrpc work cron` shows it");
+                command_say(&command, "a slice did not answer and may still have an older schedule "
+                                      "with this name: check `flyrpc work cron`");
             }
             json_decref(kept);
         } else {
-            code = command_fail_text(&command, "the edge told of no plan");
+            code = command_fail_text(&command, "the edge returned no schedule");
         }
     }
     rpc_reply_fini(&reply);

@@ -29,13 +29,13 @@ struct input {
 };
 
 static const struct argp_option options[] = {
-    {"delay", KEY_DELAY, "TIME", 0, "Not before so long, such as 5m", 0},
-    {"priority", KEY_PRIORITY, "high|low", 0, "Before or behind the others of the queue", 0},
-    {"key", KEY_KEY, "KEY", 0, "The same key never makes a second job", 0},
-    {"attempts", KEY_ATTEMPTS, "N", 0, "Give up after so many (5)", 0},
-    {"data", KEY_DATA, "TEXT", 0, "This instead of what is on standard input", 0},
+    {"delay", KEY_DELAY, "TIME", 0, "Delay the job by this time, such as 5m", 0},
+    {"priority", KEY_PRIORITY, "high|low", 0, "Priority within the queue", 0},
+    {"key", KEY_KEY, "KEY", 0, "Idempotency key: the same key never creates a second job", 0},
+    {"attempts", KEY_ATTEMPTS, "N", 0, "Maximum number of attempts (default 5)", 0},
+    {"data", KEY_DATA, "TEXT", 0, "Job data (default: read standard input)", 0},
     {"wait", KEY_WAIT, "TIME", OPTION_ARG_OPTIONAL,
-     "Wait for its end (an hour), and print the result instead of the id", 0},
+     "Wait for the job to finish (default 1h), and print the result instead of the id", 0},
     {0},
 };
 
@@ -45,7 +45,7 @@ static int32_t priority(const char *value)
         return 1;
     }
     if (strcmp(value, "low") != 0 && strcmp(value, "normal") != 0) {
-        command_usage("--priority is high, normal or low, not '%.40s'", value);
+        command_usage("--priority must be high, normal or low, not '%.40s'", value);
     }
     return strcmp(value, "low") == 0 ? -1 : 0;
 }
@@ -71,7 +71,7 @@ static void take(int key, const char *value, void *user)
     } else {
         unsigned long count = strtoul(value, &end, 10);
         if (*end != '\0' || count < 1 || count > 255) {
-            command_usage("--attempts is 1 to 255, not '%.40s'", value);
+            command_usage("--attempts must be 1 to 255, not '%.40s'", value);
         }
         in->q.attempts = (uint32_t)count;
     }
@@ -83,10 +83,9 @@ int work_put(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc work put",
         .args_doc = "QUEUE",
-        .doc =
-            "Puts a job into a queue and prints its id.\v"
-            "Its data is what is on standard input, of any kind. The job is on the disk when the "
-            "id is printed. A queue is there as soon as it has a job.",
+        .doc = "Adds a job to a queue and prints the job's id.\v"
+               "The job's data is read from standard input and can be binary. The job is stored on "
+               "disk before the id is printed. The first job creates the queue.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -107,8 +106,7 @@ int work_put(int argc, char **argv)
         data = work_read_file(STDIN_FILENO, WORK_DATA_MAX, &size);
         if (size > WORK_DATA_MAX) {
             command_usage(
-                "a job's data may have %d bytes, and this is more: store it elsewhere, and "
-                "put where it is",
+                "job data is limited to %d bytes: store the data elsewhere and pass a reference",
                 WORK_DATA_MAX);
         }
     }

@@ -94,7 +94,8 @@ static void answer(struct worker *w, const Fly__V1__WorkJob *job, const struct j
     q.lease = job->lease;
     q.data = (ProtobufCBinaryData){end->size, end->data};
     if (ask(w, &q, ANSWER_MS, &reply, &failure) != FLY_OK) {
-        command_say(w->command, "job %s: the answer was not taken: %s", job->id, failure.message);
+        command_say(w->command, "job %s: the result was not accepted: %s", job->id,
+                    failure.message);
     } else if (end->code != 0) {
         command_say(w->command, "job %s: %.*s", job->id, (int)end->size, (const char *)end->data);
     }
@@ -112,7 +113,8 @@ static void work_on(struct worker *w, const Fly__V1__WorkJob *job)
     if (job_run(job, w->command->program, &watch, &end)) {
         answer(w, job, &end);
     } else {
-        command_say(w->command, "job %s: its lease was lost, and the program ended", job->id);
+        command_say(w->command, "job %s: the lease was lost, so the program was terminated",
+                    job->id);
     }
     job_end_free(&end);
     w->command->session.stop_fd = stop_pipe[0];
@@ -214,23 +216,23 @@ static void take(int key, const char *value, void *user)
     if (key == 'l') {
         in->lease_ms = work_duration("--lease", value);
         if (in->lease_ms < LEASE_MIN_MS) {
-            command_usage("--lease is at least 1s, not '%.40s'", value);
+            command_usage("--lease must be at least 1s, not '%.40s'", value);
         }
         return;
     }
     in->workers = strtol(value, &end, 10);
     if (*end != '\0' || in->workers < 1 || in->workers > WORKERS_MAX) {
-        command_usage("--jobs is 1 to %d, not '%.40s'", WORKERS_MAX, value);
+        command_usage("--jobs must be 1 to %d, not '%.40s'", WORKERS_MAX, value);
     }
 }
 
 int work_run(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"jobs", 'j', "N", 0, "So many at a time (1)", 0},
-        {"lease", 'l', "TIME", 0, "If this worker is lost, others get its job after so long (60s)",
-         0},
-        {"once", 'o', NULL, 0, "End after one job", 0},
+        {"jobs", 'j', "N", 0, "Number of concurrent jobs (default 1)", 0},
+        {"lease", 'l', "TIME", 0,
+         "Reassign a job after this time if the worker is lost (default 60s)", 0},
+        {"once", 'o', NULL, 0, "Exit after one job", 0},
         {0},
     };
     struct input in = {.workers = 1, .lease_ms = LEASE_MS};
@@ -238,11 +240,11 @@ int work_run(int argc, char **argv)
         .name = "flyrpc work run",
         .args_doc = "QUEUE -- PROGRAM [ARGUMENT...]",
         .doc =
-            "Runs a program for each job of a queue, until it is stopped.\v"
-            "The job's data is on the program's standard input, and what it prints is the result. "
-            "Exit code 0: it worked; 65: it never will; anything else, such as 75: again later. "
-            "FLY_WORK_ID, FLY_WORK_QUEUE and FLY_WORK_ATTEMPT tell which job it is. SIGTERM lets "
-            "the job under way end; a second one gives it back.",
+            "Runs a program for each job in a queue, until the worker is stopped.\v"
+            "The program reads the job's data from standard input and prints the result. Exit code "
+            "0 means success, 65 a permanent failure, and any other code (such as 75) a retry "
+            "later. FLY_WORK_ID, FLY_WORK_QUEUE and FLY_WORK_ATTEMPT identify the job. On SIGTERM "
+            "the worker finishes the current job; a second SIGTERM returns the job to the queue.",
         .words_min = 1,
         .words_max = 1,
         .program = true,
@@ -255,7 +257,7 @@ int work_run(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (command.program_count == 0) {
-        command_usage("which program? flyrpc work run %s -- ./program", command.words[0]);
+        command_usage("missing program, as in: flyrpc work run %s -- ./program", command.words[0]);
     }
     FLY_CHECK(pipe2(stop_pipe, O_CLOEXEC | O_NONBLOCK) == 0);
     (void)sigaction(SIGTERM, &action, NULL);

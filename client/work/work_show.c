@@ -80,12 +80,12 @@ static void take_state(int key, const char *value, void *user)
     if (key == 'n') {
         q->limit = (uint32_t)strtoul(value, &end, 10);
         if (*end != '\0' || q->limit < 1 || q->limit > 1000) {
-            command_usage("--limit is 1 to 1000, not '%.40s'", value);
+            command_usage("--limit must be 1 to 1000, not '%.40s'", value);
         }
         return;
     }
     if (!shape_job_state_find(value, &q->state)) {
-        command_usage("--status is accepted, pending, working, worked or failed, not '%.40s'",
+        command_usage("--status must be accepted, pending, working, worked or failed, not '%.40s'",
                       value);
     }
 }
@@ -93,15 +93,16 @@ static void take_state(int key, const char *value, void *user)
 int work_list(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"status", 's', "STATUS", 0, "Only these: accepted, pending, working, worked, failed", 0},
-        {"limit", 'n', "N", 0, "So many of each slice (100)", 0},
+        {"status", 's', "STATUS", 0, "Filter by status: accepted, pending, working, worked, failed",
+         0},
+        {"limit", 'n', "N", 0, "Maximum number of jobs per slice (default 100)", 0},
         {0},
     };
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
     const struct command_spec spec = {
         .name = "flyrpc work list",
         .args_doc = "[QUEUE]",
-        .doc = "Lists jobs, those that are worked on first.",
+        .doc = "Lists jobs, running jobs first.",
         .words_max = 1,
         .options = options,
         .take = take_state,
@@ -118,8 +119,8 @@ int work_dead(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc work dead",
         .args_doc = "[QUEUE]",
-        .doc = "Lists jobs that failed, with their last error.\v"
-               "They are kept for 14 days. 'flyrpc work retry ID' lets one wait again.",
+        .doc = "Lists failed jobs with their last error.\v"
+               "Failed jobs are kept for 14 days. 'flyrpc work retry ID' requeues a job.",
         .words_max = 1,
     };
 
@@ -165,7 +166,7 @@ int work_stats(int argc, char **argv)
 {
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
     const struct command_spec spec = {.name = "flyrpc work stats",
-                                      .doc = "Shows all queues, and how many jobs each has."};
+                                      .doc = "Lists all queues with their job counts."};
 
     q.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
     return show(argc, argv, &spec, &q, put_queues_json, put_queues);
@@ -210,8 +211,9 @@ int work_workers(int argc, char **argv)
     Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
     const struct command_spec spec = {
         .name = "flyrpc work workers",
-        .doc = "Shows who asked for work, and what they do.\v"
-               "A worker that neither asks nor works for 90 seconds is not shown any more."};
+        .doc =
+            "Lists workers and their current jobs.\v"
+            "A worker is removed from the list after 90 seconds without polling or running a job."};
 
     q.kind = FLY__V1__WORK_KIND__WORK_KIND_WORKERS;
     return show(argc, argv, &spec, &q, put_workers_json, put_workers);
@@ -226,7 +228,7 @@ static uint32_t seconds(const char *name, const char *value)
     int64_t ms = 0;
 
     if (!fly_duration_parse(value, &ms) || ms < 1000 || ms / 1000 > 366 * 24 * 3600) {
-        command_usage("%s takes a time from 1s to 366d, not '%.40s'", name, value);
+        command_usage("%s must be a duration from 1s to 366d, not '%.40s'", name, value);
     }
     return (uint32_t)(ms / 1000);
 }
@@ -245,7 +247,7 @@ static void take_setting(int key, const char *value, void *user)
     } else {
         const unsigned long count = strtoul(value, &end, 10);
         if (*end != '\0' || value[0] == '\0' || count > (key == KEY_MAX ? UINT32_MAX : 255)) {
-            command_usage("'%.40s' is no such number", value);
+            command_usage("invalid number '%.40s'", value);
         }
         *(key == KEY_MAX ? &set->jobs_max : &set->attempts) = (uint32_t)count;
     }
@@ -254,11 +256,12 @@ static void take_setting(int key, const char *value, void *user)
 int work_set(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"attempts", KEY_ATTEMPTS, "N", 0, "Before a job counts as failed (5)", 0},
-        {"lease", KEY_LEASE, "TIME", 0, "That a worker has, unless it asks for more (60s)", 0},
-        {"results", KEY_RESULTS, "TIME", 0, "That results are kept (24h)", 0},
-        {"dead", KEY_FAILED, "TIME", 0, "That failed jobs are kept (14d)", 0},
-        {"max", KEY_MAX, "N", 0, "Refuse more open jobs than that (no limit)", 0},
+        {"attempts", KEY_ATTEMPTS, "N", 0, "Attempts before a job fails (default 5)", 0},
+        {"lease", KEY_LEASE, "TIME", 0,
+         "Lease duration, unless a worker requests more (default 60s)", 0},
+        {"results", KEY_RESULTS, "TIME", 0, "How long results are kept (default 24h)", 0},
+        {"dead", KEY_FAILED, "TIME", 0, "How long failed jobs are kept (default 14d)", 0},
+        {"max", KEY_MAX, "N", 0, "Maximum number of unfinished jobs (default: unlimited)", 0},
         {0},
     };
     Fly__V1__WorkSettings set = FLY__V1__WORK_SETTINGS__INIT;
@@ -266,7 +269,7 @@ int work_set(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc work set",
         .args_doc = "QUEUE",
-        .doc = "Tells a queue how to treat its jobs.\vWhat is not given is as for any other queue.",
+        .doc = "Configures a queue.\vSettings that you omit use their defaults.",
         .words_min = 1,
         .words_max = 1,
         .options = options,

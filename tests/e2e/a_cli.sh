@@ -15,7 +15,7 @@ helps() { # helps COMMAND... - it and all below it
     if [ "$1" = flyrpc ] && ! grep -q '^Usage: .* COMMAND ' "$out"; then
         word=$(sed -n '1{s/^Example: //; s/ <.*//; s/$FLYRPC_TOKEN/x/; p}' "$out")
         (cd "$tmp" && FLYRPC_EDGE=127.0.0.1:$port eval "timeout 0.3 $word") >"$out" 2>"$err" </dev/null
-        ! grep -E 'there is no (option|command)|argument too many|needs a value' "$err" || fail "$word is no example"
+        ! grep -E 'unknown (option|command)|unexpected argument|needs a value' "$err" || fail "$word is no example"
         return
     fi
     expect_exit 0 "$@" --help=all

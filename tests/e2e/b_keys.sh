@@ -67,7 +67,7 @@ for text in "${key:0:16}" "${key:0:31}" "${key}0" "${key:0:8} ${key:8}" "${key:0
     http_error 400 KEY_INVALID
 done
 expect_exit 64 flyrpc cancel "${key:0:16}"
-expect_text "$err" "cut short"
+expect_text "$err" "truncated"
 vms_are 2
 
 step "hex of another kind that begins as keys do is a text"
@@ -95,7 +95,7 @@ expect_exit 0 flyrpc cancel "$key"$'\r' --json
 expect_json '.launched and .key == $key' --arg key "$key"
 id=$(json_get .vm.id)
 expect_exit 64 flyrpc cancel "$id"
-expect_text "$err" "that is a VM's id, not a key: flyrpc destroy $id"
+expect_text "$err" "got a VM id; to destroy the VM, run: flyrpc destroy $id"
 expect_exit 64 flyrpc cancel "${id^^}"
 expect_text "$err" "flyrpc destroy $id"
 expect_exit 64 flyrpc cancel "${id:0:8}"
@@ -119,7 +119,7 @@ expect_text "$err" "without a unit is GB"
 expect_exit 0 flyrpc launch --vm-region SIN --vm-memory 6 --vm-cores 1
 [ ! -s "$err" ] || fail "a word too many"
 expect_exit 2 flyrpc launch --region SIN --memory 6144 --cores 1
-expect_text "$err" "without a unit it is GB: did you mean 6144MB?"
+expect_text "$err" "the default unit is GB: did you mean 6144MB?"
 expect_exit 2 flyrpc launch --region SIN --memory 6144GB --cores 1
 refuse_text "$err" "did you mean"
 expect_exit 2 flyrpc launch --region SIN --memory 200 --cores 1024
@@ -131,7 +131,7 @@ expect_exit 1 full flyrpc launch "${spec[@]}" --key full-1
 expect_text "$err" "was launched with key $(raw_key full-1)"
 id=$(grep -o 'VM [0-9a-z]*' "$err" | cut -c4-)
 expect_exit 1 full flyrpc cancel full-1
-expect_text "$err" "its VM is $id"
+expect_text "$err" "already created VM $id"
 expect_exit 1 full flyrpc cancel full-2
 expect_text "$err" "nothing was launched"
 expect_exit 1 full flyrpc destroy "$id"

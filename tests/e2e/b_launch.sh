@@ -179,7 +179,7 @@ expect_text "$out" "too few cores free"
 expect_exit 0 flyrpc why "$first" --json
 expect_json '[.[] | select(.has_vm)] | length == 1'
 expect_exit 0 flyrpc why --region any --memory 1 --cores 1 -- sh
-expect_text "$out" "runs no programs"
+expect_text "$out" "cannot run programs"
 
 step "list and status agree; a unique beginning of an id is enough"
 vms='(if type == "array" then . else .vms end)'

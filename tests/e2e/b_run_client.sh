@@ -29,7 +29,7 @@ step "the same key is the same VM, and another program with it is refused"
 expect_exit 0 flyrpc launch "${small[@]}" --name web --port 8080 --health / --key web -- "${serve[@]}"
 expect_text "$out" "$id"
 expect_text "$out" "flyrpc logs $id"
-expect_text "$out" "this key's VM was there"
+expect_text "$out" "this key already created the VM"
 expect_exit 1 flyrpc launch "${small[@]}" --name web --key web -- sleep 1
 expect_exit 0 flyrpc list --json
 expect_json 'length == 1'
@@ -73,7 +73,7 @@ expect_text "$err" "expired"
 step "stop, start, restart"
 unread() { "$@" >/dev/full; }
 expect_exit 1 unread flyrpc stop "$id"
-expect_text "$err" "VM $id was told to stop"
+expect_text "$err" "VM $id was asked to stop"
 wait_for 30 "the VM to stop" vm_is '.state == "stopped"' "$id"
 expect_exit 7 curl -sS "$url"
 expect_exit 0 flyrpc start "$id"
@@ -100,7 +100,7 @@ expect_text "$err" "no such database"
 expect_exit 0 flyrpc destroy "$(awk '$1 == "id" { print $2 }' "$out")"
 expect_exit 1 flyrpc launch "${small[@]}" --restart no --port 80 --wait -- \
     python3 -c 'x = [bytearray(10**7) for i in range(100)]'
-expect_text "$out" "killed: it wanted more than its 100 MB of memory"
+expect_text "$out" "killed: exceeded its 100 MB of memory"
 expect_exit 0 flyrpc destroy "$(awk '$1 == "id" { print $2 }' "$out")"
 
 step "what a program prints is text on a terminal, and itself in a pipe"
@@ -139,7 +139,7 @@ step "a folder is sent to the node itself"
 mkdir "$tmp/site"
 echo "my site" >"$tmp/site/index.html"
 expect_exit 0 flyrpc launch "${small[@]}" --dir "$tmp/site" --wait
-expect_text "$out" "a web site"
+expect_text "$out" "a static site"
 id=$(awk '$1 == "id" { print $2 }' "$out")
 expect_exit 0 curl -sSf "$(awk '$1 == "url" { print $2 }' "$out")"
 expect_text "$out" "my site"

@@ -140,7 +140,7 @@ sees() {
 wait_for 20 "the watch to begin" sees
 token_of a watch 1h >"$tmp/token"
 wait_for 20 "the first token to end" grep -q "the token has expired" "$tmp/renewed.err"
-wait_for 20 "the watch to go on" grep -q "connected again" "$tmp/renewed.err"
+wait_for 20 "the watch to go on" grep -q "reconnected" "$tmp/renewed.err"
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --name renewed
 wait_for 20 "what happens then" grep -q '"renewed"' "$tmp/renewed"
 unwatch

@@ -339,7 +339,7 @@ wait_for 30 "the watcher to see the last changes" saw_all
 kill -INT "$watcher" 2>/dev/null
 wait "$watcher" 2>/dev/null
 cp "$tmp/watched.err" "$err"
-refuse_text "$err" "came twice"
+refuse_text "$err" "duplicate events"
 jq -s '[.[] | select(.type != "reset")] | group_by([.slice, .incarnation]) |
     all(.[]; . as $events | all(range(1; length); $events[.].seq > $events[. - 1].seq))' \
     "$tmp/watched" >"$out"

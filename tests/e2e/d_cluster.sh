@@ -164,7 +164,7 @@ wait_for 30 "the watcher to see the last launch" saw_last
 kill -INT "$watcher"
 wait "$watcher"
 cp "$tmp/watched.err" "$err"
-refuse_text "$err" "came twice"
+refuse_text "$err" "duplicate events"
 jq -s '[.[] | select(.type != "reset")] | group_by(.slice) |
     all(.[]; . as $events | all(range(1; length); $events[.].seq == $events[. - 1].seq + 1))' \
     "$tmp/watched" >"$out"

@@ -25,7 +25,7 @@ expect_exit 0 flyrpc uncordon two
 step "the host is drained"
 expect_exit 2 flyrpc drain one --json
 expect_json 'length == 2 and (.[] | select(.name == "site") | .why_not == null and .subject == "ada") and
-    (.[] | select(.id == $id) | .why_not | test("only this host knows"))' --arg id "$other"
+    (.[] | select(.id == $id) | .why_not | test("only this host has"))' --arg id "$other"
 expect_exit 0 flyrpc list --name site --json
 expect_json 'length == 1 and .[0].subject == "ada" and .[0].state == "started"'
 expect_equal "$(json_get '.[0].node')" two "where the app is"

@@ -51,7 +51,7 @@ step "a program finds its variables; --env wins over a file, and a line with two
 expect_exit 64 flyrpc launch "${small[@]}" --env-file "$tmp/own/bad.env" -- "${tell[@]}"
 expect_text "$err" "bad.env:3: OTHER"
 expect_exit 64 flyrpc launch "${small[@]}" --env RAW=$'\xff' -- "${tell[@]}"
-expect_text "$err" "the value of RAW is no UTF-8"
+expect_text "$err" "the value of RAW is not valid UTF-8"
 expect_exit 0 flyrpc launch "${small[@]}" --env-file "$tmp/own/good.env" --env PATH="/mine:$PATH" \
     --key one --wait --json -- "${tell[@]}"
 vm=$(json_get .id)

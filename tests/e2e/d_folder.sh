@@ -109,14 +109,14 @@ mkdir "$tmp/bad"
 refused "has no index.html" "$tmp/bad"
 refused "No such file" "$tmp/none"
 ln -s none "$tmp/nowhere"
-refused "nowhere is a link that leads nowhere" "$tmp/nowhere" -- true
+refused "nowhere is a broken symlink" "$tmp/nowhere" -- true
 refused "No such file" ""
-refused "is not a folder" "$tmp/app/run" -- true
+refused "is not a directory" "$tmp/app/run" -- true
 mkfifo "$tmp/bad/pipe"
-refused "bad/pipe is neither a file nor" "$tmp/bad" -- true
+refused "bad/pipe is not a regular file" "$tmp/bad" -- true
 rm "$tmp/bad/pipe"
 ln -s ../app "$tmp/bad/out"
-refused "bad/out is a link that leads out" "$tmp/bad" -- true
+refused "bad/out is a symlink that points outside" "$tmp/bad" -- true
 rm "$tmp/bad/out"
 truncate -s 2G "$tmp/bad/large"
 refused "more than 1073 MB" "$tmp/bad" -- true

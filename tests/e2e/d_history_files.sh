@@ -41,5 +41,5 @@ grep -o '"seq":[0-9]*' "$tmp/all" | cut -d: -f2 | cmp - <(seq 70012 -1 1) || fai
 step "while that node is away, it is said what is missing"
 stop_node a
 expect_exit 75 flyrpc history "$vm"
-expect_text "$err" "older changes there are missing"
+expect_text "$err" "older events are missing"
 stop_node b

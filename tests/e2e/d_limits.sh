@@ -57,11 +57,11 @@ neighbour=$vm
 
 step "over its memory"
 launch --memory 50MB --restart no -- python3 -c 'bytearray(200000000)'
-suffers "killed: it wanted more than its 50 MB of memory"
+suffers "killed: exceeded its 50 MB of memory"
 
 step "a fork bomb"
 launch --memory 2 --restart no -- sh -c 'mkfifo /tmp/never; while :; do read -r _ </tmp/never & done'
-suffers "it wants more processes than it may have"
+suffers "process limit reached"
 
 step "a flood of lines keeps the last ones"
 launch --memory 100MB --restart no -- sh -c "seq -f %01000.0f $lines; echo the last"
@@ -73,7 +73,7 @@ expect_text "$out" "the last"
 step "a full disk is told by status, stats and log, and ends when there is room"
 launch --memory 100MB -- sh -c \
     'dd if=/dev/zero of=/data/all; until [ -e /tmp/go ]; do sleep 0.1; done; rm /data/all; exec sleep 1000'
-suffers "its disk is full"
+suffers "the disk is full"
 expect_exit 0 flyrpc stats "$vm"
 expect_text "$out" "/20 MB full"
 expect_exit 0 flyrpc logs "$vm"

@@ -98,7 +98,7 @@ expect_exit 64 at 4 flyrpc login "${word%???}"
 expect_text "$err" "truncated"
 expect_exit 0 at 4 flynode init --state "$tmp/home4/other" --region SIN --advertise 10.74.0.1 --json
 expect_exit 77 at 4 flyrpc login "$(json_get .invite)"
-expect_text "$err" "not of the cluster"
+expect_text "$err" "does not belong to the invite's cluster"
 
 step "contexts: use another one, name one for a command, forget one"
 expect_exit 0 at 4 flyrpc context list --json

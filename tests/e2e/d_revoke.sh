@@ -72,7 +72,7 @@ says_unheard() { grep -q 'tokens\.unheard' "$tmp/h$1/log"; }
 wait_for 60 "the edges to miss the others" says_unheard "$strict"
 wait_for 60 "the edges to miss the others" says_unheard "$lax"
 expect_exit 0 as "$lax" "$token" flyrpc token list
-expect_text "$err" "has not heard from another node for"
+expect_text "$err" "has had no contact with other nodes for"
 unsure() { run as "$strict" "$token" flyrpc regions --timeout 5s; [ "$code" -eq 75 ] && grep -q "has had no update for" "$err"; }
 wait_for 60 "the strict edge to refuse" unsure
 

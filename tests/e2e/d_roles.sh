@@ -44,7 +44,7 @@ same_over_nng() {
     shift
     cp "$out" "$tmp/rpc"
     expect_exit 0 fly_caller --port "$door" --nng "$@"
-    grep 'this streams' "$out" | cut -d' ' -f1 | sort >"$tmp/streams"
+    grep 'does not support streaming' "$out" | cut -d' ' -f1 | sort >"$tmp/streams"
     [ -s "$tmp/streams" ] || fail "no method streams"
     diff <(grep -vwFf "$tmp/streams" "$tmp/rpc") <(grep -vwFf "$tmp/streams" "$out") >&2 ||
         fail "$who: over nng another answer"

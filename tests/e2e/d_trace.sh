@@ -38,4 +38,4 @@ expect_text "$out" "trace $(cut -d- -f2 <<<"$trace")"
 step "what is no trace, and one that nobody knows"
 expect_exit 64 flyrpc trace hello
 expect_exit 1 flyrpc trace 4bf92f3577b34da6a3ce929d0e0e4736
-expect_text "$err" "no node remembers"
+expect_text "$err" "no node has a record"

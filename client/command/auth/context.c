@@ -48,7 +48,7 @@ static int list(int argc, char **argv)
         {"USED", false}, {"NAME", false}, {"SUBJECT", false}, {"EXPIRES", false}, {"EDGES", false}};
     const struct command_spec spec = {
         .name = "flyrpc context list",
-        .doc = "Lists where you signed in; * is in use.",
+        .doc = "Lists the clusters that you are signed in to; * marks the current context.",
         .local = true,
     };
     static char names[CONTEXTS_MAX][CONTEXT_NAME_SIZE];
@@ -95,8 +95,8 @@ static int use(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc context use",
         .args_doc = "NAME",
-        .doc = "Makes a context the one that flyrpc uses.\v"
-               "FLYRPC_CONTEXT=NAME does so for one shell or one command.",
+        .doc = "Sets the current context.\v"
+               "To select a context for one shell or one command, set FLYRPC_CONTEXT=NAME.",
         .words_min = 1,
         .words_max = 1,
         .local = true,
@@ -121,7 +121,7 @@ static int drop(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc context remove",
         .args_doc = "NAME",
-        .doc = "Forgets a context with its token.",
+        .doc = "Removes a context and its token.",
         .words_min = 1,
         .words_max = 1,
         .local = true,
@@ -147,11 +147,12 @@ static int drop(int argc, char **argv)
 int command_context(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Where you signed in", NULL},
-        {"use", use, "Use another one from now on", "alpha"},
-        {"remove", drop, "Forget one with its token", "alpha"},
+        {"list", list, "List contexts", NULL},
+        {"use", use, "Set the current context", "alpha"},
+        {"remove", drop, "Remove a context and its token", "alpha"},
     };
 
-    return command_dispatch("flyrpc context", "The clusters that you signed in to.", commands,
+    return command_dispatch("flyrpc context",
+                            "Manages contexts: the clusters that you are signed in to.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

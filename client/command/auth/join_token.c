@@ -43,8 +43,8 @@ static void take_role(struct create_input *input, const char *role)
         known = known && strcmp(role, input->roles[i]) != 0;
     }
     if (!known) {
-        command_usage("--roles: '%.40s' is not one of peer, edge, dash, admit, or is there twice",
-                      role);
+        command_usage(
+            "--roles: invalid or repeated role '%.40s': must be peer, edge, dash or admit", role);
     }
     (void)fly_copy_string(input->roles[input->role_count++], ROLE_SIZE, role);
 }
@@ -77,7 +77,8 @@ static void take_create(int key, const char *value, void *user)
     case KEY_LIFE:
         if (!fly_duration_parse(value, &input->life_ms) || input->life_ms < 1000 ||
             input->life_ms > LIFE_MAX_MS) {
-            command_usage("--ttl: '%.40s' is not a time from 1s to 30d, such as 10m or 1h", value);
+            command_usage("--ttl: invalid duration '%.40s': must be 1s to 30d, such as 10m or 1h",
+                          value);
         }
         break;
     default:
@@ -96,7 +97,8 @@ static void put_created(struct command *command, const struct create_input *inpu
     char expires[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(message->expires_at_ms, expires);
-    command_did(command, "join token %s was made: end it with 'flyrpc join-token revoke %s'",
+    command_did(command,
+                "join token %s was created; to revoke it, run 'flyrpc join-token revoke %s'",
                 message->id, message->id);
     if (command->json) {
         json_t *array = json_array();
@@ -116,8 +118,8 @@ static void put_created(struct command *command, const struct create_input *inpu
     char clean[2 * RPC_TEXT_SIZE];
     text_clean(message->token, clean, sizeof clean);
     (void)puts(clean);
-    command_say(command, "id %s, roles %s, %u use%s, until %s", message->id, roles, input->uses,
-                input->uses == 1 ? "" : "s", expires);
+    command_say(command, "id %s, roles %s, %u use%s, valid until %s", message->id, roles,
+                input->uses, input->uses == 1 ? "" : "s", expires);
     command_say(command, "on the new machine: flynode join --state DIR TOKEN");
 }
 
@@ -125,19 +127,20 @@ static int create(int argc, char **argv)
 {
     static const struct argp_option options[] = {
         {"roles", KEY_ROLES, "LIST", 0,
-         "What its bearer may be, out of peer,edge,dash,admit (peer,edge)", 0},
-        {"ttl", KEY_LIFE, "TIME", 0, "How long it is valid, such as 10m, 1h, 7d (1h)", 0},
+         "Allowed roles, from peer,edge,dash,admit (default peer,edge)", 0},
+        {"ttl", KEY_LIFE, "TIME", 0, "Token lifetime, such as 10m, 1h or 7d (default 1h)", 0},
         {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
-        {"uses", KEY_USES, "N", 0, "How many nodes may join with it, up to 64 (1)", 0},
+        {"uses", KEY_USES, "N", 0,
+         "Number of nodes that can join with the token, up to 64 (default 1)", 0},
         {0},
     };
     struct create_input input = {
         .roles = {"peer", "edge"}, .role_count = 2, .life_ms = 3600 * 1000, .uses = 1};
     const struct command_spec spec = {
         .name = "flyrpc join-token create",
-        .doc =
-            "Makes a token with which a new node joins the cluster, and prints it once.\v"
-            "Needs a token with scope admin; read too, when the edge is not the node that admits.",
+        .doc = "Creates a token that lets a new node join the cluster, and prints it once.\v"
+               "Needs a token with scope admin, and also scope read if the edge does not have the "
+               "admit role.",
         .options = options,
         .take = take_create,
         .user = &input,
@@ -207,7 +210,7 @@ static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc join-token list",
-        .doc = "Lists the join tokens by id; never the tokens themselves.\v"
+        .doc = "Lists join tokens by id. The secret tokens are never shown.\v"
                "Needs a token with scope admin.",
     };
     Fly__V1__ListJoinTokensRequest request = FLY__V1__LIST_JOIN_TOKENS_REQUEST__INIT;
@@ -244,8 +247,9 @@ static int revoke(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc join-token revoke",
         .args_doc = "ID",
-        .doc = "Ends a join token, by its id or a beginning of it that no other has.\v"
-               "Nodes that joined with it stay. Needs a token with scope admin.",
+        .doc = "Revokes a join token, given its id or a unique id prefix.\v"
+               "Nodes that already joined with the token stay in the cluster. Needs a token with "
+               "scope admin.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -277,11 +281,12 @@ static int revoke(int argc, char **argv)
 int command_join_token(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"create", create, "Make a token for a new node", "--roles peer --ttl 10m"},
-        {"list", list, "Tokens by id: good for what, used how often", NULL},
-        {"revoke", revoke, "End a token", "3fa1"},
+        {"create", create, "Create a token for a new node", "--roles peer --ttl 10m"},
+        {"list", list, "List tokens with their roles and use counts", NULL},
+        {"revoke", revoke, "Revoke a token", "3fa1"},
     };
 
-    return command_dispatch("flyrpc join-token", "Tokens with which nodes join the cluster.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch("flyrpc join-token",
+                            "Manages the tokens that let nodes join the cluster.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -24,13 +24,13 @@ enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
 
 static const struct argp_option invite_options[] = {
     {"scope", KEY_SCOPE, "LIST", 0,
-     "What for, with commas: regions,launch,run,exec,read,destroy,watch,admin (all that you may, "
-     "but admin)",
+     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin (default: "
+     "your scopes except admin)",
      0},
-    {"ttl", KEY_LIFE, "TIME", 0, "How long the invite is valid, at most 23h (23h)", 0},
+    {"ttl", KEY_LIFE, "TIME", 0, "Invite lifetime, at most 23h (default 23h)", 0},
     {"life", KEY_LIFE, NULL, OPTION_ALIAS, NULL, 0},
     {"session", KEY_SESSION, "TIME", 0,
-     "How long who signs in stays so without using flyrpc, such as 7d (30d)", 0},
+     "Sign the user out after this idle time, such as 7d (default 30d)", 0},
     {0},
 };
 
@@ -48,11 +48,11 @@ static void take_invite(int key, const char *value, void *user)
         input->scopes = command_scopes(value);
     } else if (key == KEY_LIFE && (!fly_duration_parse(value, &input->life_ms) ||
                                    input->life_ms < 1000 || input->life_ms > INVITE_LIFE_MAX_MS)) {
-        command_usage("--ttl: '%.40s' is not a time from 1s to 23h", value);
+        command_usage("--ttl: invalid duration '%.40s': must be 1s to 23h", value);
     } else if (key == KEY_SESSION && (!fly_duration_parse(value, &input->session_ms) ||
                                       input->session_ms < INVITE_SESSION_MIN_MS ||
                                       input->session_ms > INVITE_SESSION_MAX_MS)) {
-        command_usage("--session: '%.40s' is not a time from 1m to 365d", value);
+        command_usage("--session: invalid duration '%.40s': must be 1m to 365d", value);
     }
 }
 
@@ -78,7 +78,7 @@ static void put_invite(const struct command *command, const char *scope,
         return;
     }
     (void)puts(reply->invite);
-    command_say(command, "%s signs in with 'flyrpc login' and this word, once, until %s",
+    command_say(command, "%s can use this invite code once with 'flyrpc login', until %s",
                 command->words[0], expires);
 }
 
@@ -88,9 +88,9 @@ int command_invite(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc invite",
         .args_doc = "NAME",
-        .doc = "Makes a word with which a person signs in, once, as NAME: 'flyrpc login WORD'.\v"
-               "Needs a token with scope admin, and gives no scope that this lacks. Whoever has "
-               "the word can use it: send it as you would send a password.",
+        .doc = "Creates a one-time invite code for user NAME, for 'flyrpc login INVITE'.\v"
+               "Needs a token with scope admin, and grants only scopes that this token has. Anyone "
+               "who has the code can use it, so treat the code like a password.",
         .words_min = 1,
         .words_max = 1,
         .options = invite_options,
@@ -106,7 +106,8 @@ int command_invite(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (!fly_name_ok(command.words[0])) {
-        command_usage("'%.80s' is not 1 to 63 of a-z, 0-9 and -", command.words[0]);
+        command_usage("invalid name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -",
+                      command.words[0]);
     }
     if (!command_need(&command, 8, &code)) {
         return command_end(&command, code);
@@ -133,7 +134,8 @@ int command_invite(int argc, char **argv)
 /* --- login --- */
 
 static const struct argp_option login_options[] = {
-    {"name", KEY_NAME, "NAME", 0, "Name of the context (that of the node which signs)", 0},
+    {"name", KEY_NAME, "NAME", 0,
+     "Context name (default: the name of the node that issues the token)", 0},
     {0},
 };
 
@@ -143,7 +145,8 @@ static void take_login(int key, const char *value, void *user)
 
     (void)key;
     if (!fly_name_ok(value)) {
-        command_usage("--name: '%.80s' is not 1 to 63 of a-z, 0-9 and -", value);
+        command_usage(
+            "--name: invalid name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -", value);
     }
     *name = value;
 }
@@ -196,7 +199,7 @@ static int keep(struct command *command, const struct invite *invite, const stru
         failure.status = error.status;
         (void)fly_copy_string(failure.message, sizeof failure.message, error.text);
         (void)fly_copy_string(failure.hint, sizeof failure.hint,
-                              "the invite is used up: ask for another one");
+                              "the invite is now used up: ask an admin for a new invite");
         return command_fail_as(command, &failure, EXIT_ERROR);
     }
     if (command->json) {
@@ -216,9 +219,10 @@ int command_login(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc login",
         .args_doc = "INVITE",
-        .doc = "Signs in with a word of 'flyrpc invite' or 'flynode init'; - reads it from stdin.\v"
-               "From then on flyrpc knows the cluster, in every shell: see 'flyrpc context'. "
-               "FLYRPC_EDGE and FLYRPC_TOKEN still win over it.",
+        .doc = "Signs in with an invite code from 'flyrpc invite' or 'flynode init'. Use - to read "
+               "the code from stdin.\v"
+               "flyrpc saves the cluster as a context for all shells: see 'flyrpc context'. "
+               "FLYRPC_EDGE and FLYRPC_TOKEN override the context.",
         .words_min = 1,
         .words_max = 1,
         .local = true,
@@ -244,8 +248,9 @@ int command_login(int argc, char **argv)
     } else {
         (void)fly_copy_string(command.settings.addr, sizeof command.settings.addr, invite.edges);
         if (failure.hint[0] == '\0' && failure.status == FLY_UNAVAILABLE) {
-            (void)fly_copy_string(failure.hint, sizeof failure.hint,
-                                  "is the cluster up, and does this machine reach that address?");
+            (void)fly_copy_string(
+                failure.hint, sizeof failure.hint,
+                "check that the cluster is running and that this machine can reach the address");
         }
         code = command_fail(&command, &failure);
     }

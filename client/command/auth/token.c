@@ -22,12 +22,12 @@ enum { KEY_STATE = 1, KEY_SCOPE, KEY_TTL, KEY_SUB, KEY_REGION };
 
 static const struct argp_option create_options[] = {
     {"state", KEY_STATE, "DIR", 0,
-     "Make it here, from the state folder of the node that founded the cluster", 0},
+     "Sign the token locally, using the state directory of the cluster's first node", 0},
     {"scope", KEY_SCOPE, "LIST", 0,
-     "What for, with commas: regions,launch,run,exec,read,destroy,watch,admin", 0},
-    {"ttl", KEY_TTL, "TIME", 0, "How long it is valid, such as 30m, 1h, 7d (1h)", 0},
+     "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin", 0},
+    {"ttl", KEY_TTL, "TIME", 0, "Token lifetime, such as 30m, 1h or 7d (default 1h)", 0},
     {"subject", KEY_SUB, "NAME", 0,
-     "Whose it is (a-z, 0-9, -) (your own; with --state " SUBJECT_DEFAULT ")", 0},
+     "Token owner, from a-z, 0-9 and - (default: you; with --state, " SUBJECT_DEFAULT ")", 0},
     {"sub", KEY_SUB, NULL, OPTION_ALIAS, NULL, 0},
     {0},
 };
@@ -64,7 +64,7 @@ uint32_t command_scopes(const char *value)
     uint32_t scopes = 0;
 
     if (!read_scopes(value, &scopes)) {
-        command_usage("--scope: '%.80s' is not a list out of "
+        command_usage("--scope: invalid list '%.80s': valid scopes are "
                       "regions,launch,run,exec,read,destroy,watch,admin",
                       value);
     }
@@ -84,7 +84,8 @@ static void take_create(int key, const char *value, void *user)
         break;
     case KEY_TTL:
         if (!fly_duration_parse(value, &input->ttl_ms)) {
-            command_usage("--ttl: '%.40s' is not a time such as 30m, 1h or 7d", value);
+            command_usage("--ttl: invalid duration '%.40s': use a value such as 30m, 1h or 7d",
+                          value);
         }
         break;
     case KEY_REGION:
@@ -125,8 +126,9 @@ static int fail_with(struct command *command, const struct fly_error *error, int
 
     (void)fly_copy_string(failure.message, sizeof failure.message, error->text);
     if (error->status == FLY_NOT_FOUND) {
-        (void)fly_copy_string(failure.hint, sizeof failure.hint,
-                              "--state names the folder that 'flynode init' or 'flynode dev' made");
+        (void)fly_copy_string(
+            failure.hint, sizeof failure.hint,
+            "--state must be a directory created by 'flynode init' or 'flynode dev'");
     }
     return command_fail_as(command, &failure, code);
 }
@@ -159,10 +161,10 @@ static int create(int argc, char **argv)
     struct create_input input = {.ttl_ms = TTL_DEFAULT_MS};
     const struct command_spec spec = {
         .name = "flyrpc token create",
-        .doc =
-            "Makes a token and prints it.\v"
-            "An edge makes it. Without the scope admin it is for yourself, may no more than you, "
-            "and ends with your own token. With --state this program makes it.",
+        .doc = "Creates an access token and prints it.\v"
+               "An edge issues the token. Without scope admin, the new token belongs to you, has "
+               "at most your scopes, and expires with your token. With --state, flyrpc signs the "
+               "token locally.",
         .local = names_state(argc, argv),
         .options = create_options,
         .take = take_create,
@@ -199,7 +201,8 @@ static int create(int argc, char **argv)
         code = fail_with(&command, &error,
                          error.status == FLY_INVALID_ARGUMENT ? EXIT_USAGE : EXIT_ERROR);
     } else {
-        command_did(&command, "token %s for %s was made and is kept nowhere: make another",
+        command_did(&command,
+                    "token %s for %s was created but is not stored anywhere: create another token",
                     claims.id, claims.subject);
         put_created(&command, &claims, text);
     }
@@ -209,9 +212,9 @@ static int create(int argc, char **argv)
 }
 
 static const struct argp_option narrow_options[] = {
-    {"scope", KEY_SCOPE, "LIST", 0, "Only these of its scopes, with commas", 0},
-    {"region", KEY_REGION, "CODE", 0, "Launches and touches VMs only there", 0},
-    {"ttl", KEY_TTL, "TIME", 0, "How long it is valid at most, such as 30m, 1h, 7d (1h)", 0},
+    {"scope", KEY_SCOPE, "LIST", 0, "Keep only these scopes (comma-separated)", 0},
+    {"region", KEY_REGION, "CODE", 0, "Allow launching and managing VMs only in this region", 0},
+    {"ttl", KEY_TTL, "TIME", 0, "Maximum lifetime, such as 30m, 1h or 7d (default 1h)", 0},
     {0},
 };
 
@@ -229,10 +232,11 @@ static struct token_limits limits_for(const struct token_chain *own, const struc
         command_usage("--scope: the token lacks %s", lacks);
     }
     if (own->region[0] != '\0' && strcmp(own->region, limits.region) != 0) {
-        command_usage("--region: the token is for %s alone", own->region);
+        command_usage("--region: the token is restricted to %s", own->region);
     }
     if (limits.region[0] != '\0' && (in->scopes & TOKEN_SCOPE_ADMIN) != 0) {
-        command_usage("the scope admin is about the whole cluster: leave it out, or --region");
+        command_usage(
+            "scope admin applies to the whole cluster and cannot be combined with --region");
     }
     return limits;
 }
@@ -242,9 +246,9 @@ static int narrow(int argc, char **argv)
     struct create_input input = {.ttl_ms = TTL_DEFAULT_MS};
     const struct command_spec spec = {
         .name = "flyrpc token narrow",
-        .doc = "Prints a token that may less than yours, without asking any node.\v"
-
-               "Yours cannot be had from it. It ends when yours does, by time or by revocation.",
+        .doc = "Derives a token with fewer permissions from yours, without contacting a node.\v"
+               "Your token cannot be recovered from the new token. The new token becomes invalid "
+               "when yours expires or is revoked.",
         .options = narrow_options,
         .take = take_create,
         .user = &input,
@@ -257,7 +261,7 @@ static int narrow(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     const char *own = command.settings.token;
     if (own[0] == '\0') {
-        command_usage("nobody is signed in here: 'flyrpc login', or give --token");
+        command_usage("not signed in: run 'flyrpc login', or use --token");
     }
     if (token_chain_peek(own, strlen(own), &chain, &error) != FLY_OK) {
         return command_end(&command, fail_with(&command, &error, EXIT_USAGE));
@@ -300,7 +304,7 @@ static int inspect(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc token inspect",
         .args_doc = "TOKEN",
-        .doc = "Shows what a token says. Nothing is verified: that is the edge's business.",
+        .doc = "Shows the claims in a token. Only an edge verifies tokens; this command does not.",
         .words_min = 1,
         .words_max = 1,
         .local = true,
@@ -342,14 +346,14 @@ static int inspect(int argc, char **argv)
 int command_token(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"create", create, "Make a token", "--subject ci --scope launch,read --ttl 90d"},
-        {"narrow", narrow, "Pass on a part of yours, without any node",
+        {"create", create, "Create a token", "--subject ci --scope launch,read --ttl 90d"},
+        {"narrow", narrow, "Derive a token with fewer permissions, offline",
          "--scope launch,read --region SIN"},
-        {"list", token_list, "Tokens that were made, and those that were revoked", NULL},
-        {"revoke", token_revoke, "End a token, or all of a person", "--subject ada"},
-        {"inspect", inspect, "Show what a token says", "$FLYRPC_TOKEN"},
+        {"list", token_list, "List issued and revoked tokens", NULL},
+        {"revoke", token_revoke, "Revoke a token, or all tokens of a user", "--subject ada"},
+        {"inspect", inspect, "Show the claims in a token", "$FLYRPC_TOKEN"},
     };
 
-    return command_dispatch("flyrpc token", "Access tokens.", commands, FLY_ARRAY_COUNT(commands),
-                            argc, argv);
+    return command_dispatch("flyrpc token", "Manages access tokens.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

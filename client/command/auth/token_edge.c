@@ -26,7 +26,7 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
 
     if (subject == NULL) {
         if (!token_claims_peek(command->settings.token, &own)) {
-            command_usage("--subject is missing: nobody is signed in here");
+            command_usage("--subject is missing, and is required when you are not signed in");
         }
         subject = own.subject;
     }
@@ -44,7 +44,7 @@ int token_ask_edge(struct command *command, const char *subject, uint32_t scopes
     } else if (!fly_copy_string(out, TOKEN_TEXT_MAX + 1,
                                 ((const Fly__V1__LoginReply *)reply.message)->token) ||
                !token_claims_peek(out, claims)) {
-        code = command_fail_text(command, "the edge answered with what is no token");
+        code = command_fail_text(command, "the edge returned an invalid token");
     }
     rpc_reply_fini(&reply);
     failure_fini(&failure);
@@ -74,7 +74,7 @@ static void put_note(struct table *table, json_t *array, const Fly__V1__TokenNot
         (void)snprintf(state, sizeof state, "revoked %s", revoked);
     }
     FLY_CHECK(table_add(table, (const char *const[]){note->value, whole ? kind : note->subject,
-                                                     whole ? "all made until then" : note->scope,
+                                                     whole ? "all issued earlier" : note->scope,
                                                      state, expires}));
     json_t *object =
         json_pack("{ss,ss,ss,ss,ss,so}", "kind", kind, "id", note->value, "subject", note->subject,
@@ -89,9 +89,9 @@ int token_list(int argc, char **argv)
         {"ID", false}, {"SUBJECT", false}, {"SCOPE", false}, {"STATE", false}, {"EXPIRES", false}};
     const struct command_spec spec = {
         .name = "flyrpc token list",
-        .doc = "Lists the tokens that nodes made and that are good, and what was revoked.\v"
-               "Tokens made with --state are not known until they are revoked. Needs a token with "
-               "scope admin.",
+        .doc = "Lists the valid tokens that nodes issued, and all revocations.\v"
+               "A token from 'flyrpc token create --state' is listed only after it is revoked. "
+               "Needs a token with scope admin.",
     };
     Fly__V1__TokensRequest request = FLY__V1__TOKENS_REQUEST__INIT;
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
@@ -116,8 +116,8 @@ int token_list(int argc, char **argv)
             char age[COMMAND_AGE_TEXT];
             command_age_text(all->unheard_ms, age);
             command_say(&command,
-                        "this edge has not heard from another node for %s: what was "
-                        "revoked since then is missing",
+                        "this edge has had no contact with other nodes for %s: later revocations "
+                        "are missing",
                         age);
         }
     }
@@ -130,9 +130,10 @@ int token_list(int argc, char **argv)
 /* --- revoke --- */
 
 static const struct argp_option revoke_options[] = {
-    {"subject", KEY_SUBJECT, "NAME", 0, "All tokens of this person that were made until now", 0},
+    {"subject", KEY_SUBJECT, "NAME", 0, "Revoke all tokens issued to this user so far", 0},
     {"key", KEY_KEY, "KID", 0,
-     "All tokens that this key signed until now (token inspect shows it): everybody signs in anew",
+     "Revoke all tokens signed by this key so far (see 'flyrpc token inspect'); all users must "
+     "sign in again",
      0},
     {0},
 };
@@ -172,9 +173,8 @@ static bool find_id(struct command *command, char id[static TOKEN_ID_SIZE], int 
         if (count == 1) {
             (void)fly_copy_string(id, TOKEN_ID_SIZE, found);
         } else if (count > 1 || strlen(id) < 2 * sizeof(uint64_t)) {
-            command_usage(
-                "%s token has an id that begins with '%s': 'flyrpc token list' shows them",
-                count > 1 ? "more than one" : "no", id);
+            command_usage("%s token has an id that begins with '%s': see 'flyrpc token list'",
+                          count > 1 ? "more than one" : "no", id);
         }
     }
     rpc_reply_fini(&reply);
@@ -190,13 +190,13 @@ static void take_word(const char *word, char id[static TOKEN_ID_SIZE])
     (void)fly_copy_string(text, sizeof text, word);
     fly_bare_token(text);
     if (strchr(text, '~') != NULL && token_claims_peek(text, &claims)) {
-        command_usage("this token was narrowed from %s, and ends only together with that one: "
-                      "revoke it by that id",
+        command_usage("this token was narrowed from %s and cannot be revoked separately: revoke "
+                      "that id instead",
                       claims.id);
     } else if (token_claims_peek(text, &claims)) {
         (void)fly_copy_string(id, TOKEN_ID_SIZE, claims.id);
     } else if (strlen(word) < ID_MIN || !fly_copy_string(id, TOKEN_ID_SIZE, word)) {
-        command_usage("'%.80s' is no id of a token: 'flyrpc token list' shows them", word);
+        command_usage("invalid token id '%.80s': see 'flyrpc token list'", word);
     }
 }
 
@@ -206,10 +206,9 @@ int token_revoke(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc token revoke",
         .args_doc = "[ID]",
-        .doc =
-            "Ends a token, by its id or a beginning of it, or all of a person.\v"
-            "Every edge that can be reached refuses it within a second, also on connections that "
-            "are open. Needs a token with scope admin.",
+        .doc = "Revokes a token by id or id prefix, or all tokens of a user.\v"
+               "Every reachable edge rejects the token within a second, even on open connections. "
+               "Needs a token with scope admin.",
         .words_max = 1,
         .options = revoke_options,
         .take = take_revoke,
@@ -223,7 +222,7 @@ int token_revoke(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (command.word_count + (input.subject != NULL) + (input.key != NULL) != 1) {
-        command_usage("name one of ID, --subject and --key");
+        command_usage("specify exactly one of ID, --subject and --key");
     }
     request.kind = input.subject != NULL ? FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_SUBJECT
                    : input.key != NULL   ? FLY__V1__TOKEN_NOTE_KIND__TOKEN_NOTE_KEY

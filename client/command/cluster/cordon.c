@@ -46,7 +46,7 @@ static int run(int argc, char **argv, const struct command_spec *spec, bool cord
             command_put_json(json_pack("{ss,sb,sO}", "name", command.words[0], "cordoned", cordon,
                                        "machines", machines));
         } else if (count == 0) {
-            (void)printf("%s was %s already\n", command.words[0], cordon ? "cordoned" : "open");
+            (void)printf("%s was already %s\n", command.words[0], cordon ? "cordoned" : "open");
         } else {
             for (size_t i = 0; i < count; i++) {
                 command_put_line(cordon ? "cordoned" : "open",
@@ -63,8 +63,9 @@ int command_cordon(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc cordon",
         .args_doc = "NAME",
-        .doc = "Gives no new VM to a node's machines, or to one machine. Those it has go on.\v"
-               "It stays so until 'flyrpc uncordon'. Needs a token with scope admin.",
+        .doc = "Stops placing new VMs on a node's machines, or on one machine.\v"
+               "Existing VMs keep running. Use 'flyrpc uncordon' to undo. Needs a token with scope "
+               "admin.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -77,7 +78,7 @@ int command_uncordon(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc uncordon",
         .args_doc = "NAME",
-        .doc = "Ends a cordon, of a node's machines or of one machine.\v"
+        .doc = "Allows new VMs again on a node's machines, or on one machine.\v"
                "Needs a token with scope admin.",
         .words_min = 1,
         .words_max = 1,

@@ -13,7 +13,7 @@
 enum { KEY_OPEN = 1, URL_SIZE = 256 };
 
 static const struct argp_option options[] = {
-    {"open", KEY_OPEN, NULL, 0, "Open it too, with xdg-open", 0},
+    {"open", KEY_OPEN, NULL, 0, "Also open the dashboard with xdg-open", 0},
     {0},
 };
 
@@ -46,8 +46,8 @@ static int show(const struct command *command, const Fly__V1__MembersReply *repl
     char url[URL_SIZE];
 
     if (m == NULL) {
-        command_say(command, "no living node has a dashboard: start one with the role dash, and "
-                             "without --http off");
+        command_say(command, "no running node serves a dashboard: start a node that has the dash "
+                             "role, and do not use 'flynode run --http off'");
         return EXIT_ERROR;
     }
     text_clean(m->http, url, sizeof url);
@@ -65,8 +65,8 @@ int command_dash(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc dash",
         .doc = "Shows the address of the dashboard.\v"
-               "It asks for a token: sign in with the one that flyrpc uses. Needs a token with "
-               "scope read.",
+               "Sign in to the dashboard with the token that flyrpc uses. Needs a token with scope "
+               "read.",
         .options = options,
         .take = command_take_flag,
         .user = &open,

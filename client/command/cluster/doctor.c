@@ -79,20 +79,20 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
             (void)snprintf(mend, sizeof mend,
-                           "on %s: sudo systemctl restart flynode; if it is gone for good: flyrpc "
-                           "members forget %s",
+                           "on %s: sudo systemctl restart flynode; if the node is permanently "
+                           "lost: flyrpc members forget %s",
                            m->name, m->name);
-            put(d, "nodes", words(d, "%s is not heard", m->name), mend);
+            put(d, "nodes", words(d, "%s is unreachable", m->name), mend);
         } else if (lives(m) && !m->serving) {
             (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);
-            put(d, "nodes", words(d, "%s lives, but does not serve", m->name), mend);
+            put(d, "nodes", words(d, "%s is alive but does not serve requests", m->name), mend);
         }
         for (size_t j = 0; j < m->n_notes; j++) {
             put(d, "nodes", words(d, "%s: %s", m->name, m->notes[j]), "flyrpc slice list");
         }
     }
     if (d->wrong == before) {
-        put(d, "nodes", words(d, "every one is heard and serves: %zu", all->n_members), NULL);
+        put(d, "nodes", words(d, "all nodes are reachable and serving: %zu", all->n_members), NULL);
     }
 }
 
@@ -119,17 +119,18 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
             (void)snprintf(mend, sizeof mend,
-                           "on %s: let this machine through the firewall to %s, such as sudo ufw "
-                           "allow 7401/tcp",
+                           "on %s: open the firewall from this machine to %s, for example with "
+                           "sudo ufw allow 7401/tcp",
                            m->name, m->rpc);
-            put(d, "ports", words(d, "%s does not answer here: %.200s", m->name, failure.message),
+            put(d, "ports",
+                words(d, "%s is unreachable from this machine: %.200s", m->name, failure.message),
                 mend);
         }
         failure_fini(&failure);
         session_fini(&session);
     }
     if (d->wrong == before) {
-        put(d, "ports", words(d, "every edge answers here: %zu", edges), NULL);
+        put(d, "ports", words(d, "all edges are reachable from this machine: %zu", edges), NULL);
     }
 }
 
@@ -144,7 +145,7 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
             (m->clock_ahead_ms > CLOCK_MS || m->clock_ahead_ms < -CLOCK_MS)) {
             (void)snprintf(mend, sizeof mend, "on %s: sudo timedatectl set-ntp true", m->name);
             put(d, "clocks",
-                words(d, "that of %s is %.1f s %s the others'", m->name,
+                words(d, "the clock of %s is %.1f s %s the other nodes", m->name,
                       (double)(m->clock_ahead_ms < 0 ? -m->clock_ahead_ms : m->clock_ahead_ms) /
                           1000,
                       m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
@@ -152,7 +153,7 @@ static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
         }
     }
     if (d->wrong == before) {
-        put(d, "clocks", "they agree", NULL);
+        put(d, "clocks", "all clocks are in sync", NULL);
     }
 }
 
@@ -170,20 +171,19 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
         }
         first_ms = until_ms < first_ms ? until_ms : first_ms;
         if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
-            (void)snprintf(
-                mend, sizeof mend,
-                "start a node that admits, or on %s: sudo flynode join TOKEN, with one of "
-                "flyrpc join-token create",
-                m->name);
+            (void)snprintf(mend, sizeof mend,
+                           "start a node with the admit role, or on %s: sudo flynode join TOKEN, "
+                           "with a token from flyrpc join-token create",
+                           m->name);
             put(d, "certificates",
-                words(d, "that of %s ends in %lld days and was not renewed", m->name,
+                words(d, "the certificate of %s expires in %lld days and was not renewed", m->name,
                       (long long)((until_ms - now_ms) / DAY_MS)),
                 mend);
         }
     }
     if (d->wrong == before) {
         put(d, "certificates",
-            words(d, "the first ends in %lld days, and they are renewed",
+            words(d, "the next expiry is in %lld days; renewal is automatic",
                   first_ms == INT64_MAX ? 0 : (long long)((first_ms - now_ms) / DAY_MS)),
             NULL);
     }
@@ -204,15 +204,17 @@ static void look_at_versions(struct doctor *d, const Fly__V1__MembersReply *all)
         if (lives(m) && strcmp(m->version_text, newest) != 0) {
             (void)snprintf(mend, sizeof mend, "on %s: ./deploy/install", m->name);
             put(d, "versions",
-                words(d, "%s runs %s, and %s is there", m->name, m->version_text, newest), mend);
+                words(d, "%s runs %s, but the newest node runs %s", m->name, m->version_text,
+                      newest),
+                mend);
         }
     }
     if (strcmp(newest, FLY_VERSION) != 0) {
-        put(d, "versions", words(d, "this flyrpc is %s, and nodes run %s", FLY_VERSION, newest),
-            "here: ./deploy/install");
+        put(d, "versions", words(d, "this flyrpc is %s, but nodes run %s", FLY_VERSION, newest),
+            "on this machine: ./deploy/install");
     }
     if (d->wrong == before) {
-        put(d, "versions", words(d, "all run %s", newest), NULL);
+        put(d, "versions", words(d, "all nodes run %s", newest), NULL);
     }
 }
 
@@ -235,7 +237,8 @@ static void look_at_runtimes(struct doctor *d)
                     "on %s: sudo apt install crun slirp4netns e2fsprogs && sudo systemctl "
                     "restart flyagent flynode",
                     m->name);
-                put(d, "runtimes", words(d, "%s takes VMs, but runs no programs", m->name), mend);
+                put(d, "runtimes", words(d, "%s accepts VMs but cannot run programs", m->name),
+                    mend);
             }
         }
     }
@@ -254,10 +257,11 @@ static void look_at_disk(struct doctor *d)
         return;
     }
     unsigned percent = (unsigned)(disk.f_bavail * 100 / disk.f_blocks);
-    (void)words(d, "%u %% are free where this machine's node keeps its log (%.200s)", percent,
+    (void)words(d, "%u %% free on the disk that stores the local node's log (%.200s)", percent,
                 folder);
     put(d, "disk", d->words,
-        percent < DISK_PERCENT_MIN ? "make room there, or move the folder to another disk" : NULL);
+        percent < DISK_PERCENT_MIN ? "free up disk space, or move the directory to another disk"
+                                   : NULL);
 }
 
 static void look_at_token(struct doctor *d, int64_t now_ms)
@@ -270,8 +274,8 @@ static void look_at_token(struct doctor *d, int64_t now_ms)
     int64_t left_ms = claims.expires_ms > now_ms ? claims.expires_ms - now_ms : 0;
     char left[COMMAND_AGE_TEXT];
     command_age_text((uint64_t)left_ms, left);
-    (void)words(d, "yours is %s's and ends in %s%s", claims.subject, left,
-                claims.renew_s != 0 ? ", if you do not use it" : "");
+    (void)words(d, "your token belongs to %s and expires in %s%s", claims.subject, left,
+                claims.renew_s != 0 ? " if unused" : "");
     put(d, "token", d->words,
         claims.renew_s == 0 && left_ms < 3 * DAY_MS &&
                 claims.expires_ms - claims.issued_ms > 7 * DAY_MS
@@ -283,10 +287,10 @@ int command_doctor(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc doctor",
-        .doc =
-            "Looks for what is wrong with the cluster, and says the line that mends it.\v"
-            "Nodes, ports, clocks, certificates, versions, runtimes, your token, and on a node's "
-            "machine its disk. Exit code 1: something is wrong. Needs a token with scope read.",
+        .doc = "Checks the cluster for problems and suggests a fix for each.\v"
+               "Checks nodes, ports, clocks, certificates, versions, runtimes and your token. On a "
+               "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
+               "scope read.",
     };
     Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     struct rpc_reply reply = {0};

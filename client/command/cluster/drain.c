@@ -34,7 +34,7 @@ enum {
     APPS_MAX = 256
 };
 
-static const char no_token[] = "no token could be made for its owner";
+static const char no_token[] = "cannot create a token for the VM's owner";
 
 struct drain {
     struct command *command;
@@ -120,7 +120,7 @@ static void put(struct drain *d, const Fly__V1__Vm *vm, const Fly__V1__Vm *moved
     (void)snprintf(words, sizeof words, "%s%s",
                    moved != NULL ? "is now " : "stays: ", moved != NULL ? moved->id : why);
     if (why == NULL && moved == NULL) {
-        (void)snprintf(words, sizeof words, "has new copies elsewhere");
+        (void)snprintf(words, sizeof words, "replaced by replicas on other machines");
     }
     FLY_CHECK(table_add(d->table,
                         (const char *const[]){vm->id, vm->name, vm->subject, vm->machine, words}));
@@ -261,7 +261,7 @@ static void move_app(struct drain *d, const Fly__V1__Vm *vm)
         i++;
     }
     if (i == APPS_MAX) {
-        put(d, vm, NULL, "too many apps at once: drain again");
+        put(d, vm, NULL, "too many apps for one drain: run the command again");
         return;
     }
     if (i == d->app_count) {
@@ -269,7 +269,7 @@ static void move_app(struct drain *d, const Fly__V1__Vm *vm)
         d->app_moved[i] = speak_for(d, vm->subject) && scale(d, vm);
     }
     if (!d->app_moved[i]) {
-        put(d, vm, NULL, "'flyrpc scale' found no place for another copy of the app");
+        put(d, vm, NULL, "'flyrpc scale' could not place another replica of the app");
     } else if (retire(d, vm)) {
         put(d, vm, NULL, NULL);
     }
@@ -284,7 +284,9 @@ static void move(struct drain *d, const Fly__V1__Vm *vm)
     } else if (release_of(vm->labels, &release)) {
         move_app(d, vm);
     } else {
-        put(d, vm, NULL, "only this host knows its program: launch it elsewhere, then destroy it");
+        put(d, vm, NULL,
+            "only this host has the VM's program: launch a replacement elsewhere, then destroy "
+            "this VM");
     }
 }
 
@@ -331,9 +333,9 @@ int command_drain(int argc, char **argv)
         .name = "flyrpc drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
-               "Allocations get another id. Copies of apps are replaced without a failed request. "
-               "What cannot move is listed with the reason, and the exit code is 2 then. Needs a "
-               "token with all scopes. 'flyrpc uncordon' takes VMs there again.",
+               "A moved allocation gets a new id. App replicas are replaced with zero downtime. If "
+               "a VM cannot move, the command prints the reason and exits 2. Needs a token with "
+               "all scopes. 'flyrpc uncordon' allows new VMs again.",
         .words_min = 1,
         .words_max = 1,
     };

@@ -19,9 +19,9 @@
 enum { KEY_REGION = 1, KEY_NAME, KEY_LIMIT, HOST_TEXT_SIZE = 512 };
 
 static const struct argp_option options[] = {
-    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
-    {"name", KEY_NAME, "PREFIX", 0, "Only those whose name begins so", 0},
-    {"limit", KEY_LIMIT, "N", 0, "At most so many", 0},
+    {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
+    {"name", KEY_NAME, "PREFIX", 0, "Filter by name prefix", 0},
+    {"limit", KEY_LIMIT, "N", 0, "Maximum number of machines to list", 0},
     {0},
 };
 
@@ -43,7 +43,7 @@ static void take(int key, const char *value, void *user)
         char *end = NULL;
         unsigned long limit = strtoul(value, &end, 10);
         if (value[0] < '0' || value[0] > '9' || *end != '\0' || limit == 0 || limit > UINT32_MAX) {
-            command_usage("--limit: '%.40s' is not a number of machines from 1 on", value);
+            command_usage("--limit: invalid machine count '%.40s': must be at least 1", value);
         }
         input->limit = (uint32_t)limit;
         return;
@@ -128,10 +128,9 @@ int command_machines(int argc, char **argv)
     struct input input = {.prefix = ""};
     const struct command_spec spec = {
         .name = "flyrpc machines",
-        .doc =
-            "Lists the machines with what is free on each, as the edge knows them.\v"
-            "A cordoned machine takes no new VMs. HOST: what a machine is that a node stands on; "
-            "its memory counts what other programs use.",
+        .doc = "Lists the machines and their free capacity, as known to the edge.\v"
+               "A cordoned machine accepts no new VMs. HOST describes a machine that runs a node; "
+               "its free memory also reflects programs outside Flylight.",
         .options = options,
         .take = take,
         .user = &input,

@@ -15,7 +15,7 @@
 enum { WORDS_SIZE = 256, RTT_TEXT_SIZE = 32, COLUMNS_MAX = 9, KEY_WIDE = 1 };
 
 static const struct argp_option options[] = {
-    {"wide", KEY_WIDE, NULL, 0, "Also where their dashboards and nng doors are", 0},
+    {"wide", KEY_WIDE, NULL, 0, "Also show dashboard and nng addresses", 0},
     {0},
 };
 
@@ -109,7 +109,7 @@ static void put_table(Fly__V1__Member *const *members, size_t count, bool wide)
     }
     table_finish(table, stdout);
     if (self) {
-        (void)puts("* answered this");
+        (void)puts("* the node that answered");
     }
     put_notes(members, count);
 }
@@ -133,12 +133,10 @@ int command_members(int argc, char **argv)
     bool wide = false;
     const struct command_spec spec = {
         .name = "flyrpc members",
-        .doc =
-            "Shows the nodes of the cluster: who is there, with which roles and slices.\v"
-            "Needs a token with scope read. A node that is alive but \"stalled\" does not answer "
-            "its calls: nothing is placed there. RTT is the round trip from the node that answers, "
-            "by its own probes. 'flyrpc members forget NAME' gives the name of a node that is gone "
-            "back.",
+        .doc = "Lists the nodes of the cluster with their states, roles and slices.\v"
+               "Needs a token with scope read. A \"stalled\" node is alive but does not answer "
+               "calls, and gets no new VMs. RTT is the round-trip time measured by the answering "
+               "node. 'flyrpc members forget NAME' releases the name of a lost node.",
         .options = options,
         .take = command_take_flag,
         .user = &wide,

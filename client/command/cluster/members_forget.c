@@ -40,8 +40,8 @@ static void say_slices(const struct command *command, const Fly__V1__MembersRepl
         const Fly__V1__Member *m = reply->members[i];
         for (size_t j = 0; strcmp(m->name, name) == 0 && j < m->n_slices; j++) {
             command_say(command,
-                        "slice %s was led by %s: if its disk is lost too, type "
-                        "'flyrpc slice forget %s'",
+                        "slice %s was led by %s: if the node's disk is also lost, run 'flyrpc "
+                        "slice forget %s'",
                         m->slices[j]->slice, name, m->slices[j]->slice);
         }
     }
@@ -84,7 +84,7 @@ static bool ask_others(struct command *command, const Fly__V1__MembersReply *mem
             nodes.items[i].told ? ask_other(command, nodes.items[i].url, request) : FLY_NOT_FOUND;
         forgotten = forgotten || status == FLY_OK;
         if (status != FLY_OK && status != FLY_NOT_FOUND) {
-            command_say(command, "%s did not forget it yet, and will within a day",
+            command_say(command, "%s has not forgotten the node yet, but will within a day",
                         nodes.items[i].url);
         }
     }
@@ -130,10 +130,10 @@ int command_members_forget(int argc, char **argv)
         .name = "flyrpc members forget",
         .example = "beta",
         .args_doc = "NAME",
-        .doc = "Forgets a node that is dead or has left, so that another machine, or the same one "
-               "installed anew, can join under its name.\v"
-               "Needs a token with scopes admin and read. Its slice is another matter: "
-               "flyrpc slice forget.",
+        .doc = "Removes a node that is dead or has left, so that a new or reinstalled machine can "
+               "join with the same name.\v"
+               "Needs a token with scopes admin and read. To remove the node's slice, use 'flyrpc "
+               "slice forget'.",
         .words_min = 1,
         .words_max = 1,
     };

@@ -78,7 +78,7 @@ static int show(const struct command *command, const Fly__V1__QuotasReply *all)
     } else if (all->n_quotas > 0) {
         table_print(table, stdout);
     } else {
-        command_say(command, "there is none: 'flyrpc quota set NAME --vms 10' makes one");
+        command_say(command, "no quotas are set: create one with 'flyrpc quota set NAME --vms 10'");
     }
     for (size_t i = 0; i < all->n_unreachable; i++) {
         command_say(command, "slice %s does not answer: its VMs are not counted",
@@ -93,7 +93,7 @@ static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc quota list",
-        .doc = "Shows what is in use of your quota, and with the scope admin of everybody's.",
+        .doc = "Shows your quota and usage. With scope admin, shows all users.",
     };
     const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -112,9 +112,9 @@ static int list(int argc, char **argv)
 /* --- set and remove --- */
 
 static const struct argp_option options[] = {
-    {"vms", KEY_VMS, "N", 0, "At most so many VMs", 0},
-    {"cores", KEY_CORES, "N", 0, "With at most so many cores in all", 0},
-    {"memory", KEY_MEMORY, "SIZE", 0, "And so much memory, such as 64GB; a bare number is GB", 0},
+    {"vms", KEY_VMS, "N", 0, "Maximum number of VMs", 0},
+    {"cores", KEY_CORES, "N", 0, "Maximum total number of cores", 0},
+    {"memory", KEY_MEMORY, "SIZE", 0, "Maximum total memory, such as 64GB (default unit: GB)", 0},
     {0},
 };
 
@@ -149,7 +149,7 @@ static int change(int argc, char **argv, struct command_spec spec)
     spec.user = &max;
     command_begin(&command, &spec, argc, argv);
     if (sets && max.vms == 0 && max.cores == 0 && max.memory_bytes == 0) {
-        command_usage("give --vms, --cores or --memory");
+        command_usage("specify --vms, --cores or --memory");
     }
     quota.subject = (char *)(uintptr_t)command.words[0];
     quota.max = &max;
@@ -172,36 +172,34 @@ static int change(int argc, char **argv, struct command_spec spec)
 static int set(int argc, char **argv)
 {
     return change(argc, argv,
-                  (struct command_spec){
-                      .name = "flyrpc quota set",
-                      .doc = "Limits what a person may have in the whole cluster.\v"
-
-                             "What is not given has no limit. VMs that are there stay. Needs a "
-                             "token with scope admin.",
-                      .options = options,
-                      .take = take});
+                  (struct command_spec){.name = "flyrpc quota set",
+                                        .doc =
+                                            "Limits a user's resources across the cluster.\v"
+                                            "A resource that you omit is unlimited. Existing VMs "
+                                            "are not affected. Needs a token with scope admin.",
+                                        .options = options,
+                                        .take = take});
 }
 
 static int take_away(int argc, char **argv)
 {
     return change(
         argc, argv,
-        (struct command_spec){
-            .name = "flyrpc quota remove",
-            .doc = "Lets a person have any number of VMs.\vNeeds a token with scope admin."});
+        (struct command_spec){.name = "flyrpc quota remove",
+                              .doc = "Removes a user's quota.\vNeeds a token with scope admin."});
 }
 
 int command_quota(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Quotas, and what is in use of them", NULL},
-        {"set", set, "Limit a person's VMs, cores and memory", "ada --vms 10 --memory 64GB"},
-        {"remove", take_away, "Take the limits away", "ada"},
+        {"list", list, "List quotas and usage", NULL},
+        {"set", set, "Limit a user's VMs, cores and memory", "ada --vms 10 --memory 64GB"},
+        {"remove", take_away, "Remove a user's quota", "ada"},
     };
 
     if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {
         return list(argc, argv);
     }
-    return command_dispatch("flyrpc quota", "What people may have.", commands,
+    return command_dispatch("flyrpc quota", "Manages per-user resource limits.", commands,
                             FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -13,11 +13,11 @@
 enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS, RELEASE = 11 };
 
 static const struct argp_option options[] = {
-    {"country", KEY_COUNTRY, "NAME", 0, "Where it is", 0},
-    {"at", KEY_AT, "LAT,LON", 0, "Its place on the map, such as 52.52,13.40: what is near to it",
+    {"country", KEY_COUNTRY, "NAME", 0, "Country of the region", 0},
+    {"at", KEY_AT, "LAT,LON", 0, "Coordinates, such as 52.52,13.40; used to find nearby regions",
      0},
-    {"status", KEY_STATUS, "STATUS", 0,
-     "operational (as without it), degraded, maintenance, offline", 0},
+    {"status", KEY_STATUS, "STATUS", 0, "operational (default), degraded, maintenance or offline",
+     0},
     {0},
 };
 
@@ -53,10 +53,8 @@ static int add(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc region add",
         .args_doc = "CODE NAME",
-        .doc = "Tells all nodes of a site of your own.\v"
-
-               "Again, or of a region that is known, it replaces what was said. Needs a token with "
-               "scope admin.",
+        .doc = "Adds a custom region to the cluster.\v"
+               "If the region exists, replaces its settings. Needs a token with scope admin.",
         .words_min = 2,
         .words_max = 2,
         .options = options,
@@ -82,7 +80,8 @@ static int add(int argc, char **argv)
             command_put_json(json_pack("{ss,ss}", "code", code, "city", region.city));
         } else {
             command_put_line("added", code);
-            command_say(&command, "a machine comes there by: flynode join --region %s", code);
+            command_say(&command, "to add a machine to the region, run: flynode join --region %s",
+                        code);
         }
     }
     rpc_reply_fini(&reply);
@@ -92,11 +91,10 @@ static int add(int argc, char **argv)
 int command_region_change(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"add", add, "A site of your own, or other words about one",
-         "CELLAR Cellar --at 52.52,13.40"},
-        {"list", command_regions, "Regions with their machines and what is free", NULL},
+        {"add", add, "Add or update a custom region", "CELLAR Cellar --at 52.52,13.40"},
+        {"list", command_regions, "List regions with their machines and free capacity", NULL},
     };
 
-    return command_dispatch("flyrpc region", "Regions.", commands, FLY_ARRAY_COUNT(commands), argc,
-                            argv);
+    return command_dispatch("flyrpc region", "Manages regions.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -17,11 +17,11 @@
 enum { KEY_FILTER = 1, KEY_SORT, KEY_ALL };
 
 static const struct argp_option options[] = {
-    {"status", KEY_FILTER, "STATUS", 0, "Only operational, degraded, maintenance or offline ones",
-     0},
+    {"status", KEY_FILTER, "STATUS", 0,
+     "Filter by status: operational, degraded, maintenance or offline", 0},
     {"filter", KEY_FILTER, NULL, OPTION_ALIAS, NULL, 0},
-    {"sort", KEY_SORT, "BY", 0, "By code (as without it), location, status or free cores", 0},
-    {"all", KEY_ALL, NULL, 0, "Those without machines too; --json has them anyway", 0},
+    {"sort", KEY_SORT, "BY", 0, "Sort by code (default), location, status or free (cores)", 0},
+    {"all", KEY_ALL, NULL, 0, "Include regions without machines (--json always does)", 0},
     {0},
 };
 
@@ -124,10 +124,11 @@ static void put_table(Fly__V1__Region *const *regions, size_t count, bool all)
     if (oldest_ms > COMMAND_STALE_MS) {
         char age[COMMAND_AGE_TEXT];
         command_age_text(oldest_ms, age);
-        (void)printf("~ its owners were not heard of lately (%s): free may have changed\n", age);
+        (void)printf("~ no recent update from slice owners (%s): free capacity may be stale\n",
+                     age);
     }
     if (empty > 0) {
-        (void)printf("%zu without machines: --all shows them\n", empty);
+        (void)printf("%zu without machines: use --all to show them\n", empty);
     }
 }
 
@@ -144,7 +145,7 @@ int command_regions(int argc, char **argv)
     struct input input = {.order = REGIONS_BY_CODE};
     const struct command_spec spec = {
         .name = "flyrpc regions",
-        .doc = "Shows the regions, their machines and what is free.",
+        .doc = "Lists the regions with their machines and free capacity.",
         .options = options,
         .take = take,
         .user = &input,

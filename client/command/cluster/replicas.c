@@ -16,7 +16,7 @@ enum { KEY_YES = 1 };
 
 static void put_table(const Fly__V1__ReplicasReply *reply)
 {
-    static const struct table_column columns[] = {{"NODE", false}, {"COPIES", false}};
+    static const struct table_column columns[] = {{"NODE", false}, {"SLICES", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char line[RPC_TEXT_SIZE];
 
@@ -31,7 +31,7 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
     for (size_t i = 0; i < reply->n_slices && reply->n_replicas > 0; i++) {
         const Fly__V1__SharedSlice *s = reply->slices[i];
         if (!s->together) {
-            (void)snprintf(line, sizeof line, "slice %s is on %s alone", s->slice, s->node);
+            (void)snprintf(line, sizeof line, "slice %s is stored only on %s", s->slice, s->node);
             text_clean(line, line, sizeof line);
             (void)puts(line);
         }
@@ -71,9 +71,9 @@ static int settle(int argc, char **argv, bool home)
 {
     const struct command_spec spec = {
         .name = home ? "flyrpc store local" : "flyrpc store together",
-        .doc = home ? "Takes each slice back to its own node, whatever the number of nodes.\v"
-                      "Launches go on meanwhile. Needs a token with scope admin."
-                    : "Has three nodes or more keep copies for each other again.\v"
+        .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
+                      "Launches continue during the move. Needs a token with scope admin."
+                    : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
                       "Needs a token with scope admin.",
     };
     Fly__V1__SettleRequest request = FLY__V1__SETTLE_REQUEST__INIT;
@@ -84,12 +84,12 @@ static int settle(int argc, char **argv, bool home)
     command_begin(&command, &spec, argc, argv);
     request.home = home;
     if (command_call(&command, &rpc_council_settle, &request.base, true, &reply, &code) == FLY_OK) {
-        command_did(&command, home ? "each slice goes home" : "slices are kept together");
+        command_did(&command, home ? "replication was turned off" : "replication was turned on");
         if (command.json) {
             command_put_json(json_pack("{s:b}", "together", !home));
         } else {
-            (void)puts(home ? "each slice goes back to its own node"
-                            : "three nodes or more keep copies for each other");
+            (void)puts(home ? "each slice moves back to its own node"
+                            : "slices are replicated when there are three or more nodes");
         }
     }
     rpc_reply_fini(&reply);
@@ -101,10 +101,10 @@ static bool confirmed(struct command *command)
 {
     char line[64] = "";
 
-    command_say(command, "the copies of nodes that are silent now will never count again");
-    (void)fputs("What they alone had is lost: at most the last moment before they fell silent.\n"
-                "If one of them may come back, wait for it instead.\n"
-                "Type rescue to go on: ",
+    command_say(command, "this permanently removes the etcd members that are unreachable now");
+    (void)fputs("Changes that only those members have are lost: at most their last writes.\n"
+                "If one of those members may come back, wait for it instead.\n"
+                "Type rescue to continue: ",
                 stderr);
     if (fgets(line, sizeof line, stdin) == NULL) {
         (void)fputc('\n', stderr);
@@ -118,14 +118,14 @@ static bool confirmed(struct command *command)
 static int rescue(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"yes", KEY_YES, NULL, 0, "Do not ask", 0},
+        {"yes", KEY_YES, NULL, 0, "Do not ask for confirmation", 0},
         {0},
     };
     bool yes = false;
     const struct command_spec spec = {
         .name = "flyrpc store rescue",
-        .doc = "Goes on from one copy when most of them are lost for good.\v"
-               "--addr names the node that has it. Needs a token with scope admin.",
+        .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
+               "Select the surviving node with --addr. Needs a token with scope admin.",
         .options = options,
         .take = command_take_flag,
         .user = &yes,
@@ -137,20 +137,22 @@ static int rescue(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (!yes && isatty(STDIN_FILENO) == 0) {
-        command_usage("nobody can be asked here: if the other copies are lost for good, say --yes");
+        command_usage("cannot ask for confirmation: if the other etcd members are permanently "
+                      "lost, use --yes");
     }
     if (!yes && !confirmed(&command)) {
-        command_say(&command, "nothing was done");
+        command_say(&command, "nothing was changed");
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
     }
     if (command_call(&command, &rpc_council_rescue, &request.base, true, &reply, &code) == FLY_OK) {
         const Fly__V1__RescueReply *message = (const Fly__V1__RescueReply *)reply.message;
         const char *lost = message->lost[0] != '\0' ? message->lost : "other nodes";
-        command_did(&command, "one copy counts, those of %s do not", lost);
+        command_did(&command, "one etcd member remains; the members on %s were removed", lost);
         if (command.json) {
             command_put_json(json_pack("{s:o}", "lost", shape_text(message->lost)));
         } else {
-            (void)printf("one copy counts now; those of %s never again\n", lost);
+            (void)printf("one etcd member remains; the members on %s were permanently removed\n",
+                         lost);
         }
     }
     rpc_reply_fini(&reply);

@@ -55,8 +55,7 @@ static void put_notes(const Fly__V1__SliceInfo *slice)
     }
     if (slice->stale_ms > COMMAND_STALE_MS) {
         command_age_text(slice->stale_ms, age);
-        (void)snprintf(note, sizeof note,
-                       "not heard of for %s: what is free there may have changed", age);
+        (void)snprintf(note, sizeof note, "no update for %s: free capacity may be stale", age);
         command_put_note(slice->slice, note);
     }
     if (slice->cordoned > 0) {
@@ -87,7 +86,7 @@ static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc slice list",
-        .doc = "Shows the slices: who owns each, its state, what is free.\v"
+        .doc = "Lists the slices with their owners, states and free capacity.\v"
                "Needs a token with scope read.",
     };
     Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
@@ -117,7 +116,8 @@ static int list(int argc, char **argv)
 static const char *take_slice(const char *word)
 {
     if (strlen(word) != SLICE_DIGITS || strspn(word, "0123456789abcdef") != SLICE_DIGITS) {
-        command_usage("'%.40s' is not a slice: %d digits such as 0a1b2c", word, SLICE_DIGITS);
+        command_usage("invalid slice id '%.40s': must be %d hex digits, such as 0a1b2c", word,
+                      SLICE_DIGITS);
     }
     return word;
 }
@@ -156,10 +156,10 @@ static int move(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc slice move",
         .args_doc = "SLICE NODE",
-        .doc = "Has another peer lead a slice, or its own node again.\v"
-               "Launches go on meanwhile. While another peer leads, the slice's machines take no "
-               "new VMs; that ends when either node stops. Needs a token with scopes admin and "
-               "read.",
+        .doc = "Transfers leadership of a slice to another peer, or back to the slice's node.\v"
+               "Launches continue during the move. While another peer leads, the slice's machines "
+               "accept no new VMs. The transfer lasts until either node stops. Needs a token with "
+               "scopes admin and read.",
         .words_min = 2,
         .words_max = 2,
     };
@@ -179,7 +179,8 @@ static int move(int argc, char **argv)
     }
     if (!comes_to_lead(&command, request.slice, request.node)) {
         command_say(&command,
-                    "%s was asked, and is not seen to lead: 'flyrpc slice list' shows who does",
+                    "the move was requested, but %s is not yet seen as the leader: check 'flyrpc "
+                    "slice list'",
                     request.node);
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
     }
@@ -214,13 +215,13 @@ static bool confirmed(struct command *command, const char *slice)
     char line[64] = "";
 
     say_what_it_is(command, slice);
-    command_say(command, "this declares slice %s lost, for good, in the whole cluster:", slice);
-    (void)fputs("  - its VMs count as gone, and nobody answers for them any more\n"
-                "  - a launch whose key was at home there can be launched again elsewhere\n"
-                "  - if its owner comes back, it stays quarantined and its VMs are orphans\n"
-                "If its owner may come back by itself, wait for it instead.\n",
+    command_say(command, "this declares slice %s permanently lost in the whole cluster:", slice);
+    (void)fputs("  - the slice's VMs are considered gone, and no node manages them any more\n"
+                "  - an idempotency key stored in the slice can launch a second VM elsewhere\n"
+                "  - if the owner comes back, the slice stays quarantined and its VMs are orphans\n"
+                "If the owner may come back, wait for it instead.\n",
                 stderr);
-    (void)fprintf(stderr, "Type the slice's id to forget it: ");
+    (void)fprintf(stderr, "Type the slice's id to confirm: ");
     if (fgets(line, sizeof line, stdin) == NULL) {
         (void)fputc('\n', stderr);
         return false;
@@ -233,16 +234,16 @@ static bool confirmed(struct command *command, const char *slice)
 static int forget(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"yes", KEY_YES, NULL, 0, "Do not ask", 0},
+        {"yes", KEY_YES, NULL, 0, "Do not ask for confirmation", 0},
         {0},
     };
     bool yes = false;
     const struct command_spec spec = {
         .name = "flyrpc slice forget",
         .args_doc = "SLICE",
-        .doc = "Declares a slice lost for good, when its owner will never come back.\v"
-               "Its VMs count as gone; if its owner does come back, it stays quarantined and its "
-               "VMs are listed as orphans. Needs a token with scope admin.",
+        .doc = "Declares a slice permanently lost. Use only if its owner will never come back.\v"
+               "The slice's VMs are considered gone. If the owner does come back, the slice stays "
+               "quarantined and its VMs are listed as orphans. Needs a token with scope admin.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -257,10 +258,11 @@ static int forget(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     const char *slice = take_slice(command.words[0]);
     if (!yes && isatty(STDIN_FILENO) == 0) {
-        command_usage("nobody can be asked here: if slice %s is lost for good, say --yes", slice);
+        command_usage("cannot ask for confirmation: if slice %s is permanently lost, use --yes",
+                      slice);
     }
     if (!yes && !confirmed(&command, slice)) {
-        command_say(&command, "nothing was done");
+        command_say(&command, "nothing was changed");
         return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR);
     }
     request.slice = (char *)(uintptr_t)slice;
@@ -280,11 +282,12 @@ static int forget(int argc, char **argv)
 int command_slice(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Slices, their owners and what is free", NULL},
-        {"move", move, "Have another peer lead a slice", "8e0a9e beta"},
-        {"forget", forget, "Declare a slice lost for good", "8e0a9e"},
+        {"list", list, "List slices with their owners and free capacity", NULL},
+        {"move", move, "Transfer leadership of a slice to another peer", "8e0a9e beta"},
+        {"forget", forget, "Declare a slice permanently lost", "8e0a9e"},
     };
 
-    return command_dispatch("flyrpc slice", "Slices: machines under one authority.", commands,
-                            FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch(
+        "flyrpc slice", "Manages slices: shards of cluster state, each for a group of machines.",
+        commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -27,7 +27,7 @@ int command_version(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc version",
-        .doc = "Shows the version of this program and of the edge, if that can be reached.",
+        .doc = "Shows the version of flyrpc, and of the edge if one is reachable.",
     };
     struct failure failure = {0};
     struct command command;
@@ -44,7 +44,7 @@ int command_version(int argc, char **argv)
         put_line("cluster", hello != NULL ? hello->cluster : NULL);
     }
     if (hello == NULL && failure.message[0] != '\0') {
-        command_say(&command, "no edge was reached: %s", failure.message);
+        command_say(&command, "cannot reach an edge: %s", failure.message);
     }
     failure_fini(&failure);
     return command_end(&command, session_interrupted() ? EXIT_INTERRUPTED : EXIT_DONE);

@@ -35,9 +35,8 @@ static void put_json(const struct fly_key *key, const Fly__V1__CancelReply *mess
 static void put_text(struct command *command, const Fly__V1__CancelReply *message)
 {
     if (message->launched && message->vm != NULL) {
-        command_say(command, message->n_others == 0
-                                 ? "the launch had happened; this is its VM:"
-                                 : "the launch had happened; these are its VMs:");
+        command_say(command, message->n_others == 0 ? "the launch already created this VM:"
+                                                    : "the launch already created these VMs:");
         command_put_vm(command, message->vm);
         for (size_t i = 0; i < message->n_others; i++) {
             (void)putchar('\n');
@@ -92,7 +91,7 @@ static int refuse_vm(struct command *command, const char *vm)
     struct failure failure = {.status = FLY_INVALID_ARGUMENT, .connected = true};
 
     (void)snprintf(failure.message, sizeof failure.message,
-                   "that is a VM's id, not a key: flyrpc destroy %s", vm);
+                   "expected a key but got a VM id; to destroy the VM, run: flyrpc destroy %s", vm);
     return command_fail(command, &failure);
 }
 
@@ -119,7 +118,7 @@ static int cancel(struct command *command, const struct keytext *text)
             return refuse_vm(command, vm);
         }
         if (launched) {
-            command_did(command, "the launch had happened: its VM is %s", message->vm->id);
+            command_did(command, "the launch already created VM %s", message->vm->id);
         } else {
             command_did(command, "nothing was launched with this key, and nothing will be");
         }
@@ -138,8 +137,9 @@ int command_cancel(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc cancel",
         .args_doc = "KEY",
-        .doc = "Settles the launch with this key for good.\v"
-               "If it made a VM, shows it and leaves it alone; if not, it never will.",
+        .doc = "Cancels the launch with this idempotency key.\v"
+               "If the launch already created a VM, shows the VM and leaves it unchanged. "
+               "Otherwise the key can never create a VM.",
         .words_min = 1,
         .words_max = 1,
     };

@@ -13,8 +13,9 @@ int command_destroy(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc destroy",
         .args_doc = "VM",
-        .doc = "Destroys a VM for good, by its name, its id or a beginning of that.\v"
-               "Doing it again is no error. 75: the answer was lost, run it again.",
+        .doc = "Permanently destroys a VM, given its name, id or id prefix.\v"
+               "Destroying a VM twice is not an error. Exit code 75 means that the response was "
+               "lost: run the command again.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -34,7 +35,7 @@ int command_destroy(int argc, char **argv)
         command_did(&command, "VM %s is destroyed", message->vm != NULL ? message->vm->id : vm);
         code = command_show_vm(&command, message->vm);
         if (message->already) {
-            command_say(&command, "it was destroyed before");
+            command_say(&command, "the VM was already destroyed");
         }
     }
     rpc_reply_fini(&reply);

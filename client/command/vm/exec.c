@@ -321,11 +321,11 @@ int command_exec(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc exec",
         .args_doc = "VM [-- PROGRAM [ARGUMENT...]]",
-        .doc = "Runs one more program in a VM, beside its own; without one, a shell.\v"
-               "Input, output and exit code are the program's, byte for byte. "
-               "On a terminal it gets a terminal too. It is ended when the connection breaks. "
-               "With --json its exit code stands on stderr at the end. The token needs the scope "
-               "exec.",
+        .doc =
+            "Runs a program in a running VM. The default program is a shell.\v"
+            "Input, output and exit code are passed through unchanged. If you use a terminal, the "
+            "program gets a terminal too. The program is terminated if the connection breaks. With "
+            "--json, the exit code is also printed on stderr. Needs a token with scope exec.",
         .words_min = 1,
         .words_max = 1,
         .program = true,
@@ -340,7 +340,7 @@ int command_exec(int argc, char **argv)
     t.program_count = t.command.program_count > 0 ? t.command.program_count : 3;
     for (size_t i = 0; i < t.program_count; i++) {
         if (!validate_utf8((const uint8_t *)t.program[i], strlen(t.program[i]))) {
-            command_usage("'%.80s' is not UTF-8: put it into a script", t.program[i]);
+            command_usage("'%.80s' is not UTF-8: put the argument in a script", t.program[i]);
         }
     }
     t.terminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;

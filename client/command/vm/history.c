@@ -18,12 +18,13 @@ enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
 
 static const struct argp_option options[] = {
-    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
-    {"type", KEY_TYPE, "TYPE", 0, "Only of this type, such as vm_destroyed; may be given again", 0},
-    {"subject", KEY_BY, "NAME", 0, "Only what this person asked for", 0},
+    {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
+    {"type", KEY_TYPE, "TYPE", 0, "Filter by event type, such as vm_destroyed (repeatable)", 0},
+    {"subject", KEY_BY, "NAME", 0, "Filter by the user who made the request", 0},
     {"by", KEY_BY, NULL, OPTION_ALIAS, NULL, 0},
-    {"since", KEY_SINCE, "TIME", 0, "Only of the last so long, such as 10m, 24h or 7d", 0},
-    {"limit", KEY_LIMIT, "N", 0, "At most so many (50; with --since all)", 0},
+    {"since", KEY_SINCE, "TIME", 0, "Show only events newer than this, such as 10m, 24h or 7d", 0},
+    {"limit", KEY_LIMIT, "N", 0, "Maximum number of events (default 50; unlimited with --since)",
+     0},
     {0},
 };
 
@@ -66,7 +67,8 @@ static void take(int key, const char *value, void *user)
         break;
     case KEY_SINCE:
         if (!fly_duration_parse(value, &input->since_ms)) {
-            command_usage("--since: '%.40s' is not a time such as 10m, 24h or 7d", value);
+            command_usage("--since: invalid duration '%.40s': use a value such as 10m, 24h or 7d",
+                          value);
         }
         break;
     default:
@@ -116,9 +118,9 @@ int command_history(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc history",
         .args_doc = "[VM]",
-        .doc = "What happened to VMs and machines, and who asked for it, the newest first.\v"
-               "It outlives restarts, and goes back 90 days, or as far as 1 GB of each "
-               "slice does. Needs a token with scope watch.",
+        .doc = "Lists past VM and machine events and who caused them, newest first.\v"
+               "History survives restarts and is kept for 90 days, up to 1 GB per slice. Needs a "
+               "token with scope watch.",
         .words_max = 1,
         .options = options,
         .take = take,
@@ -153,9 +155,10 @@ int command_history(int argc, char **argv)
                                   ? session_wall_ms(&command.session) - input.since_ms
                                   : INT64_MIN;
             for (size_t i = 0; i < page->n_unreachable; i++) {
-                command_say(&command,
-                            "the node of slice %s does not answer: older changes there are missing",
-                            page->unreachable[i]);
+                command_say(
+                    &command,
+                    "the node of slice %s does not answer: the slice's older events are missing",
+                    page->unreachable[i]);
                 whole = false;
             }
             more = take_page(&input, page, from_ms, table, array) &&

@@ -74,13 +74,14 @@ int command_images(int argc, char **argv)
     const bool prune = argc > 1 && strcmp(argv[1], "prune") == 0;
     const struct command_spec specs[] = {
         {.name = "flyrpc images",
-         .doc = "Shows the images that hosts keep for the next VM, and how many VMs run them.\v"
-                "Images may have layers in common: SIZE counts them for each. Needs a token with "
-                "scope read. 'flyrpc images prune' removes what no VM uses."},
+         .doc = "Lists the images cached on hosts, and how many VMs use each image.\v"
+                "SIZE includes layers that are shared with other images. Needs a token with scope "
+                "read. 'flyrpc images prune' removes unused images."},
         {.name = "flyrpc images prune",
-         .doc = "Removes from all hosts what no VM uses of images.\v"
-                "The next launch of such an image sends it again. What came within the last minute "
-                "stays, since a launch may be about to need it. Needs a token with scope admin."},
+         .doc = "Removes unused image data from all hosts.\v"
+                "The next launch of a removed image uploads it again. Data uploaded in the last "
+                "minute is kept, because a launch may be about to use it. Needs a token with scope "
+                "admin."},
     };
     Fly__V1__ImagesRequest list_request = FLY__V1__IMAGES_REQUEST__INIT;
     Fly__V1__PruneImagesRequest prune_request = FLY__V1__PRUNE_IMAGES_REQUEST__INIT;
@@ -102,7 +103,7 @@ int command_images(int argc, char **argv)
             command.json ? put_json(told) : put_table(told);
         }
         for (size_t i = 0; i < told->n_unreachable; i++) {
-            command_say(&command, "not complete: the host %.63s does not answer",
+            command_say(&command, "incomplete result: host %.63s does not answer",
                         told->unreachable[i]);
             code = EXIT_TRY_AGAIN;
         }

@@ -23,9 +23,9 @@
 #include "proto/base/time.h"
 
 static const char doc[] =
-    "Launches a VM, durably and once, and runs in it what stands behind --.\v"
-    "Exits 0 only with a VM; 2 when nothing has room; 75 when the outcome is not known or trying "
-    "again may help, and then prints the command to run again.";
+    "Launches a VM (a container) exactly once and runs the program given after --.\v"
+    "Exit codes: 0 the VM is durably created; 2 no capacity; 75 the outcome is unknown or a retry "
+    "may help (the command to retry is printed).";
 
 /* Where to: what was given, and the edges that were told of, for the given one may be dead. */
 static void put_edges(const struct command *command)
@@ -144,7 +144,7 @@ static void put_vm(const struct command *command, const struct program *program,
         command_put_vm(command, vm);
         (void)printf("%-9s  %lld ms\n", "elapsed", (long long)result->elapsed_ms);
         (void)printf("%-9s  %s\n", "replayed",
-                     launched->replayed ? "yes: this key's VM was there" : "no");
+                     launched->replayed ? "yes: this key already created the VM" : "no");
         if (program->given) {
             put_program(program, vm);
         }
@@ -167,7 +167,7 @@ static int put_launched(struct command *command, const struct launch_input *inpu
         put_vm(command, &input->program, result, wait.vm);
         int code = launch_wait_end(&wait, command);
         if (code == EXIT_TRY_AGAIN || code == EXIT_INTERRUPTED) {
-            command_say(command, "to go on waiting, run again:");
+            command_say(command, "to continue waiting, run again:");
             put_again(command, input, &result->key);
         }
         return code;
@@ -188,13 +188,13 @@ static int put_unknown(struct command *command, const struct launch_input *input
     bool stopped = session_interrupted();
 
     (void)snprintf(failure->hint, sizeof failure->hint, "%s",
-                   "run the same launch again with the same key, or cancel the key");
+                   "repeat the launch with the same key, or cancel the key");
     failure->reason = FLY__V1__REASON__REASON_OUTCOME_UNKNOWN;
     failure->retryable = true;
     command_say(command, "%s: the outcome is not known: a VM may have been launched",
                 stopped ? "interrupted" : "no answer");
     int code = command_fail_as(command, failure, stopped ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN);
-    command_say(command, "to settle it, run again:");
+    command_say(command, "to find out safely, run again:");
     put_again(command, input, &result->key);
     return code;
 }
@@ -219,7 +219,7 @@ static int put_not_done(struct command *command, const struct launch_input *inpu
     if (failure->reason == FLY__V1__REASON__REASON_TOO_LARGE && launch_like_mb(input) &&
         !memory_is_there(&command->session, input->memory_bytes)) {
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "without a unit it is GB: did you mean %sMB?", input->memory);
+                       "the default unit is GB: did you mean %sMB?", input->memory);
     }
     int code = command_fail(command, failure);
 

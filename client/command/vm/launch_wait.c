@@ -111,7 +111,7 @@ static void wait_for_name(struct launch_wait *wait, struct command *command, int
            look(wait, &command->session) == FLY_OK) {
     }
     if (wait->vm->url_waits) {
-        command_say(command, "the edge does not pass requests for its name on yet");
+        command_say(command, "the edge does not route requests to the VM's name yet");
     }
 }
 
@@ -162,7 +162,7 @@ static void put_last_lines(struct command *command, const char *vm)
     struct failure failure = {0};
 
     if (logs_read(&logs, &failure) != FLY_OK) {
-        command_say(command, "its log cannot be read: %s", failure.message);
+        command_say(command, "cannot read the VM's log: %s", failure.message);
     }
     failure_fini(&failure);
 }
@@ -174,10 +174,10 @@ int launch_wait_end(struct launch_wait *wait, struct command *command)
 
     shape_vm_words(&running, words);
     if (wait->code == EXIT_ERROR) {
-        command_say(command, "its program did not start (%s); the last lines of its log:", words);
+        command_say(command, "the program did not start (%s); last log lines:", words);
         put_last_lines(command, wait->vm->id);
     } else if (wait->code != EXIT_DONE) {
-        command_say(command, "the VM is there, and its program has not started yet (%s)%s%s", words,
+        command_say(command, "the VM exists, but its program has not started yet (%s)%s%s", words,
                     wait->failure.message[0] != '\0' ? ": " : "", wait->failure.message);
     }
     rpc_reply_fini(&wait->reply);

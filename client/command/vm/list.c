@@ -26,13 +26,13 @@ enum {
 };
 
 static const struct argp_option options[] = {
-    {"region", KEY_REGION, "CODE", 0, "Only of this region", 0},
-    {"machine", KEY_MACHINE, "NAME", 0, "Only on this machine", 0},
-    {"name", KEY_NAME, "PREFIX", 0, "Only those whose name begins so", 0},
-    {"subject", KEY_SUBJECT, "NAME", 0, "Only of this person", 0},
-    {"label", KEY_LABEL, "WORD", 0, "Only with this label", 0},
+    {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
+    {"machine", KEY_MACHINE, "NAME", 0, "Filter by machine", 0},
+    {"name", KEY_NAME, "PREFIX", 0, "Filter by name prefix", 0},
+    {"subject", KEY_SUBJECT, "NAME", 0, "Filter by owner", 0},
+    {"label", KEY_LABEL, "WORD", 0, "Filter by label", 0},
     {"state", KEY_STATE, "STATE", 0,
-     "Only in this state: creating, started, stopping, stopped, destroyed, failed", 0},
+     "Filter by state: creating, started, stopping, stopped, destroyed, failed", 0},
     {0},
 };
 
@@ -119,13 +119,14 @@ static int fetch(struct command *command, const struct input *input, struct show
             add_missing(shown, page->unreachable[i]);
         }
         if (page->n_vms > PAGE_SIZE || (page->next != 0 && page->next == request.after)) {
-            return command_fail_text(command, "the edge's pages make no sense: more than was asked "
-                                              "for, or the same place again");
+            return command_fail_text(
+                command,
+                "the edge returned an invalid page: too many results, or a repeated cursor");
         }
         request.after = page->next;
         if (request.after != 0 && shown->page_count == PAGES_MAX) {
-            return command_fail_text(command, "the edge has more than 1,000 pages of VMs: ask "
-                                              "for less, such as --region");
+            return command_fail_text(command, "the edge returned more than 1,000 pages of VMs: use "
+                                              "a filter, as in 'flyrpc list --region SIN'");
         }
     } while (request.after != 0);
     return EXIT_DONE;
@@ -167,8 +168,8 @@ int command_list(int argc, char **argv)
     struct input input = {.machine = "", .name = "", .subject = "", .label = ""};
     const struct command_spec spec = {
         .name = "flyrpc list",
-        .doc = "Lists the VMs that are not destroyed, or those that all options fit.\v"
-               "When a slice does not answer, shows the others' VMs and exits 75.",
+        .doc = "Lists the VMs that match all filters. Destroyed VMs are hidden by default.\v"
+               "If a slice does not answer, lists the VMs of the other slices and exits 75.",
         .options = options,
         .take = take,
         .user = &input,
@@ -183,7 +184,7 @@ int command_list(int argc, char **argv)
     }
     command_free_pages(shown.pages, shown.page_count);
     for (size_t i = 0; code != EXIT_ERROR && i < shown.missing_count; i++) {
-        command_say(&command, "not complete: slice %s does not answer, its VMs are missing here",
+        command_say(&command, "incomplete result: slice %s does not answer, so its VMs are missing",
                     shown.missing[i]);
         code = code == EXIT_DONE ? EXIT_TRY_AGAIN : code;
     }

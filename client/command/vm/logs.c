@@ -26,11 +26,11 @@
 enum { KEY_SINCE = 1, KEY_LINES, KEY_DELETE, LINES_MAX = 1000000, READ_MS = 60000 };
 
 static const struct argp_option options[] = {
-    {"follow", 'f', NULL, 0, "Go on with what it prints from now on", 0},
+    {"follow", 'f', NULL, 0, "Follow new output", 0},
     {"since", KEY_SINCE, "T|BYTE", 0,
-     "Only from then on: 10m (ago), 2026-11-21T09:30, or a byte as --json counts them", 0},
-    {"lines", KEY_LINES, "N", 0, "Begin with the last N lines", 0},
-    {"delete", KEY_DELETE, NULL, 0, "Delete what was printed until now, instead of showing it", 0},
+     "Start at a time (10m ago, or 2026-11-21T09:30) or at a byte offset from --json", 0},
+    {"lines", KEY_LINES, "N", 0, "Start with the last N lines", 0},
+    {"delete", KEY_DELETE, NULL, 0, "Delete the existing log instead of showing it", 0},
     {0},
 };
 
@@ -81,7 +81,8 @@ static void take_since(struct input *input, const char *value)
         input->time[size - (size > 0 && value[size - 1] == 'Z' ? 1 : 0)] = '\0';
     }
     if (!is_time(input->time)) {
-        command_usage("--since: '%.40s' is not a time (10m, 2026-11-21T09:30) or a byte", value);
+        command_usage("--since: '%.40s' is not a time (10m, 2026-11-21T09:30) or a byte offset",
+                      value);
     }
 }
 
@@ -184,12 +185,11 @@ int command_logs(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc logs",
         .args_doc = "VM",
-        .doc =
-            "Shows what the program in a VM prints.\v"
-            "Each line has its time, where it came from (out, err, or fly: Flylight's own words) "
-            "and the text. The host keeps the last 4 to 8 MB.\n\n"
-            "A terminal is shown control characters (^[) and does not obey them; into a file or "
-            "a pipe goes every byte as it was.",
+        .doc = "Shows the output of the program in a VM.\v"
+               "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
+               "the text. The host keeps the last 4 to 8 MB.\n\n"
+               "On a terminal, control characters are escaped (^[). Output to a file or pipe is "
+               "unchanged.",
         .words_min = 1,
         .words_max = 1,
         .options = options,
@@ -202,7 +202,7 @@ int command_logs(int argc, char **argv)
 
     command_begin(&input.command, &spec, argc, argv);
     if (input.deletes && input.logs.follow) {
-        command_usage("--delete shows nothing: leave --follow out");
+        command_usage("--delete cannot be combined with --follow");
     }
     input.command.takes_copies = true;
     input.logs.session = &input.command.session;
@@ -223,7 +223,8 @@ int command_logs(int argc, char **argv)
                                      : command_fail_vm(&input.command, &failure, false);
     }
     if (code == EXIT_INTERRUPTED && input.logs.since > 0) {
-        command_say(&input.command, "to go on: --since %llu", (unsigned long long)input.logs.since);
+        command_say(&input.command, "to resume: --since %llu",
+                    (unsigned long long)input.logs.since);
     }
     failure_fini(&failure);
     return command_end(&input.command, code);

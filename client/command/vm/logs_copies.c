@@ -141,7 +141,7 @@ int logs_copies(struct command *command, int argc, char **argv)
         begin(command, &copies[i], argc, argv);
     }
     if (count < command->copy_count) {
-        command_say(command, "these are %zu of %zu copies", count, command->copy_count);
+        command_say(command, "showing %zu of %zu replicas", count, command->copy_count);
     }
     read_all(command, copies, count);
     for (size_t i = 0; i < count; i++) {

@@ -50,7 +50,8 @@ static int show(const struct command *command, const Fly__V1__Vm *vm)
     if (!running_url(vm, url)) {
         shape_vm_words(&running, words);
         command_say(command, "VM %s has no address: %s", vm->id,
-                    running.want == FLY__V1__VM_WANT__VM_WANT_NONE ? "nothing runs in it" : words);
+                    running.want == FLY__V1__VM_WANT__VM_WANT_NONE ? "the VM runs no program"
+                                                                   : words);
         return EXIT_ERROR;
     }
     const char *place = command_place(command, vm);
@@ -60,7 +61,7 @@ static int show(const struct command *command, const Fly__V1__Vm *vm)
         (void)puts(place != NULL ? place : url);
     }
     if (vm->url_lack[0] != '\0') {
-        command_say(command, "it has no address by its name: %s", vm->url_lack);
+        command_say(command, "the VM is not reachable by name: %s", vm->url_lack);
     }
     if (place != NULL) {
         (void)fly_copy_string(url, sizeof url, place);
@@ -70,12 +71,12 @@ static int show(const struct command *command, const Fly__V1__Vm *vm)
 
 int command_open(int argc, char **argv)
 {
-    return command_about_vm(
-        argc, argv,
-        &(struct command_about){
-            .name = "flyrpc open",
-            .doc = "Shows the address where the program in a VM answers.\v"
-                   "Opens it in a browser too, with xdg-open, if there is a screen.",
-            .show = show,
-        });
+    return command_about_vm(argc, argv,
+                            &(struct command_about){
+                                .name = "flyrpc open",
+                                .doc =
+                                    "Shows the URL of the program in a VM.\v"
+                                    "If a display is available, also opens the URL with xdg-open.",
+                                .show = show,
+                            });
 }

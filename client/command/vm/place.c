@@ -200,7 +200,8 @@ static struct launch_input input;
 static void take_spec(struct ask *ask)
 {
     if (input.not_with[0] != '\0') {
-        command_usage("--not-with: only a launch finds out what stands beside what");
+        command_usage(
+            "--not-with cannot be previewed: only a launch checks the labels of other VMs");
     }
     ask->spec = (struct placing_spec){
         .cores = input.cores,
@@ -216,11 +217,10 @@ int command_place_vm(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc place",
         .args_doc = "[-- PROGRAM [ARGUMENT...]]",
-        .doc =
-            "Tells where a launch with these options would go, and how many more of such VMs "
-            "fit; changes nothing.\v"
-            "FITS: so many have room now, each on one machine. The owner decides when a launch "
-            "comes. Exits 2 when none fits, or fewer than --count: flyrpc why tells the reasons.",
+        .doc = "Previews where a launch would be placed, and how many such VMs fit.\v"
+               "FITS is the number of VMs that fit now, each on one machine. Nothing is reserved: "
+               "the slice owner decides at launch. Exits 2 if no VM fits, or fewer than --count; "
+               "'flyrpc why' shows the reasons.",
         .usual = " region memory cores count ",
         .options = launch_options,
         .take = launch_take,
@@ -294,7 +294,7 @@ static void why_words(uint32_t lacks, uint64_t fits, char out[static PLACING_WOR
 {
     placing_words(lacks, out);
     if (lacks == 0) {
-        (void)snprintf(out, PLACING_WORDS_SIZE, "it has room for %llu", (unsigned long long)fits);
+        (void)snprintf(out, PLACING_WORDS_SIZE, "has capacity for %llu", (unsigned long long)fits);
     }
 }
 
@@ -358,7 +358,7 @@ static const Fly__V1__Vm *ask_vm(struct ask *ask, struct rpc_reply *reply, int *
     }
     const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply->message)->vm;
     if (vm == NULL) {
-        *code = command_fail_text(&ask->command, "the edge answered OK without a VM");
+        *code = command_fail_text(&ask->command, "the edge reported success but returned no VM");
         return NULL;
     }
     ask->spec = (struct placing_spec){.cores = vm->cores,
@@ -372,12 +372,10 @@ int command_why(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc why",
         .args_doc = "[VM] [-- PROGRAM [ARGUMENT...]]",
-        .doc =
-            "Tells of each machine why a launch with these options would not go there now, or "
-            "why a VM would not.\v"
-            "Of more than 40 machines those of a region with the same reasons share a line; "
-            "--json has every machine. What a host lacks of a program, such as its image, only a "
-            "launch finds out.",
+        .doc = "Explains why each machine cannot take a launch with these options, or a given VM.\v"
+               "With more than 40 machines, the output is grouped by region and reason; --json "
+               "lists every machine. Only a launch detects that a host lacks something the program "
+               "needs, such as its image.",
         .words_max = 1,
         .usual = " region memory cores count ",
         .options = launch_options,

@@ -24,7 +24,7 @@ struct input {
 };
 
 static const struct argp_option options[] = {
-    {"follow", 'f', NULL, 0, "Each second, until it is interrupted", 0},
+    {"follow", 'f', NULL, 0, "Refresh every second until interrupted", 0},
     {"watch", 0, NULL, OPTION_ALIAS, NULL, 0},
     {0},
 };
@@ -123,7 +123,7 @@ static bool show_all(struct input *input, struct table *table, int *missing)
         }
         for (size_t i = 0; i < page->n_unreachable; i++) {
             command_say(&input->command,
-                        "not complete: slice %s does not answer, its VMs are missing here",
+                        "incomplete result: slice %s does not answer, so its VMs are missing",
                         page->unreachable[i]);
             *missing = EXIT_TRY_AGAIN;
         }
@@ -170,8 +170,8 @@ int command_stats(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc stats",
         .args_doc = "[VM]",
-        .doc = "Shows what VMs take: cores and memory in use, processes, the disk below /data.\v"
-               "Without a VM: all of yours that run a program.",
+        .doc = "Shows the resource usage of VMs: cores, memory, processes and disk (/data).\v"
+               "Without a VM, shows all your VMs that run a program.",
         .words_max = 1,
         .options = options,
         .take = command_take_flag,

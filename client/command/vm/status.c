@@ -43,7 +43,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     } else {
         const Fly__V1__Vm *told = ((const Fly__V1__StatusReply *)reply.message)->vm;
         if (!asks && told != NULL) {
-            command_did(&command, "VM %s was told to %s", told->id, strrchr(about->name, ' ') + 1);
+            command_did(&command, "VM %s was asked to %s", told->id, strrchr(about->name, ' ') + 1);
         }
         /* of an answer without a VM the latter says what is wrong */
         code =
@@ -62,7 +62,7 @@ int command_status(int argc, char **argv)
     return command_about_vm(argc, argv,
                             &(struct command_about){
                                 .name = "flyrpc status",
-                                .doc = "Shows one VM, by its name, its id or a beginning of that.",
+                                .doc = "Shows a VM, given its name, id or id prefix.",
                             });
 }
 
@@ -72,10 +72,10 @@ int command_stop(int argc, char **argv)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc stop",
-            .doc = "Stops the program in a VM; cores and memory stay the VM's.\v"
+            .doc = "Stops the program in a VM. The VM keeps its cores and memory.\v"
                    "Requests in flight finish first. The program then gets its stop signal, and "
-                   "SIGKILL after its stop timeout (default 10s). 75: the answer was lost, run it "
-                   "again.",
+                   "SIGKILL after its stop timeout (default 10s). Exit code 75 means that the "
+                   "response was lost: run the command again.",
             .want = FLY__V1__VM_WANT__VM_WANT_STOP,
         });
 }
@@ -86,8 +86,9 @@ int command_start(int argc, char **argv)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc start",
-            .doc = "Starts the program in a VM again, after it was stopped or has ended.\v"
-                   "One that runs is left alone. 75: the answer was lost, run it again.",
+            .doc = "Starts the program in a VM after it was stopped or has exited.\v"
+                   "A running program is not affected. Exit code 75 means that the response was "
+                   "lost: run the command again.",
             .want = FLY__V1__VM_WANT__VM_WANT_RUN,
         });
 }
@@ -125,9 +126,9 @@ int command_restart(int argc, char **argv)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc restart",
-            .doc = "Stops the program in a VM, and starts it again.\v"
-                   "75: the answer was lost, and it may have been restarted: flyrpc status shows "
-                   "it. Copies of an app are restarted one after the other.",
+            .doc = "Restarts the program in a VM.\v"
+                   "The replicas of an app restart one at a time. Exit code 75 means that the "
+                   "response was lost and the program may have restarted: check 'flyrpc status'.",
             .want = FLY__V1__VM_WANT__VM_WANT_RESTART,
             .copies = restart_copies,
         });

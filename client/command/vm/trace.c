@@ -41,7 +41,7 @@ static const Fly__V1__TraceReply *told(const struct request *r)
 static void say_silent(const struct command *command, const Fly__V1__TraceReply *all)
 {
     for (size_t i = 0; i < all->n_silent; i++) {
-        command_say(command, "%s did not answer: its part is missing", all->silent[i]);
+        command_say(command, "%s did not answer: its calls are missing", all->silent[i]);
     }
 }
 
@@ -55,7 +55,7 @@ static size_t find_requests(struct command *command, struct request *out, int *c
 
     q.vm = (char *)(uintptr_t)command_vm_word(command, 0, vm);
     if (strlen(q.vm) != VMID_DIGITS) {
-        command_usage("'%.80s' is neither a trace nor a VM's name or whole id", command->words[0]);
+        command_usage("'%.80s' is not a trace id, VM name or full VM id", command->words[0]);
     }
     if (command_need(command, RELEASE_VMS, code) &&
         command_call(command, &rpc_edge_trace, &q.base, false, &found.reply, code) == FLY_OK) {
@@ -155,8 +155,8 @@ static int show_all(struct command *command, struct request *requests, size_t co
         say_silent(command, told(&requests[0]));
     }
     if (json_array_size(array) == 0) {
-        command_say(command, "no node remembers %s",
-                    of_vm ? "a request about it; 'flyrpc history' goes further back"
+        command_say(command, "no node has a record of %s",
+                    of_vm ? "a request for this VM; 'flyrpc history' has older events"
                           : "this trace");
         code = EXIT_ERROR;
     }
@@ -172,11 +172,11 @@ int command_trace(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc trace",
         .args_doc = "VM|TRACE",
-        .doc = "Shows the calls that a request led to at each node, and their times.\v"
-               "Of a VM these are the requests that launched, changed or destroyed it. TRACE is "
-               "what 'flyrpc COMMAND --trace' says, or the trace of a node's log line. Each node "
-               "remembers its last 8,192 calls. Times of two nodes are compared by their clocks. "
-               "Needs a token with scope read.",
+        .doc =
+            "Shows the calls that a request caused on each node, with their timing.\v"
+            "For a VM, shows the requests that launched, changed or destroyed the VM. TRACE is the "
+            "id from 'flyrpc COMMAND --trace' or from a node's log. Each node keeps its last 8,192 "
+            "calls. Timestamps come from each node's own clock. Needs a token with scope read.",
         .words_min = 1,
         .words_max = 1,
     };

@@ -76,7 +76,7 @@ static void put_table(const Fly__V1__VolumesReply *reply)
 static int say_unreachable(const struct command *command, const Fly__V1__VolumesReply *told)
 {
     for (size_t i = 0; i < told->n_unreachable; i++) {
-        command_say(command, "not complete: the host %.63s does not answer", told->unreachable[i]);
+        command_say(command, "incomplete result: host %.63s does not answer", told->unreachable[i]);
     }
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
@@ -85,9 +85,9 @@ static int list(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc volume list",
-        .doc = "Shows your volumes: where they are, the VM that has each, and their snapshots.\v"
-               "'flyrpc launch --volume NAME:/PATH' makes them. Needs a token with scope read; "
-               "with scope admin it shows everybody's.",
+        .doc = "Lists your volumes with their machines, attached VMs and snapshots.\v"
+               "Create a volume with 'flyrpc launch --volume NAME:/PATH'. Needs a token with scope "
+               "read; scope admin shows the volumes of all users.",
     };
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -144,17 +144,20 @@ static const struct {
     Fly__V1__VolumeChange change;
 } changes[] = {
     {"flyrpc volume snapshot", "copied", "NAME",
-     "Keeps a copy of a volume as it is now, on its host.\v"
-     "Its VM may run: its writes wait until the copy is made. Needs a token with scope run.",
+     "Takes a snapshot of a volume and stores it on the same host.\v"
+     "The VM can keep running; writes pause until the snapshot is complete. Needs a token with "
+     "scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT},
     {"flyrpc volume restore", "restored", "NAME [SNAPSHOT]",
-     "Puts a volume back to a snapshot, without a number to the last one.\v"
-     "What was written since is lost. Its VM must be stopped, or gone. Needs a token with scope "
-     "run.",
+     "Restores a volume from a snapshot (default: the latest).\v"
+     "Data written after the snapshot is lost. The VM must be stopped or destroyed. Needs a token "
+     "with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE},
     {"flyrpc volume remove", "removed", "NAME [SNAPSHOT]",
-     "Removes a snapshot, or without a number the volume with all of them, for good.\v"
-     "Nobody is asked, but a volume that a VM has stays. Needs a token with scope run.",
+     "Permanently removes a snapshot. Without a snapshot number, removes the volume and all its "
+     "snapshots.\v"
+     "There is no confirmation prompt. A volume that is attached to a VM cannot be removed. Needs "
+     "a token with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
 };
 
@@ -176,8 +179,7 @@ static uint32_t read_number(const struct command *command)
     const uint32_t number = command_number(word, 9);
 
     if (command->word_count > 1 && number == 0) {
-        command_usage("'%.40s' is not the number of a snapshot: `flyrpc volume list` shows them",
-                      word);
+        command_usage("invalid snapshot number '%.40s': see `flyrpc volume list`", word);
     }
     return number;
 }
@@ -190,14 +192,15 @@ static const Fly__V1__HostVolume *only_one(const struct command *command, const 
         return told->volumes[0];
     }
     if (told->n_volumes > 1) {
-        command_say(command, "volume '%.63s' is on machines %.63s and %.63s: say --machine", name,
-                    told->volumes[0]->machine, told->volumes[1]->machine);
+        command_say(command,
+                    "volume '%.63s' exists on machines %.63s and %.63s: select one with --machine",
+                    name, told->volumes[0]->machine, told->volumes[1]->machine);
         *code = EXIT_ERROR;
         return NULL;
     }
     *code = say_unreachable(command, told);
     if (*code == EXIT_DONE) {
-        command_say(command, "there is no volume '%.63s': `flyrpc volume list` shows yours", name);
+        command_say(command, "there is no volume '%.63s': see `flyrpc volume list`", name);
         *code = EXIT_ERROR;
     }
     return NULL;
@@ -240,7 +243,7 @@ static const Fly__V1__HostVolume *wait_for(struct command *command,
         }
         progress_show("copying the volume", v->percent, 100);
         if (!session_pause(LOOK_AGAIN_MS)) {
-            command_say(command, "interrupted: the host goes on with it");
+            command_say(command, "interrupted: the operation continues on the host");
             *code = EXIT_INTERRUPTED;
             return NULL;
         }
@@ -282,8 +285,9 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, stru
 static int run(int argc, char **argv, size_t which)
 {
     static const struct argp_option options[] = {
-        {"machine", KEY_MACHINE, "NAME", 0, "The host that has it, if several do", 0},
-        {"subject", KEY_USER, "NAME", 0, "Whose it is; needs the scope admin", 0},
+        {"machine", KEY_MACHINE, "NAME", 0,
+         "Host of the volume, if the name exists on several hosts", 0},
+        {"subject", KEY_USER, "NAME", 0, "Owner of the volume (needs scope admin)", 0},
         {"user", KEY_USER, NULL, OPTION_ALIAS, NULL, 0},
         {0},
     };
@@ -345,13 +349,14 @@ static int remove_it(int argc, char **argv)
 int command_volume(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Volumes, the VMs that have them, and their snapshots", NULL},
+        {"list", list, "List volumes with their VMs and snapshots", NULL},
         {"ls", list, NULL, NULL},
-        {"snapshot", snapshot, "Keep a copy of one as it is now", "pg"},
-        {"restore", restore, "Put one back to a snapshot", "pg"},
-        {"remove", remove_it, "Remove a snapshot, or a volume for good", "pg 1"},
+        {"snapshot", snapshot, "Take a snapshot of a volume", "pg"},
+        {"restore", restore, "Restore a volume from a snapshot", "pg"},
+        {"remove", remove_it, "Permanently remove a snapshot or a volume", "pg 1"},
     };
 
-    return command_dispatch("flyrpc volume", "Volumes: disks of hosts that outlive their VMs.",
+    return command_dispatch("flyrpc volume",
+                            "Manages volumes: persistent disks on hosts that outlive their VMs.",
                             commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

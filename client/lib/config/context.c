@@ -65,7 +65,7 @@ void context_current(char out[static CONTEXT_NAME_SIZE])
 static enum fly_status unknown(const char *name, struct fly_error *error)
 {
     return fly_error_set(error, FLY_NOT_FOUND,
-                         "there is no context '%.63s': 'flyrpc context list' shows them", name);
+                         "there is no context '%.63s': see 'flyrpc context list'", name);
 }
 
 enum fly_status context_read(const char *name, struct settings *out, struct fly_error *error)
@@ -162,12 +162,13 @@ enum fly_status context_write(const char *name, const struct settings *settings,
     char ca[SETTINGS_PATH_SIZE];
 
     if (!fly_name_ok(name)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "'%.63s' is no name of a context: 1 to 63 of a-z, 0-9 and -", name);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid context name '%.63s': must be 1 to 63 characters from a-z, 0-9 and -", name);
     }
     if (!path_of(name, ".json", path) || !path_of(name, ".pem", ca)) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "neither HOME nor XDG_CONFIG_HOME names a folder to keep it in");
+                             "cannot save the context: set HOME or XDG_CONFIG_HOME to a directory");
     }
     enum fly_status status = ca_pem != NULL ? write_file(ca, ca_pem, error) : FLY_OK;
     if (status != FLY_OK) {

@@ -15,7 +15,8 @@ static enum fly_status read_file(const char *dir, const char *name, enum small_f
     char path[4096];
 
     if (snprintf(path, sizeof path, "%s/%s", dir, name) >= (int)sizeof path) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the state folder's name is too long");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the path of the state directory is too long");
     }
     return small_file_read(path, secret, out, CLUSTER_FILE_MAX, error);
 }
@@ -32,7 +33,7 @@ enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_erro
 
     memset(out, 0, sizeof *out);
     if (sodium_init() < 0) {
-        return fly_error_set(error, FLY_INTERNAL, "libsodium finds no randomness");
+        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
     }
     enum fly_status status = read_file(dir, CLUSTER_RECORD_FILE, SMALL_FILE_PUBLIC, text, error);
     if (status == FLY_OK) {
@@ -49,9 +50,9 @@ enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_erro
     if (status == FLY_OK) {
         struct token_public_key key = token_public_key_of(&out->key);
         if (memcmp(&key, &out->record.issuer, sizeof key) != 0) {
-            status =
-                fly_error_set(error, FLY_FAILED_PRECONDITION, "%s/%s: not the issuer that %s names",
-                              dir, CLUSTER_ISSUER_FILE, CLUSTER_RECORD_FILE);
+            status = fly_error_set(error, FLY_FAILED_PRECONDITION,
+                                   "%s/%s: does not match the issuer in %s", dir,
+                                   CLUSTER_ISSUER_FILE, CLUSTER_RECORD_FILE);
         }
     }
     sodium_memzero(text, sizeof text);
@@ -75,7 +76,7 @@ enum fly_status issuer_token(const struct issuer *issuer, const char *subject, u
 
     if (!fly_name_ok(subject)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "subject must be of a-z, 0-9 and -, 1 to 63 of them");
+                             "subject must be 1 to 63 characters from a-z, 0-9 and -");
     }
     if (scopes == 0 || (scopes & ~(uint32_t)TOKEN_SCOPE_ALL) != 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "a token needs at least one scope");

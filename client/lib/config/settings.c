@@ -58,7 +58,8 @@ static enum fly_status read_token_file(const char *path, char out[static SETTING
     bool one = strstr(text, head) != NULL || one_word(text);
     fly_bare_token(text);
     if (!one || text[0] == '\0' || strstr(text + 1, head) != NULL) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "token file: %s: is not one token", path);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "token file: %s: must contain exactly one token", path);
     }
     (void)fly_copy_string(out, SETTINGS_TOKEN_SIZE, text);
     return FLY_OK;
@@ -71,7 +72,7 @@ enum fly_status settings_read_ca(const char *path, char out[static SETTINGS_CA_M
         small_file_read_pem(path, SMALL_FILE_PUBLIC, out, SETTINGS_CA_MAX, error);
 
     if (status == FLY_OK && strstr(out, "-----BEGIN CERTIFICATE-----") == NULL) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: holds no certificate", path);
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: contains no certificate", path);
     }
     return status == FLY_OK ? FLY_OK : fly_error_wrap(error, "CA file");
 }
@@ -82,7 +83,7 @@ static enum fly_status from_variable(const char *name, char *to, size_t max,
     const char *value = getenv(name);
 
     if (value != NULL && !fly_copy_string(to, max, value)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: is too long", name);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: the value is too long", name);
     }
     fly_text_bare(to);
     return FLY_OK;
@@ -96,8 +97,9 @@ static enum fly_status from_environment(struct settings *out, struct fly_error *
     status = status == FLY_OK ? from_variable("FLYRPC_EDGE", edge, sizeof edge, error) : status;
     if (status == FLY_OK && edge[0] != '\0') {
         if (out->addr[0] != '\0' && strcmp(out->addr, edge) != 0) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "FLYRPC_ADDR and FLYRPC_EDGE are one setting: unset one of them");
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "FLYRPC_ADDR and FLYRPC_EDGE are the same setting: unset one of them");
         }
         (void)fly_copy_string(out->addr, sizeof out->addr, edge);
     }
@@ -173,7 +175,7 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     fly_bare_token(out->token);
     if (out->token[0] != '\0' && out->token_file[0] != '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "both a token and a token file: give one of them");
+                             "both a token and a token file are set: use only one");
     }
     return out->token_file[0] != '\0' ? read_token_file(out->token_file, out->token, error)
                                       : FLY_OK;

@@ -29,16 +29,17 @@ static enum fly_status take_addr(const char *name, const char *key, const json_t
 
     if (out->addr[0] != '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s: addr and edge are one setting: keep one of them", name);
+                             "%s: addr and edge are the same setting: remove one of them", name);
     }
     for (size_t i = 0; ok && i < count; i++) {
         const json_t *one = json_is_array(value) ? json_array_get(value, i) : value;
         ok = json_is_string(one) && settings_add_addr(out, json_string_value(one));
     }
     return ok ? FLY_OK
-              : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                              "%s: %s: is not a text of 1 to %zu bytes, or a list of such", name,
-                              key, sizeof out->addr - 1);
+              : fly_error_set(
+                    error, FLY_INVALID_ARGUMENT,
+                    "%s: %s: must be a string of 1 to %zu bytes, or a list of such strings", name,
+                    key, sizeof out->addr - 1);
 }
 
 static enum fly_status take_key(const char *name, const char *key, const json_t *value,
@@ -62,13 +63,13 @@ static enum fly_status take_key(const char *name, const char *key, const json_t 
             continue;
         }
         if (known[i].to[0] != '\0') {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %s is there twice", name,
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: %s is set twice", name,
                                  known[i].key);
         }
         if (!json_is_string(value) || json_string_length(value) == 0 ||
             json_string_length(value) >= known[i].max) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%s: %s: is not a text of 1 to %zu bytes", name, key,
+                                 "%s: %s: must be a string of 1 to %zu bytes", name, key,
                                  known[i].max - 1);
         }
         (void)fly_copy_string(known[i].to, known[i].max, json_string_value(value));
@@ -89,11 +90,11 @@ enum fly_status settings_parse(struct fly_bytes text, const char *name, struct s
     json_t *value;
 
     if (root == NULL) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%d:%d: is not JSON", name, where.line,
-                             where.column);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%d:%d: invalid JSON", name,
+                             where.line, where.column);
     }
     if (!json_is_object(root)) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: is not a JSON object", name);
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: expected a JSON object", name);
     }
     if (status == FLY_OK) {
         json_object_foreach(root, key, value)

@@ -67,7 +67,7 @@ static enum fly_status fetch_authority(const char *url, const struct invite *inv
     } else if (!take_certificate(((const Fly__V1__AuthorityReply *)reply.message)->certificate,
                                  invite->tls_ca_hash, out)) {
         status = fail(failure, FLY_UNAUTHENTICATED,
-                      "who answers there is not of the cluster that the invite is for");
+                      "the server at this address does not belong to the invite's cluster");
     }
     failure->sent = false; /* the invite was not */
     rpc_reply_fini(&reply);
@@ -80,7 +80,8 @@ static enum fly_status find_authority(const struct invite *invite, int64_t timeo
 {
     const char *at = invite->edges;
     char one[ADDRESS_URL_SIZE];
-    enum fly_status status = fail(failure, FLY_INVALID_ARGUMENT, "the invite names no edge");
+    enum fly_status status =
+        fail(failure, FLY_INVALID_ARGUMENT, "the invite contains no edge address");
 
     while (status != FLY_OK && address_next(&at, one)) {
         char urls[ADDRESS_URLS_MAX][ADDRESS_URL_SIZE];
@@ -104,7 +105,7 @@ static enum fly_status take_token(enum fly_status status, const struct rpc_reply
     if (status == FLY_OK &&
         !fly_copy_string(out, TOKEN_TEXT_MAX + 1,
                          ((const Fly__V1__LoginReply *)reply->message)->token)) {
-        return fail(failure, FLY_INTERNAL, "the edge answered with a token that is too long");
+        return fail(failure, FLY_INTERNAL, "the edge returned a token that is too long");
     }
     return status;
 }

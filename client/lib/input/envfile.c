@@ -15,8 +15,8 @@ enum fly_status envfile_init(struct envfile *file, const char *path, char *text,
 
     *file = (struct envfile){.path = path, .at = text, .line = 1};
     if (strlen(text) != size || !validate_utf8((const uint8_t *)text, size)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s is no UTF-8 text: save it as that",
-                             path);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "%s is not valid UTF-8: save the file as UTF-8", path);
     }
     file->at += strncmp(text, mark, sizeof mark - 1) == 0 ? sizeof mark - 1 : 0;
     return FLY_OK;
@@ -53,21 +53,19 @@ static enum fly_status read_plain(struct envfile *file, const char *name, char *
     end_line(file, value);
     if (blank && value[0] != '\0') {
         return refuse(file, line, name,
-                      "does the blank behind = belong to the value? remove it, or put quotes "
-                      "around the value",
+                      "ambiguous space after =: remove the space, or put quotes around the value",
                       error);
     }
     if (strpbrk(value, "$`\\'\"") != NULL) {
         return refuse(file, line, name,
-                      "a shell reads $, `, \\ and quotes otherwise than Docker does: put single "
+                      "shells and Docker interpret $, `, \\ and quotes differently: put single "
                       "quotes around the value",
                       error);
     }
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
-        return refuse(file, line, name,
-                      "is the part from # on a comment? give it a line of its own, or put quotes "
-                      "around the value",
-                      error);
+        return refuse(
+            file, line, name,
+            "ambiguous #: move the comment to its own line, or put quotes around the value", error);
     }
     return FLY_OK;
 }
@@ -84,14 +82,14 @@ static enum fly_status read_quoted(struct envfile *file, const char *name, char 
     for (; *from != quote; from++) {
         bool escape = quote == '"' && *from == '\\';
         if (*from == '\0') {
-            return refuse(file, line, name, "the quote that begins here does not end", error);
+            return refuse(file, line, name, "missing closing quote", error);
         }
         if (escape && from[1] != '\0' && strchr("\"\\$`", from[1]) != NULL) {
             from++;
         } else if (quote == '"' && strchr("$`\\", *from) != NULL) {
             return refuse(file, file->line, name,
-                          "$, ` and \\ in double quotes are not read alike everywhere: use single "
-                          "quotes, in which a line break can stand as one",
+                          "$, ` and \\ are ambiguous in double quotes: use single quotes, which "
+                          "can contain literal line breaks",
                           error);
         }
         file->line += *from == '\n';
@@ -104,7 +102,7 @@ static enum fly_status read_quoted(struct envfile *file, const char *name, char 
     end_line(file, rest);
     size_t gap = strspn(rest, blanks);
     if (rest[gap] != '\0' && (gap == 0 || rest[gap] != '#')) {
-        return refuse(file, line, name, "there is text behind the closing quote", error);
+        return refuse(file, line, name, "unexpected text after the closing quote", error);
     }
     *to = '\0';
     return FLY_OK;
@@ -122,7 +120,7 @@ static enum fly_status read_variable(struct envfile *file, char *name, struct en
     char *end = name + strcspn(name, "= \t\r\n");
     if (*end != '=') {
         return refuse(file, line, "",
-                      "a line must be NAME=VALUE, without a blank before the =", error);
+                      "a line must be NAME=VALUE, with no space before the =", error);
     }
     *end = '\0';
     if (env_check_name(name, &wrong) != FLY_OK) {

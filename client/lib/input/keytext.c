@@ -50,14 +50,14 @@ static enum fly_status unquote(struct run *run, struct fly_error *error)
     for (; i < run->size && run->at[i] != '"'; i++) {
         if (run->at[i] == '\\' && (++i == run->size || (run->at[i] != '"' && run->at[i] != '\\'))) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "within quotes a backslash stands only before \" and \\");
+                                 "inside quotes, a backslash can only escape \" and \\");
         }
         run->at[size++] = run->at[i];
     }
     if (i + 1 != run->size) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             i >= run->size ? "it begins with a quote that is not closed"
-                                            : "something stands behind its closing quote");
+                             i >= run->size ? "the opening quote is not closed"
+                                            : "unexpected text after the closing quote");
     }
     run->size = size;
     return FLY_OK;
@@ -105,20 +105,19 @@ static enum fly_status check_inside(const struct run *run, bool latin, struct fl
     for (size_t i = 0; i < run->size; i++) {
         int32_t c = run->at[i];
         if (latin && c >= 0x7f && c < 0xa0) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "it is not UTF-8");
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "the value is not UTF-8");
         }
         if (c == '\n' || c == '\r' || c == 0x85 || c == 0x2028 || c == 0x2029) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "a line end stands inside it: is it several keys?");
+                                 "the value contains a line break: give only one key");
         }
         if (c < ' ' || (c >= 0x7f && c < 0xa0)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "a control character (U+%04X) stands inside it", (unsigned)c);
+                                 "the value contains a control character (U+%04X)", (unsigned)c);
         }
         if (fly_text_unseen((uint32_t)c)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "a character that nobody sees (U+%04X) stands inside it",
-                                 (unsigned)c);
+                                 "the value contains an invisible character (U+%04X)", (unsigned)c);
         }
     }
     return FLY_OK;
@@ -144,7 +143,7 @@ static enum fly_status compose(const struct run *run, char out[static FLY_KEY_TE
         FLY_CHECK(size > 0);
     }
     if (size > FLY_KEY_TEXT_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "it is longer than %d bytes",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the value is longer than %d bytes",
                              FLY_KEY_TEXT_MAX);
     }
     memcpy(out, points, (size_t)size);
@@ -260,7 +259,7 @@ static enum fly_status take_key(const struct run *run, struct keytext *out, stru
     if (decode_key(&hex, &out->key)) {
         if (hex.blanks > 0) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "white space stands inside a key of %d digits", DIGITS);
+                                 "a key of %d digits cannot contain white space", DIGITS);
         }
         (void)memcpy(out->text, hex.digits, sizeof hex.digits);
         return FLY_OK;
@@ -285,7 +284,7 @@ enum fly_status keytext_read(const char *raw, struct keytext *out, struct fly_er
 
     *out = (struct keytext){.text = ""};
     if (size > KEYTEXT_RAW_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "it is longer than %d bytes",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the value is longer than %d bytes",
                              FLY_KEY_TEXT_MAX);
     }
     struct run run = {.at = points, .size = decode(raw, size, points, &latin)};
@@ -302,7 +301,7 @@ enum fly_status keytext_read(const char *raw, struct keytext *out, struct fly_er
         }
     }
     if (status == FLY_OK && run.size == 0) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "it is empty");
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "the value is empty");
     }
     status = status == FLY_OK ? check_inside(&run, latin, error) : status;
     status = status == FLY_OK ? compose(&run, out->text, error) : status;
@@ -403,10 +402,10 @@ enum fly_status keytext_check(const struct keytext *text, Fly__V1__RegionTag *co
         return FLY_OK;
     }
     if (size == DIGITS) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.40s' is a key with a mistake in it",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "'%.40s' looks like a mistyped key",
                              text->text);
     }
-    return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "'%.70s' is a key %s: it has %zu digits, not %d", text->text,
-                         size < DIGITS ? "cut short" : "with something behind it", size, DIGITS);
+    return fly_error_set(
+        error, FLY_INVALID_ARGUMENT, "'%.70s' is a key %s: it has %zu digits, not %d", text->text,
+        size < DIGITS ? "that is truncated" : "with extra characters", size, DIGITS);
 }

@@ -86,6 +86,6 @@ enum fly_status nametext_read(const char *raw, char out[static FLY_NAME_SIZE],
         propose(host, better);
     }
     return fly_error_set(
-        error, FLY_INVALID_ARGUMENT, "'%.63s' is not 1 to 63 of a-z, 0-9 and -%s%s%s", raw,
-        better[0] != '\0' ? ": did you mean " : "", better, better[0] != '\0' ? "?" : "");
+        error, FLY_INVALID_ARGUMENT, "'%.63s' must be 1 to 63 characters from a-z, 0-9 and -%s%s%s",
+        raw, better[0] != '\0' ? ": did you mean " : "", better, better[0] != '\0' ? "?" : "");
 }

@@ -7,15 +7,15 @@ static const struct {
     const char *code;
     const char *words;
 } lacks_table[PLACING_LACKS] = {
-    [PLACING_UNREACHABLE] = {"unreachable", "its owner cannot be asked"},
+    [PLACING_UNREACHABLE] = {"unreachable", "slice owner unreachable"},
     [PLACING_CORDONED] = {"cordoned", "cordoned"},
     [PLACING_CORES] = {"cores", "too few cores"},
     [PLACING_CORES_FREE] = {"cores_free", "too few cores free"},
     [PLACING_MEMORY] = {"memory", "too little memory"},
     [PLACING_MEMORY_FREE] = {"memory_free", "too little memory free"},
-    [PLACING_NO_PROGRAMS] = {"no_programs", "runs no programs"},
-    [PLACING_ARCH] = {"arch", "another architecture"},
-    [PLACING_HOST_MEMORY] = {"host_memory", "other programs of its host use the memory"},
+    [PLACING_NO_PROGRAMS] = {"no_programs", "cannot run programs"},
+    [PLACING_ARCH] = {"arch", "different architecture"},
+    [PLACING_HOST_MEMORY] = {"host_memory", "memory in use by other programs on the host"},
 };
 
 static uint32_t bit(bool lacks, enum placing_lack lack)

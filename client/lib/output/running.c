@@ -12,14 +12,16 @@ static const struct reason {
     const char *name;  /* for programs */
     const char *words; /* for people */
 } reasons[] = {
-    {FLY__V1__VM_REASON__VM_REASON_MEMORY, "memory", "it wanted more than its memory"},
-    {FLY__V1__VM_REASON__VM_REASON_UNHEALTHY, "unhealthy", "it does not answer its health check"},
-    {FLY__V1__VM_REASON__VM_REASON_RUNTIME, "runtime", "its host could not start it"},
-    {FLY__V1__VM_REASON__VM_REASON_LOST, "lost", "its host was restarted, or its keeper killed"},
-    {FLY__V1__VM_REASON__VM_REASON_DISK, "disk", "its disk is full"},
-    {FLY__V1__VM_REASON__VM_REASON_PROCESSES, "processes",
-     "it wants more processes than it may have"},
-    {FLY__V1__VM_REASON__VM_REASON_HOST, "host", "its host is gone: nobody knows whether it runs"},
+    {FLY__V1__VM_REASON__VM_REASON_MEMORY, "memory", "out of memory"},
+    {FLY__V1__VM_REASON__VM_REASON_UNHEALTHY, "unhealthy",
+     "the program does not answer its health check"},
+    {FLY__V1__VM_REASON__VM_REASON_RUNTIME, "runtime", "the host could not start the program"},
+    {FLY__V1__VM_REASON__VM_REASON_LOST, "lost",
+     "the host restarted, or the VM's keeper was killed"},
+    {FLY__V1__VM_REASON__VM_REASON_DISK, "disk", "the disk is full"},
+    {FLY__V1__VM_REASON__VM_REASON_PROCESSES, "processes", "process limit reached"},
+    {FLY__V1__VM_REASON__VM_REASON_HOST, "host",
+     "the host is unreachable: the VM's state is unknown"},
 };
 
 #define COPY_SEEN(from)                                                                            \
@@ -67,10 +69,10 @@ static void put_end(const struct running *r, char *out, size_t max)
 
     if (r->reason == FLY__V1__VM_REASON__VM_REASON_MEMORY) {
         fly_size_format(r->memory_bytes, memory);
-        (void)snprintf(out, max, "killed: it wanted more than its %s of memory", memory);
+        (void)snprintf(out, max, "killed: exceeded its %s of memory", memory);
     } else if (r->reason == FLY__V1__VM_REASON__VM_REASON_HOST &&
                r->state == FLY__V1__VM_STATE__VM_STATE_FAILED) {
-        (void)snprintf(out, max, "its host was gone: it waits for one with room and its release");
+        (void)snprintf(out, max, "host lost: waiting for a host with capacity and the release");
     } else if (reason_of(r) != NULL) {
         (void)snprintf(out, max, "%s", reason_of(r)->words);
     } else if (!has_ended(r) || r->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {

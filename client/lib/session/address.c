@@ -54,7 +54,7 @@ enum fly_status address_list_check(const char *list, struct fly_error *error)
             return status;
         }
         if (++count > ADDRESS_LIST_MAX) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "more than %d addresses of edges",
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "more than %d edge addresses",
                                  ADDRESS_LIST_MAX);
         }
     }
@@ -107,7 +107,7 @@ enum fly_status address_split(const char *text, struct address_parts *out, struc
 
     for (const char *c = text; *c != '\0'; c++) {
         if (*c <= ' ' || *c > '~') {
-            return refuse(text, "holds a space or a character that is not ASCII", error);
+            return refuse(text, "contains a space or a non-ASCII character", error);
         }
     }
     parts.port = parts.nng ? ADDRESS_NNG_PORT_DEFAULT : ADDRESS_PORT_DEFAULT;
@@ -127,13 +127,13 @@ enum fly_status address_split(const char *text, struct address_parts *out, struc
         rest += 10;
         parts.scheme = ADDRESS_TLS;
     } else if (strstr(text, "://") != NULL) {
-        return refuse(text, "is of a kind that is not known", error);
+        return refuse(text, "has an unknown scheme", error);
     }
     if (rest[0] == '[') {
         rest++;
         host_end = strchr(rest, ']');
         if (host_end == NULL || (host_end[1] != '\0' && host_end[1] != ':')) {
-            return refuse(text, "has brackets that do not close", error);
+            return refuse(text, "has an unclosed bracket", error);
         }
         port = host_end[1] == ':' ? host_end + 2 : NULL;
     } else {

@@ -100,7 +100,7 @@ static void take_answer(const struct question *q, struct fly_bytes bytes)
         (const Fly__V1__NngReply *)unpack(&fly__v1__nng_reply__descriptor, bytes, &memory);
 
     if (reply == NULL) {
-        refuse(q, FLY_INTERNAL, "the edge's answer over nng is none", nothing, false);
+        refuse(q, FLY_INTERNAL, "the edge sent an invalid nng response", nothing, false);
     } else if (reply->status != FLY_OK) {
         refuse(q, (enum fly_status)reply->status, reply->message,
                (struct fly_bytes){reply->refusal.data, reply->refusal.len}, reply->untouched);
@@ -113,7 +113,7 @@ static void take_answer(const struct question *q, struct fly_bytes bytes)
         if (body != NULL) {
             rpc_call_reply(q->call, body);
         } else {
-            refuse(q, FLY_INTERNAL, "the edge's reply over nng does not parse", nothing, false);
+            refuse(q, FLY_INTERNAL, "cannot parse the edge's nng reply", nothing, false);
         }
     }
     free(body_memory);
@@ -154,7 +154,7 @@ static void ask(struct nng_way *way, Fly__V1__NngRequest *request, struct rpc_he
     FLY_CHECK(q != NULL);
     *q = (struct question){.hello = hello, .call = call};
     if (nng_ctx_open(&q->context, way->socket) != 0) {
-        refuse(q, FLY_UNAVAILABLE, "the connection to the edge went away",
+        refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",
                (struct fly_bytes){.size = 0}, true);
         free(q);
         return;
@@ -192,7 +192,7 @@ static void on_call(void *user, struct rpc_call *call)
 
     if ((method->flags & (RPC_STREAM | RPC_CLIENT_STREAM)) != 0) {
         rpc_call_turn_away(call, FLY_UNIMPLEMENTED,
-                           "this streams, which nng's requests cannot: use the edge's RPC address",
+                           "nng does not support streaming calls: use the edge's RPC address",
                            (struct fly_bytes){.size = 0});
         return;
     }

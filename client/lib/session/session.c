@@ -152,10 +152,10 @@ static enum fly_status connect_to(struct session *session, const char *url, int6
     if (address_url_tls(url) && session->ca_pem == NULL) {
         (void)fail(failure, FLY_INVALID_ARGUMENT, url);
         (void)fly_copy_string(failure->message + strlen(url), sizeof failure->message - strlen(url),
-                              " speaks TLS, and the cluster's certificate is not known here");
-        (void)fly_copy_string(failure->hint, sizeof failure->hint,
-                              "copy tls-ca.pem from a node's state folder "
-                              "and name it with --ca or FLYRPC_CA");
+                              " uses TLS, but the cluster's CA certificate is not configured");
+        (void)fly_copy_string(
+            failure->hint, sizeof failure->hint,
+            "copy tls-ca.pem from a node's state directory, and pass it with --ca or FLYRPC_CA");
         return FLY_INVALID_ARGUMENT;
     }
     hello.token = (char *)(uintptr_t)session->token;
@@ -375,7 +375,7 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     }
     int64_t left = until - fly_clock_boot_ms();
     if (left <= 0) {
-        (void)fail(failure, FLY_DEADLINE_EXCEEDED, "no time is left for the call");
+        (void)fail(failure, FLY_DEADLINE_EXCEEDED, "the deadline passed before the call was sent");
         failure->connected = true;
         if (last && session->limits.answers > 0) {
             session_say_time_over(session, failure);
@@ -389,7 +389,7 @@ static enum fly_status call_once(struct session *session, const struct rpc_metho
     const struct rpc_call_options options = session_options(session, left);
     status = rpc_channel_start(session->channel, method, request, &options, on_done, &waiter, &id);
     if (status != FLY_OK) {
-        (void)fail(failure, status, "the connection to the edge went away");
+        (void)fail(failure, status, "the connection to the edge was lost");
         failure->connected = true;
     } else {
         atomic_store(&was_sent, true);

@@ -68,10 +68,9 @@ void failure_from_reply(struct failure *failure, const struct rpc_reply *reply)
 void session_say_time_over(const struct session *session, struct failure *failure)
 {
     (void)snprintf(failure->message, sizeof failure->message,
-                   "not everything came within %lld ms (answers: %u)",
+                   "the result was not complete within %lld ms (responses: %u)",
                    (long long)session->limits.time_ms, session->limits.answers);
-    (void)snprintf(failure->hint, sizeof failure->hint,
-                   "allow more with --timeout, or ask for less");
+    (void)snprintf(failure->hint, sizeof failure->hint, "increase --timeout, or request less data");
 }
 
 /* An edge that refuses a token for its time, which is right by our clock, may have a wrong one. */
@@ -121,7 +120,7 @@ void session_weigh(struct session *session, struct failure *failure)
     } else if (session->early[0] != '\0' && depends_on_news(failure)) {
         size_t size = strlen(failure->message);
         (void)snprintf(failure->message + size, sizeof failure->message - size,
-                       ", as far as this edge knows: another one has just started");
+                       ", as far as this edge knows: another edge has just started");
         (void)snprintf(failure->hint, sizeof failure->hint, "try again in a moment");
         failure->status = FLY_UNAVAILABLE;
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
@@ -144,9 +143,9 @@ enum fly_status session_count_answer(struct session *session, struct rpc_reply *
     *failure = (struct failure){
         .status = FLY_FAILED_PRECONDITION, .sent = true, .connected = true, .message = ""};
     (void)snprintf(failure->message, sizeof failure->message,
-                   "the edge has more than the %llu MiB that are taken (answers: %u)",
+                   "the result exceeds the limit of %llu MiB (responses: %u)",
                    (unsigned long long)(limits->bytes >> 20), limits->answers);
-    (void)snprintf(failure->hint, sizeof failure->hint, "ask for less, such as one region");
+    (void)snprintf(failure->hint, sizeof failure->hint, "request less data, such as one region");
     return failure->status;
 }
 

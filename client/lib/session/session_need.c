@@ -17,5 +17,5 @@ enum fly_status session_need(struct session *session, unsigned minor, int64_t ti
     if (major > 0 || its_minor >= minor) {
         return FLY_OK;
     }
-    return failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this");
+    return failure_set(failure, FLY_UNIMPLEMENTED, "the edge is too old for this request");
 }

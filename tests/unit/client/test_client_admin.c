@@ -334,7 +334,7 @@ static void test_members(void **state)
                 "alpha*  SIN     peer,edge  alive          -  192.168.100.101:7401  0a1b2c\n"
                 "beta    -       edge       stalled  12.3 ms  192.168.100.102:7401  -\n"
                 "gamma   -       peer       dead           -  192.168.100.103:7400  -\n"
-                "* answered this\n"
+                "* the node that answered\n"
                 "alpha: machine sin-01 is cordoned: slice 0a0a0a has it?[2J\n"
                 "gamma: dead for 2 min\n");
     expect_narrow();
@@ -366,7 +366,7 @@ static void test_slices(void **state)
     expect_narrow();
     expect_text("0a1b2c  alpha  serving            33         8000/8448     32.12 TB/33 TB\n");
     expect_text("ffeedd: quarantined: came back with event 7");
-    expect_text("ffeedd: not heard of for 61 s");
+    expect_text("ffeedd: no update for 61 s");
     expect_text("0a1b2c: 1 of its machines is cordoned");
     expect(0, "flyrpc slice list --json");
     json_t *root = json();
@@ -397,7 +397,7 @@ static void test_forget(void **state)
     edge.forgotten[0] = '\0';
     (void)pthread_mutex_unlock(&edge.lock);
     expect(1, "echo no | script -qec \"flyrpc slice forget ffeedd\" /dev/null");
-    expect_text("nothing was done");
+    expect_text("nothing was changed");
     (void)pthread_mutex_lock(&edge.lock);
     assert_string_equal(edge.forgotten, "");
     (void)pthread_mutex_unlock(&edge.lock);
@@ -491,10 +491,10 @@ static void test_old_regions(void **state)
     expect(0, "flyrpc regions --all");
     expect_text("\nDEN   ");
     expect_text("\nSIN~  ");
-    expect_text("~ its owners were not heard of lately (42 s)");
+    expect_text("~ no recent update from slice owners (42 s)");
     expect_narrow();
     expect(0, "flyrpc regions");
-    expect_text("2 without machines: --all shows them");
+    expect_text("2 without machines: use --all to show them");
 }
 
 int main(void)

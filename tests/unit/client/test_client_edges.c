@@ -327,7 +327,7 @@ static void test_tls(void **state)
     } cases[] = {
         {"ours", "ca.pem", true, ""},
         {"another cluster's", "other-ca.pem", false, ""},
-        {"none", NULL, false, "the cluster's certificate is not known here"},
+        {"none", NULL, false, "the cluster's CA certificate is not configured"},
     };
     static const struct act ok = {.kind = ACT_OK};
     static struct edge edge;

@@ -72,22 +72,22 @@ static void test_refused(void **state)
         const char *part;
     } rows[] = {
         {"A=1\nB", "<A=1>f:2: ", "NAME=VALUE"},
-        {"A =1", "f:1: ", "blank before the ="},
-        {"\n\nA= 1", "f:3: A: ", "blank behind ="},
-        {"A=1 # one", "f:1: A: ", "a comment?"},
+        {"A =1", "f:1: ", "no space before the ="},
+        {"\n\nA= 1", "f:3: A: ", "space after ="},
+        {"A=1 # one", "f:1: A: ", "ambiguous #"},
         {"A=$HOME/x", "f:1: A: ", "single quotes"},
         {"A=it's", "f:1: A: ", "single quotes"},
         {"A=a\\b", "f:1: A: ", "single quotes"},
         {"A=\"one\n$two\"", "f:2: A: ", "single quotes"},
         {"A=\"one\\ntwo\"", "f:1: A: ", "line break"},
-        {"A='one\ntwo", "f:1: A: ", "does not end"},
+        {"A='one\ntwo", "f:1: A: ", "missing closing quote"},
         {"A=\"one\\", "f:1: A: ", "double quotes"},
-        {"A='one\n'two\nB=1", "f:2: A: ", "behind the closing quote"},
-        {"A='one'#two", "f:1: A: ", "behind the closing quote"},
+        {"A='one\n'two\nB=1", "f:2: A: ", "after the closing quote"},
+        {"A='one'#two", "f:1: A: ", "after the closing quote"},
         {"PORT=80", "f:1: ", "--port"},
         {"\xff\xfe"
          "A",
-         "f is no UTF-8 text", ""},
+         "f is not valid UTF-8", ""},
     };
     char got[TEXT_SIZE];
 

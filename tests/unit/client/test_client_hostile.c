@@ -245,16 +245,16 @@ static void test_lists_end(void **state)
         {"100,000 in JSON", HONEST, "list --json | wc -l", 0, "100002\n"},
         {"VMs without an end", ENDLESS, "list --timeout 1m", 1, "more than 1,000 pages"},
         {"in JSON", ENDLESS, "list --json --timeout 1m", 1, "\"code\":\"INTERNAL\""},
-        {"the same place", SAME_PLACE, "list", 1, "the same place again"},
+        {"the same place", SAME_PLACE, "list", 1, "a repeated cursor"},
         {"two places in turn", TWO_PLACES, "list --timeout 1m", 1, "more than 1,000 pages"},
-        {"more VMs than asked for", TOO_MANY, "list", 1, "more than was asked for"},
+        {"more VMs than asked for", TOO_MANY, "list", 1, "too many results"},
         {"machines without an end", ENDLESS, "machines --timeout 1m", 1, "more than 250 pages"},
-        {"the same place of machines", SAME_PLACE, "machines", 1, "the same place again"},
+        {"the same place of machines", SAME_PLACE, "machines", 1, "a repeated cursor"},
         {"two of them in turn", TWO_PLACES, "machines --timeout 1m", 1, "more than 250 pages"},
-        {"more machines than asked for", TOO_MANY, "machines", 1, "more than was asked for"},
-        {"top, without an end", ENDLESS, "top -b -n 1 --timeout 1m", 1, "have no end"},
+        {"more machines than asked for", TOO_MANY, "machines", 1, "too many results"},
+        {"top, without an end", ENDLESS, "top -b -n 1 --timeout 1m", 1, "too many pages"},
         {"a name that never comes", ENDLESS, "watch --for name=x --timeout 300ms", 124,
-         "did not come"},
+         "was not met"},
     };
     char output[OUTPUT_SIZE];
     char command[128];
@@ -356,7 +356,7 @@ static void test_limits(void **state)
     assert_int_equal(
         session_call_again(&session, &rpc_edge_list, &request.base, CALL_MS, &reply, &failure),
         FLY_DEADLINE_EXCEEDED);
-    assert_non_null(strstr(failure.message, "not everything came within 30000 ms"));
+    assert_non_null(strstr(failure.message, "the result was not complete within 30000 ms"));
     assert_non_null(strstr(failure.hint, "--timeout"));
     rpc_reply_fini(&reply);
     failure_fini(&failure);

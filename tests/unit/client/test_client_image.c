@@ -113,10 +113,10 @@ static void test_choose(void **state)
         {"the first of its variants", platforms, NULL, "arm64", "2"},
         {"no such architecture", platforms, NULL, "riscv64",
          "not for riscv64, but for amd64, arm64: choose"},
-        {"several, and no tag", two, NULL, "amd64", "with a colon: app:v1, app:v2"},
+        {"several, and no tag", two, NULL, "amd64", "one of these names: app:v1, app:v2"},
         {"a tag", two, "v2", "amd64", "2"},
         {"a whole name", two, "app:v1", "amd64", "1"},
-        {"the end of a tag", two, "2", "amd64", "has no image '2': it has app:v1, app:v2"},
+        {"the end of a tag", two, "2", "amd64", "has no image '2'; it contains app:v1, app:v2"},
     };
 
     (void)state;
@@ -167,11 +167,11 @@ static void test_bad_configs(void **state)
         const char *arch;
         const char *words;
     } bads[] = {
-        {"{}", NULL, "no image of a program"},
-        {"[]", NULL, "no image of a program"},
+        {"{}", NULL, "not a container image"},
+        {"[]", NULL, "not a container image"},
         {"{\"architecture\":\"amd64\",\"os\":\"windows\"}", NULL, "is for windows"},
         {"{\"architecture\":\"arm64\",\"os\":\"linux\"}", "amd64",
-         "is for arm64, and --arch says amd64"},
+         "is for arm64, but --arch is amd64"},
         {"{\"architecture\":\"arm64\",\"os\":\"linux\",\"config\":{\"Cmd\":[1]}}", NULL, "Cmd"},
         {"{\"architecture\":", NULL, "has a damaged blobs/sha256/"},
     };
@@ -218,22 +218,22 @@ static void test_no_images(void **state)
     write_text(&w, "nginx/nginx.conf", "");
     expect_refused("sheet.xlsx", "is a zip archive or an office document");
     expect_refused("Dockerfile", "is a Dockerfile");
-    expect_refused("empty", "is no image");
-    expect_refused("nginx", "use --dir");
+    expect_refused("empty", "is not an image");
+    expect_refused("nginx", "flyrpc launch --dir");
     expect_refused("none", "No such file");
     expect_refused("sheet.xlsx:v1", "office document");
 
     write_begin(&w, "files.tar", FORM_TAR);
     write_text(&w, "etc/passwd", "");
     write_end(&w);
-    expect_refused("files.tar", "'docker export' does not");
+    expect_refused("files.tar", "not 'docker export'");
 
     write_layout(&w, "cut.tar", FORM_TAR, config_plain, layers, 2);
     assert_int_equal(truncate(w.path, 2000), 0);
-    expect_refused("cut.tar", "is cut off or damaged");
+    expect_refused("cut.tar", "is truncated or damaged");
     write_layout(&w, "cut.tgz", FORM_GZIP, config_plain, layers, 2);
     assert_int_equal(truncate(w.path, 500), 0);
-    expect_refused("cut.tgz", "is cut off or damaged");
+    expect_refused("cut.tgz", "is truncated or damaged");
 }
 
 int main(void)

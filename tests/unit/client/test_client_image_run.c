@@ -267,13 +267,13 @@ static void test_merge(void **state)
         const char *words;
         const char *described;
     } cases[] = {
-        {"", "2 ports, of which the VM shows 443",
+        {"", "2 ports, and the VM publishes port 443",
          "/bin/app -v serve PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in "
          "/srv"},
-        {"--port 8080 -- other \"a b\"", "keeps in /db goes with the VM",
+        {"--port 8080 -- other \"a b\"", "data in /db is deleted with the VM",
          "/bin/app -v other a b PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 8080 user 1000:50 in "
          "/srv"},
-        {"--volume other:/d", "keeps in /db goes with the VM",
+        {"--volume other:/d", "data in /db is deleted with the VM",
          "/bin/app -v serve PATH=/bin A=image FLYLIGHT_STOP_SIGNAL=3 port 443 user 1000:50 in "
          "/srv"},
         {"--entrypoint sh", "runs       sh",
@@ -336,9 +336,9 @@ static void test_refused(void **state)
         const char *options;
         const char *words;
     } bads[] = {
-        {"--useless", "leave --image out"},
-        {"--arch arm64", "app.tar is for amd64, and --arch says arm64"},
-        {"--entrypoint \"\"", "app.tar names no program: put one behind --"},
+        {"--useless", "cannot be combined with --image"},
+        {"--arch arm64", "app.tar is for amd64, but --arch is arm64"},
+        {"--entrypoint \"\"", "app.tar has no default command: give a program after --"},
         {"-- $(seq 300)", "limit 256"},
         {"--image ./none", "./none cannot be read: No such file"},
     };
@@ -364,7 +364,7 @@ static void test_images(void **state)
         {"flyrpc images --json", 0, "\"bytes\":70000000,\"vms\":2"},
         {"flyrpc images prune", 75, "freed      3 MB\n"},
         {"flyrpc images prune --json", 75, "{\"freed_bytes\":3000000}\n"},
-        {"flyrpc images purge", 64, "one argument too many"},
+        {"flyrpc images purge", 64, "unexpected argument"},
     };
     static struct edge edge;
 

@@ -295,7 +295,7 @@ static void test_commands(void **state)
     world.vm.port = 0;
     expect(&edge, 1, "flyrpc open 0123", "has no address: started");
     world.vm.want = FLY__V1__VM_WANT__VM_WANT_NONE;
-    expect(&edge, 1, "flyrpc open 0123", "nothing runs in it");
+    expect(&edge, 1, "flyrpc open 0123", "the VM runs no program");
     expect(&edge, 0, "flyrpc status 0123", "runs       nothing");
     stop(&edge);
 }
@@ -349,25 +349,25 @@ static void test_refused(void **state)
         const char *command;
         const char *words;
     } bads[] = {
-        {LAUNCH "app", "stands behind --"},
-        {LAUNCH "--port 80", "put it behind --"},
-        {LAUNCH "--rm --", "put it behind --"},
-        {LAUNCH "--", "put it behind --"},
-        {LAUNCH "--port 0 -- app", "not a port"},
-        {LAUNCH "--port 65536 -- app", "not a port"},
+        {LAUNCH "app", "give the program after --"},
+        {LAUNCH "--port 80", "give it after --"},
+        {LAUNCH "--rm --", "give it after --"},
+        {LAUNCH "--", "give it after --"},
+        {LAUNCH "--port 0 -- app", "invalid port"},
+        {LAUNCH "--port 65536 -- app", "invalid port"},
         {LAUNCH "--health well -- app", "must be none, tcp, any, or a path"},
         {LAUNCH "--health / -- app", "needs a port"},
         {LAUNCH "--restart never -- app", "not one of on-failure"},
-        {LAUNCH "--ttl 500ms -- app", "not a time"},
-        {LAUNCH "--ttl 400d -- app", "not a time"},
+        {LAUNCH "--ttl 500ms -- app", "invalid duration"},
+        {LAUNCH "--ttl 400d -- app", "invalid duration"},
         {LAUNCH "-- \"\"", "no command given"},
         {LAUNCH "-- $(seq 300)", "limit 256"},
         {LAUNCH "-- $(seq -s , 9000)", "move the command into a script"},
         {LAUNCH "--env 1A=x -- app", "do not start with a digit"},
         {LAUNCH "--env FLY_VM=x -- app", "are reserved"},
-        {LAUNCH "--env NOT_HERE -- app", "write NOT_HERE=VALUE"},
+        {LAUNCH "--env NOT_HERE -- app", "use NOT_HERE=VALUE"},
         {LAUNCH "--env A=1 --env A=1 -- app", "A is given twice"},
-        {LAUNCH "--env A=1", "put it behind --"},
+        {LAUNCH "--env A=1", "give it after --"},
         {LAUNCH "--env A=$(seq -s , 9000) --env B=$(seq -s , 9000) -- app", "limit 65536"},
         {LAUNCH "--env-file /nowhere -- app", "/nowhere: No such file"},
         {LAUNCH "--env-file / -- app", "Is a directory"},
@@ -390,8 +390,8 @@ static void test_refused(void **state)
         {LAUNCH "--link :80 -- app", "such as db:5432"},
         {LAUNCH "--link DB:80 -- app", "such as db:5432"},
         {LAUNCH "--link db:80 --link db:80 -- app", "is given twice"},
-        {LAUNCH "$(seq -f --link=a:%g 17) -- app", "a VM may have 16"},
-        {LAUNCH "--link db:80", "put it behind --"},
+        {LAUNCH "$(seq -f --link=a:%g 17) -- app", "at most 16 links"},
+        {LAUNCH "--link db:80", "give it after --"},
         {"flyrpc logs 0123 --since yesterday", "not a time"},
         {"flyrpc logs 0123 --since 2026-11", "not a time"},
         {"flyrpc logs 0123 --lines 0", "not a number"},
@@ -419,7 +419,7 @@ static void test_old_edge(void **state)
     world.old = true;
     edge.version = "0.4.0";
     for (size_t i = 0; i < FLY_ARRAY_COUNT(commands); i++) {
-        expect(&edge, 1, commands[i], "runs Flylight 0.4.0, which cannot do this");
+        expect(&edge, 1, commands[i], "runs Flylight 0.4.0, which does not support this request");
     }
     stop(&edge);
 }

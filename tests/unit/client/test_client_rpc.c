@@ -254,7 +254,7 @@ static void test_failures(void **state)
     check("flyrpc rpc call t.Things/Get \"{\\\"size\\\":14}\"", 75,
           "flyrpc rpc call: UNAVAILABLE: as you ?[2J wished\n");
     check("flyrpc rpc call t.Things/Get \"{\\\"size\\\":\\\"many\\\"}\"", 64,
-          "flyrpc rpc call: size: not a whole number, or past 64 bits\n");
+          "flyrpc rpc call: size: not an integer that fits in 64 bits\n");
     check("flyrpc rpc call t.Things", 1, "flyrpc rpc call: t.Things is not a method\n");
 }
 
@@ -294,9 +294,9 @@ static void test_client_streams(void **state)
           "head -n 20000 | flyrpc rpc call t.Things/Put --json",
           0, "{\"size\":20000}\n");
     check("printf \"{} {\" | flyrpc rpc call t.Things/Put", 64,
-          "flyrpc rpc call: message 2: the JSON is cut short\n");
+          "flyrpc rpc call: message 2: the JSON is truncated\n");
     check("printf \"{} []\" | flyrpc rpc call t.Things/Put", 64,
-          "flyrpc rpc call: message 2: a JSON object is needed\n");
+          "flyrpc rpc call: message 2: expected a JSON object\n");
     check("printf \"{} {\\\"leaf\\\":{\\\"nam\\\":1}}\" | flyrpc rpc call t.Things/Put", 64,
           "flyrpc rpc call: message 2: leaf.nam: t.Leaf has no such field; "
           "did you mean 'name'?\n");

@@ -33,7 +33,7 @@ static const struct {
      "{'want':'run','port':20001,'health':'healthy','exit_code':null,'signal':null,'reason':null,"
      "'restarts':0}"},
     {{.want = WANT(RUN), .state = STATE(STARTED), .reason = REASON(UNHEALTHY), .restarts = 2},
-     "started: it does not answer its health check, 2 restarts",
+     "started: the program does not answer its health check, 2 restarts",
      "{'want':'run','port':null,'health':'unhealthy','exit_code':0,'signal':null,"
      "'reason':'unhealthy','restarts':2}"},
     {{.want = WANT(STOP), .state = STATE(STOPPED), .signal = 15},
@@ -56,15 +56,15 @@ static const struct {
       .signal = 9,
       .reason = REASON(MEMORY),
       .memory_bytes = 1000000000},
-     "failed: killed: it wanted more than its 1 GB of memory",
+     "failed: killed: exceeded its 1 GB of memory",
      "{'want':'run','port':null,'health':null,'exit_code':null,'signal':9,'reason':'memory',"
      "'restarts':0}"},
     {{.want = WANT(RUN), .state = STATE(FAILED), .reason = REASON(RUNTIME)},
-     "failed: its host could not start it",
+     "failed: the host could not start the program",
      "{'want':'run','port':null,'health':null,'exit_code':null,'signal':null,'reason':'runtime',"
      "'restarts':0}"},
     {{.want = WANT(RUN), .state = STATE(STARTED), .reason = REASON(DISK), .healthy = true},
-     "started: its disk is full",
+     "started: the disk is full",
      NULL},
     {{.want = WANT(RUN), .state = STATE(DESTROYED), .exit_code = 3}, "destroyed", NULL},
     /* of a newer server */

@@ -227,7 +227,7 @@ static void test_rules(void **state)
     FILE *out = open_memstream(&text, &size);
     schema_print_service(schema_service(own, "fly.v1.Edge"), out);
     (void)fclose(out);
-    assert_non_null(strstr(text, "// changes nothing"));
+    assert_non_null(strstr(text, "// read-only"));
     for (const char *line = text; *line != '\0'; line += strcspn(line, "\n") + 1) {
         assert_true(strcspn(line, "\n") <= 80);
     }
@@ -257,8 +257,8 @@ static void test_rule_words(void **state)
     rule.retry = &retry;
     rule.calls_max = 7;
     check_print(show_method, &method,
-                "// changes nothing; up to 4 attempts when it ends with UNAVAILABLE or ABORTED,\n"
-                "// after at most 50 ms, later 1000 ms; at most 7 calls at a time\n"
+                "// read-only; up to 4 attempts on UNAVAILABLE or ABORTED, after at most 50 ms,\n"
+                "// later 1000 ms; at most 7 calls at a time\n"
                 "rpc t.Things/Get(t.Leaf) returns (t.Leaf);\n");
     hedge.max_attempts = 3;
     hedge.delay_ms = 20;
@@ -267,8 +267,8 @@ static void test_rule_words(void **state)
     rule.slow_reader = FLY__V1__SLOW_READER__DROP_OLDEST;
     rule.open = rule.inline_ = true;
     check_print(show_method, &method,
-                "// anybody may call it; answered at once, never waits; hedged: up to 3 attempts,\n"
-                "// one each 20 ms; a slow reader loses the oldest messages\n"
+                "// no authentication required; never blocks; hedged: up to 3 attempts, one every\n"
+                "// 20 ms; a slow reader loses the oldest messages\n"
                 "rpc t.Things/Get(t.Leaf) returns (t.Leaf);\n");
 }
 
@@ -410,19 +410,19 @@ static void test_hostile(void **state)
     } rows[] = {
         {"nothing", spoil_nothing, FLY_OK, ""},
         {"a type that holds itself: nobody unpacks it by recursion", spoil_to_itself, FLY_OK, ""},
-        {"a name for terminals", spoil_name, FLY_INVALID_ARGUMENT, "something in 'p' has no name"},
-        {"no name", spoil_no_name, FLY_INVALID_ARGUMENT, "something in 'p' has no name"},
+        {"a name for terminals", spoil_name, FLY_INVALID_ARGUMENT, "an element of 'p' has no name"},
+        {"no name", spoil_no_name, FLY_INVALID_ARGUMENT, "an element of 'p' has no name"},
         {"a field without a name", spoil_field_name, FLY_INVALID_ARGUMENT, "p.T.? has no name"},
         {"a package without a name", spoil_package, FLY_INVALID_ARGUMENT, "a package has no name"},
         {"field 0", spoil_number, FLY_INVALID_ARGUMENT, "p.T.f has no name or no number"},
-        {"a type that nobody knows", spoil_type, FLY_INVALID_ARGUMENT, "p.T.f is of a type that"},
-        {"a type that is not there", spoil_reference, FLY_INVALID_ARGUMENT,
-         "p.T.f is of a type that is not there"},
-        {"no type", spoil_no_reference, FLY_INVALID_ARGUMENT, "does not say of which type"},
-        {"a oneof that is not there", spoil_oneof, FLY_INVALID_ARGUMENT, "oneof that is not there"},
-        {"a type twice", spoil_twice, FLY_INVALID_ARGUMENT, "have p.T twice"},
+        {"an unknown type", spoil_type, FLY_INVALID_ARGUMENT, "p.T.f has an unknown type"},
+        {"an undefined type", spoil_reference, FLY_INVALID_ARGUMENT,
+         "p.T.f refers to an undefined type"},
+        {"no type", spoil_no_reference, FLY_INVALID_ARGUMENT, "has no type name"},
+        {"an undefined oneof", spoil_oneof, FLY_INVALID_ARGUMENT, "undefined oneof"},
+        {"a type twice", spoil_twice, FLY_INVALID_ARGUMENT, "define p.T twice"},
         {"two fields of one name in JSON", spoil_json_name, FLY_INVALID_ARGUMENT,
-         "p.T: the server's descriptors have f twice"},
+         "p.T: the server's descriptors define f twice"},
         {"a field twice", spoil_field_twice, FLY_INVALID_ARGUMENT, "p.T has field 1 twice"},
     };
 

@@ -376,7 +376,7 @@ static void test_keys(void **state)
     press(f, "~");
     has(f, "Machines 160\n");
     press(f, "/gRx\b");
-    has(f, "beginning of a name: gR_\n");
+    has(f, "name prefix: gR_\n");
     has(f, "Machines 160\n"); /* not before it is said */
     press(f, "\r");
     has(f, "Machines 10\n");
@@ -441,7 +441,7 @@ static void test_aggregate(void **state)
     press(f, "\tm");
     has(f, " DEN  ");
     has(f, " machines den-00000 .. den-00");
-    has(f, " taken, ");
+    has(f, " used, ");
     press(f, "G");
     has(f, ".. sin-59999: mean ");
     press(f, "+"); /* half as many a cell: not all fit, the cursor is still seen, on its machine */
@@ -469,7 +469,7 @@ static void test_sort(void **state)
     (void)state;
     (void)draw(f);
     press(f, "s");
-    has(f, "by taken");
+    has(f, "by usage");
     for (uint32_t i = 0; i < f->view.group_count; i++) {
         const struct top_group *group = &f->view.groups[i];
         for (uint32_t j = 1; j < group->count; j++) {

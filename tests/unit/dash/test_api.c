@@ -356,7 +356,7 @@ static void test_keys(void **state)
     (void)snprintf(header, sizeof header, "Idempotency-Key: f1%06x%08llx\r\n", EDGE_TAG,
                    (unsigned long long)fly_clock_wall_ms() / 1000);
     answer = api_ask(f->dash, "launch", "POST /v1/vms", header, SPEC);
-    check_error("half of a key", &answer, 400, "KEY_INVALID", "cut short");
+    check_error("half of a key", &answer, 400, "KEY_INVALID", "truncated");
     answer_fini(&answer);
     assert_int_equal(f->edge.launches, launches);
 }

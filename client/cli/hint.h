@@ -1,0 +1,24 @@
+/*
+ * hint - adapts a hint to the command that prints it.
+ *
+ * Nodes and shared code do not know which command made a request: `flyrpc scale` gets the hints
+ * that were written for `flyrpc launch`.
+ */
+#ifndef FLY_CLIENT_HINT_H
+#define FLY_CLIENT_HINT_H
+
+#include <stddef.h>
+
+enum { HINT_OPTIONS_MAX = 48 };
+
+/* Sets the option names (without dashes) of this process's command. The strings are not copied. */
+void hint_set_options(const char *const *names, size_t count);
+
+/* Removes, in place, each clause that names an option which the command lacks. ", or " and "; "
+ * separate clauses. An option after "flyrpc " or "flynode " belongs to that command and stays. */
+void hint_fit(char *hint);
+
+/* Returns `message` without its "--option: " prefix if the command lacks that option. */
+const char *hint_skip_prefix(const char *message);
+
+#endif
