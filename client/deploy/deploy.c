@@ -197,6 +197,14 @@ static int roll_out(struct deploy *d)
     memcpy(d->rollout.of.made_of, d->program_hash, sizeof d->program_hash);
     deploy_release_mix(&d->rollout.of, text);
     deploy_release_mix(&d->rollout.of, plan->app.release);
+    const struct deploy_release *current = d->rollout.current;
+    const Fly__V1__Workload *before = &d->rollout.previous.workload;
+    if (current != NULL &&
+        memcmp(current->made_of, d->rollout.of.made_of, sizeof current->made_of) == 0 &&
+        (before->stop_timeout_ms != w->stop_timeout_ms || before->stop_signal != w->stop_signal)) {
+        /* a client of 0.12 changed the app, and left its stop settings out */
+        deploy_release_mix(&d->rollout.of, "stop settings");
+    }
     free(text);
     json_decref(rest);
     record_write(&plan->input.program.variables, plan->options, plan->source.origin);
