@@ -291,7 +291,8 @@ void releases_answer(struct agent *a, struct fly_bytes question, uint64_t ticket
     fly__v1__releases_reply__init(&answer->reply);
     answer->reply.releases = answer->pointers;
     if (!releases_find(a, &all) || q == NULL || q->ask == NULL) {
-        (void)fly_error_set(&told.error, FLY_UNAVAILABLE, "the host cannot read what it keeps");
+        (void)fly_error_set(&told.error, FLY_UNAVAILABLE,
+                            "the host cannot read its stored releases");
     } else {
         if (q->drop != NULL) {
             drop(a, &all, q->drop);

@@ -46,7 +46,7 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
         !agent_store(a->agent, call->subject, &call->workload, call->description, call->env,
                      (uint64_t)(uintptr_t)run)) {
         run->call.host_status = FLY_RESOURCE_EXHAUSTED;
-        run->call.host_text = "this host takes no more programs at the moment";
+        run->call.host_text = "this host cannot accept more programs at the moment";
         host_call(n->host, &run->call, now);
         free(run);
         return;
@@ -175,7 +175,7 @@ static void put_off(struct run *run)
     fly_log_warn("workload.refused", F_STR("error", run->error.text));
     run->call.host_status = soon ? FLY_UNAVAILABLE : FLY_RESOURCE_EXHAUSTED;
     run->call.host_text = soon ? "the host is not ready for this program yet"
-                               : "the host could not store the description of what is to run";
+                               : "the host could not store the workload description";
 }
 
 void node_launch_deliver(struct node *n, void *letter, struct owner_now now)

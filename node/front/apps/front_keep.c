@@ -47,7 +47,7 @@ static void front_keep_release(struct front *f, const struct front_request *in)
         spec.regions[0].candidate_count = 0;
         spec.region_count = 1;
     } else if (!choose(f, &spec)) {
-        rpc_call_turn_away(in->call, FLY_NOT_FOUND, "there is no other host in its regions",
+        rpc_call_turn_away(in->call, FLY_NOT_FOUND, "the app's regions have no other host",
                            (struct fly_bytes){.size = 0});
         return;
     }
