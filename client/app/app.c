@@ -57,8 +57,7 @@ void app_note_rest(const struct app_file *file, const json_t *table)
 
     json_object_foreach((json_t *)(uintptr_t)table, key, value)
     {
-        app_note(file, toml_line(&file->toml, table, key), "%.64s is not known, and does nothing",
-                 key);
+        app_note(file, toml_line(&file->toml, table, key), "unknown key %.64s is ignored", key);
     }
 }
 
@@ -95,8 +94,7 @@ enum fly_status app_set_release(const struct app_file *file, unsigned line, cons
         return FLY_OK;
     }
     if (strlen(command) >= sizeof app->release) {
-        return app_refuse(file, line,
-                          "the release command has over %zu bytes: put it into a script",
+        return app_refuse(file, line, "the release command exceeds %zu bytes: put it into a script",
                           sizeof app->release - 1);
     }
     if (app->release[0] != '\0' && strcmp(app->release, command) != 0) {
@@ -194,7 +192,8 @@ void app_take_variables(const struct app_file *file, json_t *table)
         if (put_text(value, text, sizeof text)) {
             FLY_CHECK(json_object_set_new(file->app->env, name, json_string(text)) == 0);
         } else {
-            app_note(file, toml_line(&file->toml, table, name), "variable %.64s is no text", name);
+            app_note(file, toml_line(&file->toml, table, name),
+                     "environment variable %.64s is not a string", name);
         }
     }
     json_decref(table);

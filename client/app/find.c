@@ -163,14 +163,14 @@ static enum fly_status say_nothing_found(const char *folder, struct fly_error *e
     for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
         if (app_has(folder, others[i])) {
             return fly_error_set(error, FLY_NOT_FOUND,
-                                 "%s is not read: write a Procfile beside it, with a line such as "
-                                 "web: python3 app.py, or deploy its image by name",
+                                 "%s is not supported: add a Procfile with a line such as web: "
+                                 "python3 app.py, or deploy the app's image by name",
                                  others[i]);
         }
     }
     return fly_error_set(error, FLY_NOT_FOUND,
-                         "nothing there says how to start it: put the command behind --, or write "
-                         "it into a Procfile, as in web: ./server");
+                         "cannot detect a start command: give the command after --, or add a "
+                         "Procfile with a line such as web: ./server");
 }
 
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error)
@@ -194,14 +194,15 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
         status = find_site(app, folder, error);
     }
     if (status == FLY_OK && app->kind == APP_SITE && app_leaves(folder, app->site)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%.64s wants the folder %.200s, which is not in the app's", app->why,
-                             app->site);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "%.64s refers to the directory %.200s, which is not in the app's directory", app->why,
+            app->site);
     }
     if (status == FLY_OK && app->kind == APP_SITE && is_unbuilt(app, folder)) {
         return fly_error_set(
             error, FLY_INVALID_ARGUMENT,
-            "index.html is not built yet: npm run build, then flyrpc deploy dist --name NAME");
+            "index.html is not built yet: run npm run build, then flyrpc deploy dist --name NAME");
     }
     if (app->kind == APP_SITE) { /* its files are served as they are */
         app->npm[0] = app->build_npm[0] = app->pip[0] = '\0';

@@ -53,19 +53,21 @@ static const struct {
     const char *key;
     const char *instead;
 } others[] = {
-    {"force_https", "a name answers by http, and by https too where the edge has --names-tls"},
-    {"auto_stop_machines", "copies run on while nobody asks for them"},
-    {"kill_signal", "it counts only above the first table"},
-    {"kill_timeout", "it counts only above the first table"},
+    {"force_https",
+     "apps are served over HTTP, and also over HTTPS with 'flynode run --names-tls'"},
+    {"auto_stop_machines", "idle replicas keep running"},
+    {"kill_signal", "this key takes effect only above the first table"},
+    {"kill_timeout", "this key takes effect only above the first table"},
     {"swap_size_mb", "VMs have no swap"},
-    {"concurrency", "a copy gets as many requests as come"},
-    {"statics", "the program serves these files itself"},
+    {"concurrency", "requests per replica are not limited"},
+    {"statics", "the program must serve these files itself"},
     {"files", "the program does not get these files"},
-    {"args", "a build gets no arguments"},
-    {"builder", "there are no buildpacks: write a Procfile or a Dockerfile"},
-    {"buildpacks", "there are no buildpacks: write a Procfile or a Dockerfile"},
-    {"schedule", "[cron] runs commands by the clock"},
-    {"cron", "it is a table: [cron], and below it clean = \"0 3 * * * node clean.js\""},
+    {"args", "build arguments are not supported"},
+    {"builder", "buildpacks are not supported: write a Procfile or a Dockerfile"},
+    {"buildpacks", "buildpacks are not supported: write a Procfile or a Dockerfile"},
+    {"schedule", "use [cron] to run commands on a schedule"},
+    {"cron", "cron must be a table: [cron], followed by entries such as clean = \"0 3 * * * node "
+             "clean.js\""},
 };
 
 static bool is_needless(const char *key, const json_t *value)
@@ -142,12 +144,11 @@ static void take_port(const struct app_file *file, json_t *table)
     const uint32_t port = app_take_number(table, "internal_port", PORT_MAX);
 
     if (port == 0 && line != 0) {
-        app_note(file, line, "internal_port is no port, 1 to %d, and does not count", PORT_MAX);
+        app_note(file, line, "invalid internal_port is ignored: must be 1 to %d", PORT_MAX);
     } else if (file->app->port == 0) {
         file->app->port = port;
     } else if (port != 0 && port != file->app->port) {
-        app_note(file, line, "only port %u of [http_service] is reached from outside",
-                 file->app->port);
+        app_note(file, line, "only port %u of [http_service] is exposed", file->app->port);
     }
 }
 
@@ -178,8 +179,7 @@ static void take_service(const struct app_file *file, const char *key)
 
     if (json_array_size(services) > 1) {
         app_note(file, toml_line(&file->toml, file->toml.root, key),
-                 "only the first of %zu services is reached from outside",
-                 json_array_size(services));
+                 "only the first of %zu services is exposed", json_array_size(services));
     }
     if (json_is_object(service)) {
         take_port(file, service);
@@ -256,7 +256,7 @@ static void take_mount(const struct app_file *file, json_t *mount, const char *p
         !app_take_text(mount, "destination", path, sizeof path) || path[0] != '/') {
         app_note(file, toml_line(&file->toml, file->toml.root, "mounts"),
                  "a volume needs a source and a destination, such as source = \"data\" and "
-                 "destination = \"/data\": this one does not count");
+                 "destination = \"/data\": this volume is ignored");
         return;
     }
     for (char *at = strpbrk(source, "_."); at != NULL; at = strpbrk(at, "_.")) {
@@ -317,8 +317,7 @@ static void take_processes(const struct app_file *file, char process[static FLY_
         } else if (strcmp(name, chosen) != 0) {
             app_note(
                 file, toml_line(&file->toml, processes, name),
-                "only %.32s is started: deploy %.32s under a name of its own, with its command "
-                "behind --",
+                "only %.32s is started: deploy %.32s as a separate app, with its command after --",
                 chosen, name);
         } else if (json_string_length(command) > 0 &&
                    json_string_length(command) < sizeof app->start) {
@@ -368,13 +367,13 @@ static enum fly_status take_entry(const struct app_file *file, unsigned line, co
     const int size = snprintf(times, sizeof times, "%.*s", (int)(command - text), text);
     command += strspn(command, " \t\n");
     if (!app_cron_name_ok(name)) {
-        return app_refuse(file, line, "an entry's name has up to 32 letters, digits and _");
+        return app_refuse(file, line, "an entry name must be at most 32 letters, digits and _");
     }
     if (size >= APP_QUEUE_SIZE || !cron_parse(times, &cron) || *command == '\0' ||
         strlen(command) >= APP_TEXT_SIZE) {
         return app_refuse(file, line,
-                          "%s is not times and a command, such as \"0 3 * * * node clean.js\" or "
-                          "\"@daily node clean.js\"",
+                          "%s must be a schedule and a command, such as \"0 3 * * * node "
+                          "clean.js\" or \"@daily node clean.js\"",
                           name);
     }
     FLY_CHECK(json_object_set_new(file->app->cron, name, json_sprintf("%s\n%s", times, command)) ==

@@ -23,8 +23,7 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
     }
     if (size == 0 || size >= 64 || *command != ':') {
         return starts || strncasecmp(line, "release", 7) == 0
-                   ? app_refuse(file, number,
-                                "a line is NAME: COMMAND, such as web: node server.js")
+                   ? app_refuse(file, number, "expected NAME: COMMAND, such as web: node server.js")
                    : FLY_OK;
     }
     command += 1 + strspn(command + 1, " \t");
@@ -43,12 +42,12 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
         return FLY_OK;
     }
     if (command[strspn(command, " \t\r")] == '\0' || strlen(command) >= sizeof app->start) {
-        return app_refuse(file, number, "%.*s has no command, or one of over %zu bytes", (int)size,
-                          line, sizeof app->start - 1);
+        return app_refuse(file, number, "%.*s has no command, or the command exceeds %zu bytes",
+                          (int)size, line, sizeof app->start - 1);
     }
     if (chosen[0] == '\0' || web) {
         if (chosen[0] != '\0' && app->command == NULL) {
-            app_note(file, number, "only web is started, and %s is not", chosen);
+            app_note(file, number, "only web is started; %s is ignored", chosen);
         }
         (void)snprintf(chosen, APP_WORD_SIZE, "%.*s", (int)size, line);
         (void)snprintf(app->start, sizeof app->start, "%.*s", (int)strcspn(command, "\r"), command);
@@ -58,8 +57,8 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
         return FLY_OK;
     }
     app_note(file, number,
-             "only %s is started: deploy %.*s under a name of its own, with its command behind --",
-             chosen, (int)size, line);
+             "only %s is started: deploy %.*s as a separate app, with its command after --", chosen,
+             (int)size, line);
     return FLY_OK;
 }
 

@@ -73,8 +73,8 @@ static enum fly_status put_dependencies(struct app *app, const json_t *list,
         }
         if (size >= sizeof app->pip - 8) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "pyproject.toml: its dependencies are too long: write them into a "
-                                 "requirements.txt");
+                                 "pyproject.toml: the dependency list is too long: move the "
+                                 "dependencies to requirements.txt");
         }
         out[size++] = '\'';
         out[size] = '\0';
@@ -108,10 +108,10 @@ static enum fly_status find_packages(struct app *app, const char *folder, char *
     if (json_object_get(json_object_get(json_object_get(toml.root, "tool"), "poetry"),
                         "dependencies") != NULL &&
         app->pip[0] == '\0') {
-        FLY_CHECK(json_array_append_new(
-                      app->notes, json_string("pyproject.toml: Poetry's dependencies are not "
-                                              "installed: poetry export -o requirements.txt")) ==
-                  0);
+        FLY_CHECK(
+            json_array_append_new(
+                app->notes, json_string("pyproject.toml: Poetry's dependencies are not installed: "
+                                        "run poetry export -o requirements.txt")) == 0);
     }
     toml_fini(&toml);
     return status;

@@ -17,8 +17,7 @@ static enum fly_status check_tables(const struct app_file *file)
         if (strcmp(name, "app") != 0 && strcmp(name, "config") != 0 &&
             strcmp(name, "env-vars") != 0) {
             return app_refuse(file, toml_line(&file->toml, file->toml.root, name),
-                              "[%.64s] is no table of this file: it has [app], [config] and "
-                              "[env-vars]",
+                              "unknown table [%.64s]: expected [app], [config] or [env-vars]",
                               name);
         }
     }
@@ -59,7 +58,7 @@ enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_
     }
     app->port = app_take_number(config, "port", PORT_MAX);
     if (app->port == 0 && line != 0) {
-        app_note(file, line, "port is no port, 1 to %d, and does not count", PORT_MAX);
+        app_note(file, line, "invalid port is ignored: must be 1 to %d", PORT_MAX);
     }
     json_decref(app_take(config, "test")); /* of its developers */
     if (config != NULL) {

@@ -26,7 +26,7 @@ static enum fly_status step_down(struct toml_reader *r, json_t **table, const ch
         next = json_array_get(next, json_array_size(next) - 1);
     }
     if (!json_is_object(next) || toml_made(r, next) == TOML_INLINE) {
-        return toml_refuse(r, "%.64s has its value in line %u, and is no table to add to", key,
+        return toml_refuse(r, "%.64s is defined on line %u and cannot be extended as a table", key,
                            toml_line(r->toml, *table, key));
     }
     *table = next;
@@ -82,13 +82,13 @@ static enum fly_status read_header(struct toml_reader *r, json_t **table)
         }
         r->at++;
         status = ++depth < TOML_DEPTH_MAX ? step_down(r, table, key)
-                                          : toml_refuse(r, "tables stand in too many others");
+                                          : toml_refuse(r, "tables are nested too deeply");
         if (status != FLY_OK) {
             return status;
         }
     }
     if (strncmp(r->at, "]]", list ? 2 : 1) != 0) {
-        return toml_refuse(r, "the table's name ends with %s", list ? "]]" : "]");
+        return toml_refuse(r, "the table name must end with %s", list ? "]]" : "]");
     }
     r->at += list ? 2 : 1;
     return begin_table(r, key, list, table);
@@ -110,8 +110,8 @@ static enum fly_status read_lines(struct toml_reader *r)
         }
         toml_skip_blanks(r);
         if (status == FLY_OK && strchr("#\r\n", *r->at) == NULL) {
-            status =
-                toml_refuse(r, "a line of its own for '%.*s'", (int)strcspn(r->at, "\r\n"), r->at);
+            status = toml_refuse(r, "expected a new line before '%.*s'",
+                                 (int)strcspn(r->at, "\r\n"), r->at);
         }
         FLY_CHECK(status != FLY_OK || r->line >= line);
     }
@@ -129,7 +129,7 @@ enum fly_status toml_read(struct toml *toml, const char *text, struct fly_error 
     r.scratch = malloc(size + 1);
     FLY_CHECK(toml->root != NULL && toml->lines != NULL && r.made != NULL && r.scratch != NULL);
     if (!validate_utf8((const uint8_t *)text, size)) {
-        status = toml_refuse(&r, "this is no UTF-8 text: save it as that");
+        status = toml_refuse(&r, "invalid UTF-8: save the file as UTF-8");
     } else {
         status = read_lines(&r);
     }

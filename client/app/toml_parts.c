@@ -84,8 +84,8 @@ enum fly_status toml_put(struct toml_reader *r, const struct toml_place *place, 
     }
     if (json_object_get(place->in, place->key) != NULL) {
         json_decref(value);
-        return toml_refuse(r, "%.64s stands in line %u already: keep one", place->key,
-                           toml_line(r->toml, place->in, place->key));
+        return toml_refuse(r, "%.64s is already defined on line %u: remove one definition",
+                           place->key, toml_line(r->toml, place->in, place->key));
     }
     FLY_CHECK(json_object_set_new(place->in, place->key, value) == 0);
     tag(place->in, place->key, name);

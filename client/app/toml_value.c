@@ -24,7 +24,8 @@ static enum fly_status read_code(struct toml_reader *r, size_t digits, char **to
     const unsigned long code = strtoul(text, &end, 16);
     if (strspn(text, hex) != digits || code == 0 || code > 0x10ffff ||
         (code >= 0xd800 && code < 0xe000)) {
-        return toml_refuse(r, "\\%c%.*s is no character: it has %zu digits",
+        return toml_refuse(r,
+                           "invalid Unicode escape \\%c%.*s: expected a code point of %zu digits",
                            digits == 4 ? 'u' : 'U', (int)strspn(text, hex), text, digits);
     }
     r->at += digits;
@@ -55,7 +56,7 @@ static enum fly_status read_escape(struct toml_reader *r, bool lines, char **to)
         r->at = rest;
         return FLY_OK;
     }
-    return toml_refuse(r, "\\%.*s means nothing: write \\\\ or use single quotes",
+    return toml_refuse(r, "invalid escape \\%.*s: write \\\\ or use single quotes",
                        (unsigned char)*r->at > ' ', r->at);
 }
 
@@ -90,10 +91,10 @@ static enum fly_status read_text(struct toml_reader *r, size_t *size)
         const bool line_end = c == '\n' || (c == '\r' && r->at[1] == '\n');
         if (c == '\0' || (line_end && !lines)) {
             r->line = first;
-            return toml_refuse(r, "the quote that begins here does not end");
+            return toml_refuse(r, "missing closing quote");
         }
         if ((c < 0x20 && c != '\t' && !line_end) || c == 0x7f) {
-            return toml_refuse(r, "a text with a control character: write \\u%04x", c);
+            return toml_refuse(r, "control character in a string: write \\u%04x", c);
         }
         r->at++;
         if (c == '\\' && quote == '"') {
@@ -170,7 +171,8 @@ static enum fly_status read_scalar(struct toml_reader *r, json_t **out)
     if (*out == NULL) {
         return size == 0
                    ? toml_refuse(r, "the value is missing")
-                   : toml_refuse(r, "'%s' is no number, true or false: put quotes around it", word);
+                   : toml_refuse(r, "'%s' is not a number, true or false: put strings in quotes",
+                                 word);
     }
     r->at += size;
     return FLY_OK;
@@ -194,12 +196,12 @@ enum fly_status toml_read_key(struct toml_reader *r, char out[static TOML_KEY_SI
         size = strspn(r->at, bare);
         r->at += size;
         if (size == 0) {
-            return toml_refuse(r, "'%.*s' is no key: a line is KEY = VALUE or [TABLE]",
+            return toml_refuse(r, "invalid key '%.*s': expected KEY = VALUE or [TABLE]",
                                (int)strcspn(r->at, "\r\n"), r->at);
         }
     }
     if (size >= TOML_KEY_SIZE) {
-        return toml_refuse(r, "a key has at most %d characters", TOML_KEY_SIZE - 1);
+        return toml_refuse(r, "a key can have at most %d characters", TOML_KEY_SIZE - 1);
     }
     memcpy(out, key, size);
     out[size] = '\0';
@@ -220,7 +222,7 @@ enum fly_status toml_read_place(struct toml_reader *r, json_t *table, struct tom
         r->at++;
         table = json_object_get(out->in, out->key);
         if (depth == TOML_DEPTH_MAX) {
-            return toml_refuse(r, "keys stand in too many tables");
+            return toml_refuse(r, "keys are nested too deeply");
         }
         if (table == NULL) {
             table = json_object();
@@ -228,12 +230,12 @@ enum fly_status toml_read_place(struct toml_reader *r, json_t *table, struct tom
             (void)toml_put(r, out, table);
         } else if (!json_is_object(table) || toml_made(r, table) == TOML_BY_HEADER ||
                    toml_made(r, table) == TOML_INLINE) {
-            return toml_refuse(r, "%.64s has its value in line %u already", out->key,
+            return toml_refuse(r, "%.64s is already set on line %u", out->key,
                                toml_line(r->toml, out->in, out->key));
         }
     }
     if (status == FLY_OK && *r->at != '=') {
-        return toml_refuse(r, "%.64s needs a value behind =", out->key);
+        return toml_refuse(r, "%.64s needs a value after =", out->key);
     }
     r->at += status == FLY_OK;
     return status;
@@ -261,7 +263,7 @@ static enum fly_status next_place(struct toml_reader *r, struct nest *nest, bool
         }
         if (*r->at != end) {
             *place = (struct toml_place){.in = in};
-            return !fresh       ? toml_refuse(r, "a , or %c is missing here", end)
+            return !fresh       ? toml_refuse(r, "expected , or %c", end)
                    : end == '}' ? toml_read_place(r, in, place)
                                 : FLY_OK;
         }
@@ -284,7 +286,7 @@ enum fly_status toml_read_value(struct toml_reader *r, const struct toml_place *
         toml_skip_blanks(r);
         const bool opens = *r->at == '[' || *r->at == '{';
         if (opens && nest.depth == TOML_DEPTH_MAX) {
-            return toml_refuse(r, "values stand in too many others");
+            return toml_refuse(r, "values are nested too deeply");
         }
         if (opens) {
             value = *r->at++ == '[' ? json_array() : json_object();

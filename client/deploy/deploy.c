@@ -77,7 +77,7 @@ static int migrate(void *user)
     int code = deploy_side_app(&d->command, &d->plan.input, shell, 3, &ended, machine);
 
     if (code == EXIT_DONE && ended != 0) {
-        command_say(&d->command, "'%s' ended with exit code %d", d->plan.app.release, ended);
+        command_say(&d->command, "'%s' failed with exit code %d", d->plan.app.release, ended);
         code = EXIT_ERROR;
     }
     return code;
@@ -131,8 +131,8 @@ static void doubt_failover(struct command *command)
             together += told->slices[i]->together != 0;
         }
         if (together < 2) {
-            command_say(command, "no other host starts its copies yet: failover needs three peers "
-                                 "that keep copies for each other ('flyrpc replicas')");
+            command_say(command, "failover is not active yet: it needs three peers that run etcd "
+                                 "members (see 'flyrpc store')");
         }
     }
     rpc_reply_fini(&reply);
@@ -156,7 +156,9 @@ static void show_plan(struct deploy *d)
     d->command.json = false; /* a failed look is not the result */
     if (session_connect(&d->command.session, d->command.timeout_ms, &failure) != FLY_OK ||
         deploy_rollout_look(&d->rollout) != EXIT_DONE) {
-        command_say(&d->command, "the app cannot be looked up, so this plan lacks what it keeps");
+        command_say(
+            &d->command,
+            "cannot look up the app, so this plan omits the settings kept from earlier deploys");
         d->rollout.current = NULL;
     }
     failure_fini(&failure);
@@ -255,8 +257,8 @@ static int deploy(struct deploy *d)
     r->user = d;
     r->worker_after_ms = d->plan.worker_after_ms;
     if (r->worker_after_ms != 0) {
-        command_say(&d->command, "waiting to see whether the program listens on a port; --worker "
-                                 "or --port says so at once");
+        command_say(&d->command, "waiting to see whether the program listens on a port; use "
+                                 "--worker or --port to skip the wait");
     }
     const int code = roll_out(d);
     if (!r->is_worker || code == EXIT_INTERRUPTED) {
@@ -291,7 +293,7 @@ static int detach(struct deploy *d)
             return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status)
                                                                             : EXIT_ERROR;
         }
-        command_say(&d->command, "it goes on in the background: 'flyrpc ps %s' shows it",
+        command_say(&d->command, "the deploy continues in the background: check 'flyrpc ps %s'",
                     d->plan.input.name);
         return EXIT_DONE;
     }

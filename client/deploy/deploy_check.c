@@ -55,7 +55,7 @@ static int check_volume(const struct deploy_rollout *r, const Fly__V1__Volume *w
     if (wanted->size_bytes != 0 && has->size_bytes != 0 && wanted->size_bytes != has->size_bytes) {
         fly_size_format(has->size_bytes, size);
         return deploy_refuse(r->command, INVALID,
-                             "volume '%s' is there and has %s: leave its size out", has->name,
+                             "volume '%s' already exists with size %s: omit the size", has->name,
                              size);
     }
     if (host->slice != 0 && host->slice != has->slice) {
@@ -65,9 +65,10 @@ static int check_volume(const struct deploy_rollout *r, const Fly__V1__Volume *w
             has->name, has->machine, host->machine);
     }
     if (has->vm[0] != '\0' && !is_replica(&r->copies, has->vm)) {
-        return deploy_refuse(r->command, FULL,
-                             "VM %s (%s) has the volume '%s': one VM has it at a time",
-                             has->vm_name, has->vm, has->name);
+        return deploy_refuse(
+            r->command, FULL,
+            "VM %s (%s) is using volume '%s': a volume can be attached to only one VM",
+            has->vm_name, has->vm, has->name);
     }
     if (has->busy) {
         return deploy_refuse(
@@ -104,10 +105,11 @@ int deploy_check_volumes(struct deploy_rollout *r, struct deploy_host *host)
             if (has != NULL) {
                 code = check_volume(r, w->volumes[i], has, host);
             } else if (told->n_unreachable > 0) {
-                code = deploy_refuse(r->command, UNREACHABLE,
-                                     "host %s cannot be asked, and may have volume '%s': try again "
-                                     "when it is back, or use `flyrpc slice forget` if it is lost",
-                                     told->unreachable[0], request.name);
+                code = deploy_refuse(
+                    r->command, UNREACHABLE,
+                    "host %s is unreachable and may have volume '%s': try again when the host is "
+                    "back, or use `flyrpc slice forget` if the host is lost",
+                    told->unreachable[0], request.name);
             } else if (r->current != NULL) {
                 command_say(r->command, "volume '%s' does not exist yet, and starts empty",
                             request.name);
@@ -181,7 +183,7 @@ static int check_quota(struct deploy_rollout *r, const struct freed *freed, size
     return over == NULL
                ? code
                : deploy_refuse(r->command, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_QUOTA,
-                               "that is more than %s's quota of %s: `flyrpc quota` shows it",
+                               "the change exceeds %s's quota of %s: see `flyrpc quota`",
                                r->copies.subject, over);
 }
 

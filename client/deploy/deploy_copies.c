@@ -101,7 +101,7 @@ int deploy_each_vm(struct command *command, const char *prefix,
                           take(user, page->vms[i]);
             }
             if (!goes_on || (page->next != 0 && page->next <= request.after)) {
-                code = command_fail_text(command, "there are too many VMs of this name");
+                code = command_fail_text(command, "too many VMs have this name");
             }
             more = page->next != 0;
             request.after = page->next;

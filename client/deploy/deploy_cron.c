@@ -36,8 +36,8 @@ void deploy_cron_take(const struct command *command, const char *name, const str
         (void)snprintf(text, sizeof text, APP_CRON_VARIABLE "%s=# %.*s\n%s%s", entry, size, times,
                        before, times + size + 1);
         if (!deploy_queue(command, APP_CRON_QUEUE, name, queue)) {
-            command_usage("with [cron], your name and the app's have at most %zu characters "
-                          "together: choose a shorter --name",
+            command_usage("with [cron], the user name and app name can have at most %zu characters "
+                          "in total: deploy the app with a shorter name",
                           APP_QUEUE_SIZE - sizeof APP_CRON_QUEUE - 1);
         }
         if (!variables_take_image(v, text, &error)) {
@@ -88,12 +88,12 @@ int deploy_cron_plan(struct command *command, const char *owner, const char *app
     const bool left = code == EXIT_DONE && !work_plans_end(command, queue, NULL, kept);
     if (left && v == NULL) {
         command_say(command,
-                    "if it had a [cron], plans of that may be left: "
-                    "`flyrpc work cron %s` shows them, `flyrpc work cancel ID` ends one",
+                    "schedules from the app's [cron] may remain: list them with `flyrpc work cron "
+                    "%s`, and remove them with `flyrpc work cancel ID`",
                     queue);
     } else if (left && json_object_size(kept) > 0) {
-        command_say(command, "a slice did not answer, and may still have earlier plans of [cron]: "
-                             "deploy again when it is back");
+        command_say(command, "a slice did not answer and may still have old [cron] schedules: "
+                             "deploy again when the slice is reachable");
     }
     json_decref(kept);
     return code;

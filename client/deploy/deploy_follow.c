@@ -40,7 +40,7 @@ int deploy_follow(struct command *command, const char *branch, int argc, char **
 
     while (!session_interrupted()) {
         if (!deploy_source_head(command->words[0], branch, now, sizeof now)) {
-            command_say(command, "branch %s cannot be read: trying again", branch);
+            command_say(command, "cannot read branch %s: retrying", branch);
         } else if (strcmp(now, seen) != 0) {
             command_say(command, "%s is at %.*s", branch, SHORT_HASH, now);
             const int code = deploy_once(command, argc, argv);

@@ -258,6 +258,7 @@ void deploy_inherit_variables(struct deploy_inherit *in)
         }
     }
     if (json_array_size(plan->dropped) > 0) {
-        command_say(r->command, "hint: --env lasts for one release; [env] and secrets stay");
+        command_say(r->command,
+                    "hint: --env applies to one release only; [env] and secrets persist");
     }
 }

@@ -139,7 +139,7 @@ static void fetch_files(struct deploy_rollout *r)
     scratch_remove(path);
 }
 
-static const char no_answer[] = "no other host accepted it";
+static const char no_answer[] = "no other host accepted the release";
 
 int deploy_keep_first(struct deploy_rollout *r, struct release *release,
                       const struct deploy_host *host)

@@ -24,10 +24,10 @@ enum {
 };
 
 static const char doc[] =
-    "Starts a folder as an app, or puts its new release in place of the old one.\v"
-    "Without an argument it takes the folder where you are. How the program starts is found in its "
-    "files, unless it stands behind --. The old release ends when the new one answers; if that "
-    "fails, nothing has changed. Later deploys keep all settings except --env.";
+    "Deploys a directory (default: the current one), git repository or image.\v"
+    "A command after -- overrides the detected start command. The old release stops once the new "
+    "release is healthy; a failed deploy changes nothing. Later deploys keep all settings except "
+    "--env.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",       "region",       "memory",     "cores", "count",
@@ -44,7 +44,8 @@ static uint32_t failover_of(const char *value)
     }
     if (!fly_duration_parse(value, &ms) || ms < FAILOVER_MIN_S * 1000 ||
         ms > FAILOVER_MAX_S * 1000) {
-        command_usage("--failover '%.40s': a time from 10s to 1h, such as 60s; or off", value);
+        command_usage(
+            "--failover: invalid duration '%.40s': must be 10s to 1h, such as 60s, or off", value);
     }
     return (uint32_t)(ms / 1000);
 }
@@ -94,7 +95,8 @@ static void take(int key, const char *value, void *user)
     } else if (key == KEY_SECRET && d->secret_count < FLY_ARRAY_COUNT(d->secrets)) {
         d->secrets[d->secret_count++] = value;
     } else if (key == KEY_SECRET) {
-        command_usage("a program may have %d variables", WORKLOAD_VARIABLES_MAX);
+        command_usage("a program can have at most %d environment variables",
+                      WORKLOAD_VARIABLES_MAX);
     } else {
         launch_take(key, value, &d->plan.input);
         record_note(d->plan.options, key, value);
@@ -104,21 +106,23 @@ static void take(int key, const char *value, void *user)
 static const struct argp_option *options(void)
 {
     static const struct argp_option own[] = {
-        {"plan", KEY_PLAN, NULL, 0, "Only show what would be started, and why", 0},
-        {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "A variable that later releases have too", 0},
-        {"worker", KEY_WORKER, NULL, 0, "The program listens on no port", 0},
-        {"unset", KEY_UNSET, "SETTING", 0, "Forget what an earlier deploy set: " RECORD_OPTIONS, 0},
+        {"plan", KEY_PLAN, NULL, 0, "Show what would be deployed, without deploying", 0},
+        {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "Set a secret, which later releases keep", 0},
+        {"worker", KEY_WORKER, NULL, 0, "Deploy a worker, which listens on no port", 0},
+        {"unset", KEY_UNSET, "SETTING", 0,
+         "Reset a setting kept from an earlier deploy: " RECORD_OPTIONS, 0},
         {"unmount", KEY_UNMOUNT, "VOLUME", 0, "Remove a volume from the app; its data stays", 0},
         {"unlink", KEY_UNLINK, "NAME[:PORT]", 0, "Remove a link from the app", 0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
-        {"detach", KEY_DETACH, NULL, 0, "Leave it to the background once it is known what starts",
-         0},
+        {"detach", KEY_DETACH, NULL, 0,
+         "Continue in the background after detecting the start command", 0},
         {"failover", KEY_FAILOVER, "TIME|off", 0,
-         "Start copies on another host when theirs is gone for so long, such as 60s", 0},
-        {"branch", KEY_BRANCH, "NAME", 0, "Of the git repository", 0},
-        {"follow", KEY_FOLLOW, "BRANCH", 0, "Deploy it again whenever it has changed, for ever", 0},
+         "Restart replicas on another host when their host is down for this long, such as 60s", 0},
+        {"branch", KEY_BRANCH, "NAME", 0, "Git branch to deploy", 0},
+        {"follow", KEY_FOLLOW, "BRANCH", 0,
+         "Keep running, and redeploy whenever this branch changes", 0},
         {"isolated", KEY_ISOLATED, NULL, 0,
-         "Clone it in a VM and build nothing here: for addresses that others gave", 0},
+         "Clone in a VM and build nothing locally; use for untrusted URLs", 0},
         {0},
     };
     static struct argp_option list[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];
@@ -136,12 +140,11 @@ static void refuse_conflicts(const struct deploy *d)
     json_t *value = NULL;
 
     if (d->follows && d->command.word_count != 1) {
-        command_usage("--follow is for a git repository: flyrpc deploy --follow main https://…");
+        command_usage("--follow requires a git repository: flyrpc deploy --follow main https://…");
     }
     if (d->detaches && d->plan.isolated) {
-        command_usage(
-            "--detach begins when it is known what starts, for which --isolated has a VM: "
-            "leave one of them out");
+        command_usage("--detach cannot be combined with --isolated, which needs a VM to detect the "
+                      "start command");
     }
     for (size_t i = 0; i < d->secret_count; i++) {
         once = once || variables_reads_stdin(d->secrets[i]);
@@ -152,7 +155,7 @@ static void refuse_conflicts(const struct deploy *d)
     }
     if (json_object_get(given, "worker") != NULL &&
         (json_object_get(given, "port") != NULL || json_object_get(given, "health") != NULL)) {
-        command_usage("a --worker has no --port and no --health");
+        command_usage("--worker cannot be combined with --port or --health");
     }
     json_object_foreach(d->inherit.unset, name, value)
     {
@@ -166,7 +169,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc deploy",
-        .args_doc = "[FOLDER|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
+        .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
         .usual = " plan name memory count port secret ",
         .words_max = 1,

@@ -219,7 +219,7 @@ static void keep(struct packages *p)
     }
     (void)unlink(p->note);
     if (p->arch[0] != '\0' && symlink(p->arch, p->note) != 0) {
-        command_say(p->command, "%s: %s; give later deploys --arch %s", p->note, strerror(errno),
+        command_say(p->command, "%s: %s; use --arch %s in later deploys", p->note, strerror(errno),
                     p->arch);
     }
 }
@@ -236,7 +236,7 @@ static enum fly_status pack(struct packages *p, const char *folder, const char *
     dir->path = folder;
     dir->with = with;
     if (dir_pack(dir, &error) != FLY_OK) {
-        command_say(p->command, "with its packages: %s", error.text);
+        command_say(p->command, "the app with its packages: %s", error.text);
     }
     return error.status;
 }
@@ -249,7 +249,7 @@ int deploy_packages(struct deploy_plan *plan, struct command *command, bool *ins
 
     p = (struct packages){.plan = plan, .command = command};
     if (!find_cache(&p)) {
-        command_say(command, "no room for packages: %s", strerror(errno));
+        command_say(command, "cannot store packages: %s", strerror(errno));
         return EXIT_ERROR;
     }
     if (p.cached && builds) { /* it is built with them */

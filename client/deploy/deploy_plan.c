@@ -25,7 +25,7 @@ static void take_words(struct deploy_plan *plan)
     struct app *app = &plan->app;
 
     if (!fly_copy_string(app->start, sizeof app->start, app->command)) {
-        command_usage("the command behind -- has %zu bytes, and may have %zu", strlen(app->command),
+        command_usage("the command after -- is %zu bytes; the limit is %zu", strlen(app->command),
                       sizeof app->start - 1);
     }
     app->kind = APP_PROGRAM;
@@ -185,9 +185,9 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
         command_put_line("starts", app->command != NULL ? app->command : app->start);
     }
     if (app->npm[0] != '\0' || app->pip[0] != '\0') {
-        command_put_line("installs", app->npm[0] == '\0'   ? "packages of Python"
-                                     : app->pip[0] == '\0' ? "packages of npm"
-                                                           : "packages of npm and Python");
+        command_put_line("installs", app->npm[0] == '\0'   ? "Python packages"
+                                     : app->pip[0] == '\0' ? "npm packages"
+                                                           : "npm and Python packages");
     }
     if (plan->input.program.workload.port != 0) {
         (void)snprintf(text, sizeof text, "%u", plan->input.program.workload.port);
@@ -203,7 +203,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
         command_put_line("cron", text);
     }
     if (plan->input.program.volumes.count > 0) {
-        command_put_line("volumes", "the old copy ends before the new one starts");
+        command_put_line("volumes", "the old replica stops before the new replica starts");
     }
     for (size_t i = 0; i < json_array_size(plan->kept); i++) {
         command_put_line("keeps", json_string_value(json_array_get(plan->kept, i)));
@@ -211,7 +211,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     command_size_text(plan->input.cores, plan->input.memory_bytes, size);
     (void)snprintf(text, sizeof text, "%u with %s each, in region %.32s", plan->input.count, size,
                    plan->input.region);
-    command_put_line("copies", text);
+    command_put_line("replicas", text);
 }
 
 static void say_notes(const struct deploy_plan *plan, const struct command *command)
@@ -297,7 +297,7 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         char text[APP_TEXT_SIZE + APP_WORD_SIZE];
         (void)snprintf(text, sizeof text, "%s=%s", name, json_string_value(value));
         if (!variables_take_image(&program->variables, text, &error)) {
-            command_say(command, "left out: %s", error.text);
+            command_say(command, "ignored: %s", error.text);
         }
     }
     deploy_cron_take(command, plan->input.name, app, &program->variables);
@@ -331,11 +331,13 @@ static void check_isolated(const struct deploy_plan *plan)
     const struct app *app = &plan->app;
 
     if (app->kind == APP_BUILD) {
-        command_usage("its %.64s is built on your own machine: flyrpc deploy there", app->build);
+        command_usage(
+            "the app's %.64s must be built locally: run flyrpc deploy on your own machine",
+            app->build);
     }
     if (app->kind == APP_IMAGE &&
         (strchr("./-", app->image[0]) != NULL || access(app->image, F_OK) == 0)) {
-        command_usage("'%.200s' is no image of a registry", app->image);
+        command_usage("'%.200s' is not a registry image", app->image);
     }
 }
 
@@ -377,7 +379,8 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         command_usage("%s", plan->undetected.text);
     }
     if (!image && plan->input.program.entrypoint != NULL) {
-        command_usage("--entrypoint is for an image; --unset entrypoint removes a kept one");
+        command_usage("--entrypoint requires an image; use --unset entrypoint to remove the value "
+                      "from an earlier deploy");
     }
     if (json_object_get(plan->options, "worker") != NULL) {
         if (app->kind == APP_SITE) {

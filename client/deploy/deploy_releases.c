@@ -165,7 +165,8 @@ int deploy_release_read(struct program *program, struct command *command, const 
         }
         if (!found) {
             command_say(command, "release %u of %s cannot be read: %s%s", number, app,
-                        told->n_unreachable > 0 ? "this host does not answer: " : "deploy it again",
+                        told->n_unreachable > 0 ? "this host does not answer: "
+                                                : "deploy the app again",
                         told->n_unreachable > 0 ? told->unreachable[0] : "");
             code = told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_ERROR;
         }

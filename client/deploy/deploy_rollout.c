@@ -55,7 +55,7 @@ bool deploy_rollout_name_taken(const struct deploy_rollout *r, char why[static R
                        copies->other_deployed ? "an app" : "a VM", copies->other);
     } else if (copies->foreign[0] != '\0') {
         (void)snprintf(why, RPC_TEXT_SIZE,
-                       "your VM %s has the name %s, and your deploys did not make it",
+                       "your VM %s has the name %s but was not created by your deploys",
                        copies->foreign, copies->app);
     }
     return why[0] != '\0';
@@ -108,11 +108,10 @@ int deploy_rollout_latest(struct deploy_rollout *r)
     }
     if (r->current == NULL || r->current->number < r->copies.latest.number) {
         return command_fail_text(
-            r->command,
-            r->copies.count == 0
-                ? "no such app runs: `flyrpc apps` lists them, and `flyrpc deploy` starts one"
-                : "its hosts did not keep its release, which an older flyrpc made: deploy it "
-                  "again");
+            r->command, r->copies.count == 0 ? "no such app is running: list apps with `flyrpc "
+                                               "apps`, or start one with `flyrpc deploy`"
+                                             : "the release was deployed by an older flyrpc and is "
+                                               "not stored on the hosts: deploy the app again");
     }
     take_current(r);
     return EXIT_DONE;
@@ -241,8 +240,10 @@ static void report_state(struct deploy_rollout *r)
             "the state of %s is unknown, because a node does not answer: see `flyrpc ps %s`", name,
             name);
     } else if (healthy > 0) {
-        command_say(command, "what ran before runs on: release %u has %zu healthy replica%s",
-                    before.number, healthy, healthy == 1 ? "" : "s");
+        command_say(
+            command,
+            "the app still runs on the previous release: release %u has %zu healthy replica%s",
+            before.number, healthy, healthy == 1 ? "" : "s");
     } else if (copies->count > 0) {
         command_say(command, "no replica of the previous release is healthy: see `flyrpc ps %s`",
                     name);
@@ -263,9 +264,10 @@ static int check_not_superseded(struct deploy_rollout *r, const struct release *
 
     return code == EXIT_DONE && release_compare(&now.latest, &r->copies.latest) > 0 &&
                    release_compare(&now.latest, release) != 0
-               ? deploy_refuse(r->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
-                               "another command made release %u meanwhile: run this one again",
-                               now.latest.number)
+               ? deploy_refuse(
+                     r->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                     "another command created release %u in the meantime: run this command again",
+                     now.latest.number)
                : code;
 }
 
@@ -355,9 +357,9 @@ static void put_done(struct deploy_rollout *r, const struct release *release, si
     (void)snprintf(text, sizeof text, "%u, %s after %lld ms", release->number,
                    started + ended > 0 ? "live" : "unchanged", (long long)passed_ms);
     command_put_line("release", text);
-    command_put_line("address", address[0] != '\0' ? address : "none: it answers no requests");
+    command_put_line("address", address[0] != '\0' ? address : "none: the app serves no requests");
     (void)snprintf(text, sizeof text, "flyrpc ps %.40s", name);
-    command_put_line("copies", text);
+    command_put_line("replicas", text);
 }
 
 /* Hosts keep the last ones of what they ran; of all hosts together there may be more. */
@@ -381,10 +383,13 @@ int deploy_rollout_run(struct deploy_rollout *r)
     int code = EXIT_DONE;
 
     if (alone && wanted > 1) {
-        command_usage("%s has a volume, and so one copy: two cannot have one disk", r->input->name);
+        command_usage(
+            "%s has a volume and is limited to one replica: replicas cannot share a volume",
+            r->input->name);
     }
     if (alone && r->failover_s != 0) {
-        command_usage("%s has a volume, which stays on its host: deploy it with --failover off",
+        command_usage("%s has a volume, which cannot move to another host: use 'flyrpc deploy "
+                      "--failover off'",
                       r->input->name);
     }
     r->command->session.patient = true; /* to give up now may leave copies of two releases */
@@ -415,7 +420,9 @@ int deploy_rollout_run(struct deploy_rollout *r)
         code = deploy_cron_plan(r->command, copies->subject, r->input->name,
                                 &r->input->program.variables);
         if (code != EXIT_DONE) {
-            command_say(r->command, "it runs, but its [cron] is not as it says: deploy it again");
+            command_say(
+                r->command,
+                "the app is running, but its [cron] schedules were not updated: deploy again");
         }
     }
     if (code == EXIT_DONE) {
@@ -424,7 +431,8 @@ int deploy_rollout_run(struct deploy_rollout *r)
         put_done(r, &release, missing, ends + r->replaced);
     }
     if (copies->missing[0] != '\0') {
-        command_say(r->command, "slice %s does not answer: copies there go with the next deploy",
+        command_say(r->command,
+                    "slice %s does not answer: the next deploy removes the replicas in that slice",
                     copies->missing);
         code = code == EXIT_DONE ? EXIT_TRY_AGAIN : code;
     }

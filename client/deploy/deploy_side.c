@@ -158,7 +158,9 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
     while (child > 0 && waitpid(child, &unpacked, 0) < 0 && errno == EINTR) {
     }
     if (code == EXIT_DONE && *ended == 0 && (child < 0 || unpacked != 0)) {
-        command_say(command, "what came could not be unpacked: is there room for it, and tar?");
+        command_say(
+            command,
+            "cannot unpack the downloaded files: check free disk space and that tar is installed");
         code = EXIT_ERROR;
     }
     return code;

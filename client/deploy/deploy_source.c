@@ -46,7 +46,8 @@ static char *scratch_path(const char *name)
     FLY_CHECK(path != NULL);
     if (scratch[0] == '\0') {
         if (!scratch_folder(scratch)) {
-            command_usage("no room for a copy: %s; $TMPDIR may name a folder with room",
+            command_usage("cannot create a temporary directory: %s; set $TMPDIR to a directory "
+                          "with free space",
                           strerror(errno));
         }
         FLY_CHECK(atexit(remove_scratch) == 0);
@@ -119,14 +120,14 @@ static const char *clone_repository(const char *word, bool here, const char *bra
     FLY_CHECK(setenv("GIT_ALLOW_PROTOCOL", protocols, 1) == 0);
     const int code = run(argv);
     if (code == NO_PROGRAM) {
-        command_usage("%.200s is a git repository, and there is no git here: apt install git",
+        command_usage("%.200s is a git repository, but git is not installed: apt install git",
                       word);
     }
     if (code != 0) {
         command_usage("git cannot clone %.200s", word);
     }
     if (app_has(to, ".gitmodules")) { /* they may name any repository that the user can read */
-        fly_program_say("its submodules are left out: to have them, deploy a clone of your own");
+        fly_program_say("git submodules are skipped: to include them, deploy from a local clone");
     }
     return to;
 }
@@ -180,14 +181,14 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
     }
     free(real);
     if (word[0] == '-') {
-        command_usage("'%.80s' is no folder, git repository or image", word);
+        command_usage("'%.80s' is not a directory, git repository or image", word);
     }
     if (is_repository(word, here ? &info : NULL)) {
         source->path = clone_repository(word, here, branch);
         return;
     }
     if (branch != NULL) {
-        command_usage("'%.200s' is no git repository, and has no branch", word);
+        command_usage("cannot select a branch: '%.200s' is not a git repository", word);
     }
     if (here && S_ISDIR(info.st_mode)) {
         return;
@@ -239,10 +240,9 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
 
     FLY_CHECK(commit != NULL);
     if (!deploy_source_is_open(word)) {
-        command_usage(
-            "'%.200s' is no https address without a password: deploy it from a machine that "
-            "can read it",
-            word);
+        command_usage("'%.200s' must be an https URL without a password: deploy other repositories "
+                      "from a machine that can clone them",
+                      word);
     }
     *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = scratch_path("clone/code")};
     make_name(word, source->name);
@@ -254,7 +254,7 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     input.memory_bytes = CLONE_MEMORY;
     input.cores = 1;
     if (mkdir(to, 0700) != 0) {
-        command_usage("no room for a copy: %s", strerror(errno));
+        command_usage("cannot create a temporary directory: %s", strerror(errno));
     }
     int ended = 0;
     const int code = deploy_side_unpack(command, &input, words, to, &ended, NULL);
@@ -360,8 +360,7 @@ const char *deploy_source_build(const char *folder, const char *dockerfile, cons
         code = code == 0 ? run(save) : code;
     }
     if (code == NO_PROGRAM) {
-        command_usage("%.200s is to be built, and there is no buildah here: apt install buildah",
-                      file);
+        command_usage("building %.200s requires buildah: apt install buildah", file);
     }
     if (code != 0) {
         command_usage("%.200s could not be built: nothing was changed", file);

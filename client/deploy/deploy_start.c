@@ -48,7 +48,8 @@ static void reword(const struct command *command, struct failure *failure)
         const char *option;
         const char *hint;
     } hints[] = {
-        {"--partial", "ask for fewer or smaller replicas; new ones start beside the old ones"},
+        {"--partial", "request fewer or smaller replicas; new replicas need capacity while the old "
+                      "ones still run"},
         {"--disk", "free disk space on the host, or deploy the app with a smaller disk"},
         {"--name", "deploy the app under another name"},
     };
@@ -62,8 +63,8 @@ static void reword(const struct command *command, struct failure *failure)
     }
     if (failure->reason == FLY__V1__REASON__REASON_FOLDER_MISSING) {
         (void)snprintf(failure->message, sizeof failure->message,
-                       "no host with room has the files of this release");
-        (void)snprintf(failure->hint, sizeof failure->hint, "deploy them again");
+                       "no host with free capacity has the files of this release");
+        (void)snprintf(failure->hint, sizeof failure->hint, "deploy the app again");
     }
 }
 

@@ -165,7 +165,7 @@ int deploy_destroy(struct command *command, const struct rollout_copy *copies, s
     for (size_t i = 0; i < count && code == EXIT_DONE; i++) {
         while (copies[i].ends && lingers(command, copies[i].id) && session_pause(PAUSE_MIN_MS)) {
             if (fly_clock_boot_ms() >= until_ms) {
-                command_say(command, "the edge may still send requests to the ended copy %s",
+                command_say(command, "the edge may still send requests to the stopped replica %s",
                             copies[i].id);
                 return code;
             }

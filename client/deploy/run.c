@@ -12,7 +12,7 @@ static int run_as_job(struct command *command, const struct launch_input *input)
 {
     static struct run_job job;
     char machine[FLY_NAME_SIZE];
-    char words[2 * FLY_NAME_SIZE] = "its copy did not start";
+    char words[2 * FLY_NAME_SIZE] = "the temporary replica did not start";
     int ended = 0;
 
     run_job_begin(&job, command, input->name, command->program[0]);
@@ -32,10 +32,11 @@ int command_run(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc run",
         .args_doc = "APP -- PROGRAM [ARGUMENT...]",
-        .doc = "Runs a program once in a fresh copy of an app, such as a migration or a console.\v"
-               "Input, output, terminal and exit code are the program's. The copy shares the app's "
-               "volumes and goes afterwards; "
-               "'flyrpc exec' runs one in a copy that serves. The token needs the scope exec.",
+        .doc = "Runs a one-off program, such as a migration or a console, in a temporary replica "
+               "of an app.\v"
+               "Input, output, terminal and exit code are passed through. The replica shares the "
+               "app's volumes and is destroyed afterwards. To run a program in a serving replica, "
+               "use 'flyrpc exec'. Needs a token with scope exec.",
         .words_min = 1,
         .words_max = 1,
         .program = true,
@@ -45,7 +46,7 @@ int command_run(int argc, char **argv)
     program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
     if (command.program_count == 0) {
-        command_usage("what is to run? put it behind --, as in flyrpc run shop -- python3 "
+        command_usage("missing program: give it after --, as in flyrpc run shop -- python3 "
                       "manage.py migrate");
     }
     r = (struct deploy_rollout){

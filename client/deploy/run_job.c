@@ -70,7 +70,7 @@ void run_job_begin(struct run_job *job, const struct command *command, const cha
              ask(job, FLY__V1__WORK_KIND__WORK_KIND_LEASE, q);
     }
     if (job->lease == 0) {
-        command_say(command, "no queue takes note of this run; it goes on");
+        command_say(command, "cannot record this run in a queue; continuing");
         return;
     }
     over_fd = eventfd(0, EFD_CLOEXEC);

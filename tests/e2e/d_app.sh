@@ -51,7 +51,7 @@ expect_exit 0 flyrpc scale site 2
 proxies one | xargs kill -STOP
 expect_exit 0 flyrpc scale site 1
 proxies one | xargs -r kill -CONT
-expect_text "$err" "may still send requests to the ended copy"
+expect_text "$err" "may still send requests to the stopped replica"
 ends site
 expect_exit 1 flyrpc apps destroy site
 
@@ -142,7 +142,7 @@ step "what ends at once, or never answers, changes nothing, and its log is shown
 echo "web: echo the cause; exit 3" | file shop/Procfile
 expect_exit 1 flyrpc deploy "$apps/shop"
 expect_text "$err" "the cause"
-expect_text "$err" "what ran before runs on"
+expect_text "$err" "still runs on the previous release"
 echo "web: echo still here; sleep 1000" | file shop/Procfile
 expect_exit 1 flyrpc deploy "$apps/shop" --timeout 10s
 expect_text "$err" "still here"
@@ -155,10 +155,10 @@ expect_exit 0 flyrpc deploy "$apps/repo" --plan --json
 expect_json '.name == "from-git" and .found == "fly.toml: processes.web" and .port == 3000'
 mkdir "$apps/empty"
 expect_exit 64 flyrpc deploy "$apps/empty"
-expect_text "$err" "put the command behind --"
+expect_text "$err" "give the command after --"
 ends shop
 expect_exit 0 flyrpc launch --region SIN --memory 100MB --cores 1 --name mine --port 8080 -- python3 -m http.server 8080
 expect_exit 64 flyrpc deploy "$apps/site" --name mine
-expect_text "$err" "your deploys did not make it"
+expect_text "$err" "was not created by your deploys"
 expect_exit 0 flyrpc destroy mine
 stop_node one

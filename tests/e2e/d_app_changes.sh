@@ -91,7 +91,7 @@ done
 none_failed
 says "third"
 expect_exit 64 flyrpc rollback shop 1
-expect_text "$err" "these are kept: 10, 9, 8"
+expect_text "$err" "available releases: 10, 9, 8"
 release second # as it was
 changes rollback shop
 says "second"
@@ -161,7 +161,7 @@ wait_for 30 "the second start" starts 2
 expect_exit 64 flyrpc scale notes 2
 echo "web: false" >"$tmp/notes/Procfile"
 expect_exit 1 flyrpc deploy "$tmp/notes"
-expect_text "$err" "what ran before runs on"
+expect_text "$err" "still runs on the previous release"
 wait_for 30 "the third start" starts 3
 expect_exit 0 flyrpc releases notes --json
 expect_json 'map(.release) == [2, 1]'

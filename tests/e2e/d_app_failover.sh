@@ -39,13 +39,13 @@ mkdir "$tmp/beat"
 # shellcheck disable=SC2016 # the program's own
 echo 'worker: while :; do echo beat $FLY_VM $WORD $(date +%s.%N); sleep 0.5; done' >"$tmp/beat/Procfile"
 expect_exit 64 flyrpc deploy "$tmp/beat" --failover 2s
-expect_text "$err" "from 10s to 1h"
+expect_text "$err" "must be 10s to 1h"
 expect_exit 64 flyrpc deploy "$tmp/beat" --failover 60s --volume data:/data
-expect_text "$err" "stays on its host"
+expect_text "$err" "cannot move to another host"
 
 step "it holds for later releases"
 expect_exit 0 flyrpc deploy "$tmp/beat" --failover 12s --secret WORD=first --memory 64MB
-refuse_text "$err" "no other host"
+refuse_text "$err" "failover is not active"
 expect_exit 0 flyrpc secrets set beat WORD=hush
 wait_for 30 "one copy" copies beat 'length == 1 and .[0].state == "started"'
 first=$(json_get '.[0].node')

@@ -37,7 +37,7 @@ expect_json '.started == 2 and .ended == 2'
 expect_exit 0 flyrpc rollback both --json
 expect_exit 0 flyrpc restart both
 expect_exit 0 flyrpc deploy "$tmp/both" --failover 10m --json
-expect_text "$err" "no other host starts its copies yet"
+expect_text "$err" "failover is not active yet"
 expect_json '.started == 2 and .ended == 2'
 expect_exit 0 flyrpc apps destroy both
 rm -r "$tmp/site" "$tmp/both"

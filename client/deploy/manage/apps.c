@@ -90,8 +90,11 @@ static const char *words(const struct app_row *row)
 static void put_table(const struct found *found)
 {
     char address[DEPLOY_ADDRESS_SIZE];
-    static const struct table_column columns[] = {
-        {"NAME", false}, {"RELEASE", true}, {"COPIES", true}, {"STATE", false}, {"ADDRESS", false}};
+    static const struct table_column columns[] = {{"NAME", false},
+                                                  {"RELEASE", true},
+                                                  {"REPLICAS", true},
+                                                  {"STATE", false},
+                                                  {"ADDRESS", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char release[16];
     char copies[32];
@@ -126,14 +129,14 @@ static void put_json(const struct found *found)
     command_end_json_elements(count);
 }
 
-static const char no_app[] = "there is no app of this name: flyrpc apps lists them";
+static const char no_app[] = "there is no app with this name: see 'flyrpc apps'";
 
 static int say_missing(const struct command *command, const char *missing, int code)
 {
     if (code != EXIT_DONE || missing[0] == '\0') {
         return code;
     }
-    command_say(command, "not complete: slice %s does not answer", missing);
+    command_say(command, "incomplete result: slice %s does not answer", missing);
     return EXIT_TRY_AGAIN;
 }
 
@@ -172,7 +175,7 @@ static int destroy(int argc, char **argv)
         .name = "flyrpc apps destroy",
         .example = "shop",
         .args_doc = "NAME",
-        .doc = "Stops all copies of an app gracefully, and destroys them. Its volumes stay.",
+        .doc = "Stops all replicas of an app gracefully and destroys them. Volumes are kept.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -249,7 +252,7 @@ int command_ps(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc ps",
         .args_doc = "APP",
-        .doc = "Lists the copies of an app.",
+        .doc = "Lists the replicas of an app.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -276,8 +279,8 @@ int command_apps(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc apps",
-        .doc = "Lists what 'flyrpc deploy' started.\v"
-               "'flyrpc apps destroy NAME' destroys all copies of an app.",
+        .doc = "Lists deployed apps.\v"
+               "'flyrpc apps destroy NAME' destroys all replicas of an app.",
     };
     struct command command;
     struct found found = {.command = &command};

@@ -16,7 +16,7 @@
 static void put_table(const struct deploy_releases *of)
 {
     static const struct table_column columns[] = {
-        {"RELEASE", true}, {"DEPLOYED", false}, {"FROM", false}, {"COPIES", true}};
+        {"RELEASE", true}, {"DEPLOYED", false}, {"FROM", false}, {"REPLICAS", true}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char number[16];
     char copies[16];
@@ -55,8 +55,8 @@ int command_releases(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc releases",
         .args_doc = "APP",
-        .doc = "Lists the releases of an app that its hosts keep.\v"
-               "'flyrpc rollback APP' goes back to one.",
+        .doc = "Lists the releases of an app that are stored on its hosts.\v"
+               "'flyrpc rollback APP' restores an earlier release.",
         .words_min = 1,
         .words_max = 1,
     };
@@ -65,14 +65,13 @@ int command_releases(int argc, char **argv)
     command_begin(&command, &spec, argc, argv);
     int code = deploy_releases_find(&releases, &command, command_plain(command.words[0]));
     if (code == EXIT_DONE && releases.count == 0 && releases.missing[0] == '\0') {
-        code =
-            command_fail_text(&command, "no host keeps a release of such an app: flyrpc apps lists "
-                                        "those that run");
+        code = command_fail_text(
+            &command, "no host stores a release of this app: 'flyrpc apps' lists the running apps");
     } else if (code == EXIT_DONE) {
         command.json ? put_json(&releases) : put_table(&releases);
     }
     if (code == EXIT_DONE && releases.missing[0] != '\0') {
-        command_say(&command, "not complete: %s does not answer", releases.missing);
+        command_say(&command, "incomplete result: %s does not answer", releases.missing);
         code = EXIT_TRY_AGAIN;
     }
     return command_end(&command, code);
@@ -98,7 +97,7 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
         }
     }
     if (found == NULL) {
-        command_usage("there is no %s%.20s to go back to: these are kept: %s",
+        command_usage("there is no %s%.20s to roll back to; available releases: %s",
                       word != NULL ? "release " : "earlier release", word != NULL ? word : "",
                       kept);
     }
@@ -132,9 +131,9 @@ int command_rollback(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP [RELEASE]",
-        .doc = "Puts an earlier release of an app in place of the present one.\v"
-               "Without a number it is the one before. It becomes a new release with the old files "
-               "and settings; secrets, volumes, links, size and number of copies stay.",
+        .doc = "Rolls an app back to an earlier release (default: the previous release).\v"
+               "The rollback creates a new release with the old files and settings. Secrets, "
+               "volumes, links, size and replica count keep their current values.",
         .words_min = 1,
         .words_max = 2,
     };

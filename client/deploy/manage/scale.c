@@ -19,9 +19,9 @@ int command_scale(int argc, char **argv)
     static struct argp_option options[FLY_ARRAY_COUNT(taken) + 1];
     const struct command_spec spec = {
         .name = "flyrpc scale",
-        .args_doc = "APP [COPIES]",
-        .doc = "Changes how many copies an app has, how large they are, or where.\v"
-               "What is not told stays as it is. Later deploys keep the size.",
+        .args_doc = "APP [REPLICAS]",
+        .doc = "Changes the replica count, size or region of an app.\v"
+               "Settings that you omit are unchanged. Later deploys keep the size.",
         .words_min = 1,
         .words_max = 2,
         .options = options,
@@ -42,7 +42,8 @@ int command_scale(int argc, char **argv)
         word += worker ? 7 : strncmp(word, "web=", 4) == 0 ? 4 : 0;
         count = strspn(word, "0123456789") == strlen(word) ? strtoul(word, NULL, 10) : 0;
         if (count == 0 || count > DEPLOY_COPIES_MAX / 4) {
-            command_usage("'%.40s' is no number of copies, 1 to %d; `flyrpc apps destroy` ends all",
+            command_usage("invalid replica count '%.40s': must be 1 to %d; to remove all replicas, "
+                          "use `flyrpc apps destroy`",
                           command.words[1], DEPLOY_COPIES_MAX / 4);
         }
     }
@@ -51,8 +52,8 @@ int command_scale(int argc, char **argv)
     input.name = command_plain(command.words[0]);
     int code = deploy_rollout_latest(&r);
     if (code == EXIT_DONE && worker && input.program.workload.port != 0) {
-        command_usage("%s answers requests, and an app has one process: deploy its worker with "
-                      "--name %s-worker, and scale that",
+        command_usage("%s serves requests, and an app has only one process type: run 'flyrpc "
+                      "deploy --name %s-worker' for the worker, and scale that app",
                       input.name, input.name);
     }
     input.count = count != 0 ? (uint32_t)count : input.count;

@@ -63,12 +63,11 @@ static void take_stdin(struct variables *variables)
     struct variables file = {.count = 0};
 
     if (isatty(STDIN_FILENO) == 1) {
-        (void)fputs("NAME=VALUE, a line each; end with Ctrl-D\n", stderr);
+        (void)fputs("Enter one NAME=VALUE per line, then press Ctrl-D\n", stderr);
     }
     variables_take_file(&file, "/dev/stdin");
     if (file.count == 0) {
-        command_usage("which ones? write them behind %s, as in NAME=VALUE, or into stdin",
-                      input.name);
+        command_usage("no secrets given: pass NAME=VALUE after %s, or on stdin", input.name);
     }
     for (size_t i = 0; i < file.count; i++) {
         (void)variables_drop(variables, file.list[i]->name);
@@ -84,10 +83,10 @@ static int set(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc secrets set",
         .args_doc = "APP [NAME[=VALUE]...]",
-        .doc = "Sets secrets of an app, and puts copies that have them in place of the old ones.\v"
-               "NAME alone takes the value that it has here, and NAME=- reads it from stdin. "
-               "Without names they are read from stdin, "
-               "as in: flyrpc secrets set shop <.env",
+        .doc = "Sets secrets of an app and replaces its replicas to apply the change.\v"
+               "NAME without a value takes the value from your environment, and NAME=- reads the "
+               "value from stdin. Without names, reads the secrets from stdin, as in: flyrpc "
+               "secrets set shop <.env",
         .options = options,
         .take = command_take_flag,
         .user = &allow_single_host,
@@ -110,7 +109,7 @@ static int unset(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc secrets unset",
         .args_doc = "APP NAME...",
-        .doc = "Takes secrets away from an app, and puts copies without them in place of the old.",
+        .doc = "Removes secrets from an app and replaces its replicas to apply the change.",
         .options = options,
         .take = command_take_flag,
         .user = &allow_single_host,
@@ -120,7 +119,7 @@ static int unset(int argc, char **argv)
 
     for (int i = 1; code == EXIT_DONE && i < command.word_count; i++) {
         if (!variables_drop(&input.program.variables, command.words[i])) {
-            command_usage("%s has no secret %.64s: `flyrpc secrets list %s` shows them", input.name,
+            command_usage("%s has no secret %.64s: see `flyrpc secrets list %s`", input.name,
                           command.words[i], input.name);
         }
     }
@@ -131,12 +130,14 @@ static int unset(int argc, char **argv)
 int command_secrets(int argc, char **argv)
 {
     static const struct command_entry commands[] = {
-        {"list", list, "Their names", "shop"},
+        {"list", list, "List the names of secrets", "shop"},
         {"ls", list, NULL, NULL},
-        {"set", set, "Set some", "shop API_KEY=abc"},
-        {"unset", unset, "Take some away", "shop API_KEY"},
+        {"set", set, "Set secrets", "shop API_KEY=abc"},
+        {"unset", unset, "Remove secrets", "shop API_KEY"},
     };
 
-    return command_dispatch("flyrpc secrets", "Variables that all releases of an app have.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch(
+        "flyrpc secrets",
+        "Manages secrets: environment variables shared by all releases of an app.", commands,
+        FLY_ARRAY_COUNT(commands), argc, argv);
 }

@@ -101,7 +101,7 @@ static void test_found(void **state)
         {{{"public/index.html", "hi"}}, "site 'public' by public/index.html"},
         {{{"Staticfile", "root: web\n"}}, "site 'web' by Staticfile"},
         {{{"Staticfile", "root: ../..\n"}},
-         "Staticfile wants the folder ../.., which is not in the app's"},
+         "Staticfile refers to the directory ../.., which is not in the app's directory"},
         {{{"Staticfile", ""}, {"index.html", "hi"}}, "site '' by Staticfile"},
         {{{"server.js", ""}, {"index.html", "hi"}}, "program 'node server.js' by server.js"},
         {{{"package.json", "{\"scripts\": {\"start\": \"node a.js\"}, \"main\": \"b.js\"}"}},
@@ -112,7 +112,7 @@ static void test_found(void **state)
         {{{"Procfile", "# all\nweb: gunicorn a:b\r\nworker: ./w\n"},
           {"requirements.txt", "gunicorn\n"}},
          "program 'gunicorn a:b' by Procfile: web pip\nProcfile:3: only web is started: deploy "
-         "worker under a name of its own, with its command behind --"},
+         "worker as a separate app, with its command after --"},
         {{{"Procfile", "worker: ./w"}}, "program './w' by Procfile: worker worker"},
         {{{"Procfile", "release: ./m\nweb: ./w"}}, "program './w' by Procfile: web release='./m'"},
         {{{"requirements.txt", "Flask\ngunicorn\n"}, {"app.py", "shop = Flask(__name__)\n"}},
@@ -128,12 +128,12 @@ static void test_found(void **state)
          "program './m && node a.js' by package.json: scripts.start"},
         {{{"package.json", "{\"scripts\": {\"build\": \"vite build\"}}"},
           {"index.html", "<script type=\"module\" src=\"/src/main.ts\">"}},
-         "index.html is not built yet: npm run build, then flyrpc deploy dist --name NAME"},
+         "index.html is not built yet: run npm run build, then flyrpc deploy dist --name NAME"},
         {{{"package.json", "{\"scripts\": {\"build\": \"tailwind\"}}"}, {"index.html", "hi"}},
          "site '' by index.html"},
         {{{"pyproject.toml", "[tool.poetry.dependencies]\nflask = '3'"}, {"app.py", ""}},
          "program 'python3 app.py' by app.py\npyproject.toml: Poetry's dependencies are not "
-         "installed: poetry export -o requirements.txt"},
+         "installed: run poetry export -o requirements.txt"},
     };
     char got[ROOM];
 
@@ -162,11 +162,9 @@ static void test_manifests(void **state)
                        "[[services]]\ninternal_port = '8080'\n[[services.ports]]\nforce_https = "
                        "true\n"},
           {"index.html", ""}},
-         "site '' by index.html port=8080\n"
-         "fly.toml:7: force_https: a name answers by http, and by https too where the edge has "
-         "--names-tls\n"
-         "fly.toml:1: swap_size_mb: VMs have no swap\n"
-         "fly.toml:3: auto_rollbck is not known, and does nothing"},
+         "site '' by index.html port=8080\nfly.toml:7: force_https: apps are served over HTTP, and "
+         "also over HTTPS with 'flynode run --names-tls'\nfly.toml:1: swap_size_mb: VMs have no "
+         "swap\nfly.toml:3: unknown key auto_rollbck is ignored"},
         {{{"fly.toml", "app = 'a'\n"}, {"Procfile", "web: ./w"}},
          "program './w' by Procfile: web name=a"},
         {{{"fly.toml", "[processes]\napp = 'run me'\n[http_service]\ninternal_port = 80\n"},
@@ -178,14 +176,12 @@ static void test_manifests(void **state)
          "program './w' by Procfile: web release='make db' [\"my-data:/data:2gb\"]"},
         {{{"fly.toml", "[[mounts]]\nsource = 'x'\n"}, {"Procfile", "release: ./m\nworker: ./w"}},
          "program './w' by Procfile: worker worker release='./m'\nfly.toml:1: a volume needs a "
-         "source and "
-         "a "
-         "destination, such as source = \"data\" and destination = \"/data\": this one does not "
-         "count"},
+         "source and a destination, such as source = \"data\" and destination = \"/data\": this "
+         "volume is ignored"},
         {{{"fly.toml", "[processes]\njobs = './j'\nserver = './s'\n[http_service]\nprocesses = "
                        "['server']\n[[vm]]\nsize = 'performance-2x'\n"}},
          "program './s' by fly.toml: processes.server cores=2\nfly.toml:2: only server is started: "
-         "deploy jobs under a name of its own, with its command behind --"},
+         "deploy jobs as a separate app, with its command after --"},
         {{{"fly.toml", "a = \n"}}, "fly.toml:1: the value is missing"},
         {{{"shipwreck.toml", "\n[app]\nname=\"goat\"\nversion=\"1\"\nauthor=\"me\"\n[config]\n"
                              "lang=\"python3\"\ntest=\"\"\nrun=\"python3 ./m.py\"\nport=9000\n"
@@ -198,16 +194,15 @@ static void test_manifests(void **state)
           {"package.json", "{\"scripts\": {\"start\": \"node a.js\"}}"}},
          "program 'node a.js' by shipwreck.toml: config.run"},
         {{{"shipwreck.toml", "[app]\nnam=\"x\"\n"}, {"server.js", ""}},
-         "program 'node server.js' by server.js\nshipwreck.toml:2: nam is not known, and does "
-         "nothing"},
+         "program 'node server.js' by server.js\nshipwreck.toml:2: unknown key nam is ignored"},
         {{{"shipwreck.toml", "[ppa]\nx=1\n"}},
-         "shipwreck.toml:1: [ppa] is no table of this file: it has [app], [config] and [env-vars]"},
+         "shipwreck.toml:1: unknown table [ppa]: expected [app], [config] or [env-vars]"},
         {{{"Procfile", "web node\n"}},
-         "Procfile:1: a line is NAME: COMMAND, such as web: node server.js"},
+         "Procfile:1: expected NAME: COMMAND, such as web: node server.js"},
         {{{"package.json", "{\n\"a\": }"}}, "package.json:2: unexpected token near '}'"},
         {{{"compose.yaml", "services:"}},
-         "compose.yaml is not read: write a Procfile beside it, with a line such as web: python3 "
-         "app.py, or deploy its image by name"},
+         "compose.yaml is not supported: add a Procfile with a line such as web: python3 app.py, "
+         "or deploy the app's image by name"},
     };
     char got[ROOM];
 
