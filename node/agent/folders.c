@@ -80,7 +80,7 @@ enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *w
         return FLY_OK;
     }
     return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "the host's disk has no room for %s: it takes %llu MB more", what,
+                         "not enough disk space on the host for %s: needs %llu MB", what,
                          (unsigned long long)size / 1000000 + 1);
 }
 

@@ -117,7 +117,8 @@ static enum fly_status set_switch(char *to, const char *key, const char *value,
             return FLY_OK;
         }
     }
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s '%.32s' is not on or off", key, value);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid %s '%.32s': must be on or off", key,
+                         value);
 }
 
 /* A list's source takes the place of weaker ones; only flags may come several times. */
@@ -228,8 +229,9 @@ static enum fly_status set_json(struct node_config *c, const char *key, const js
     char text[CONFIG_LIST_SIZE];
 
     if (!(json_is_array(value) ? list_text(value, text) : flag_text(value, text))) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%.64s is not a text, a number, or a short list of them", key);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "%.64s must be a string, a number, or a short list of strings or numbers", key);
     }
     return set_from(c, key, text, SOURCE_FILE_OR_ENVIRONMENT, error);
 }
@@ -244,7 +246,7 @@ static enum fly_status check_once(const json_t *root, const char *key, struct fl
     {
         if (strcmp(other, key) != 0 && fly_text_same_name(other, key)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%.64s and %.64s are one setting: keep one of them", key, other);
+                                 "%.64s and %.64s are the same setting: remove one", key, other);
         }
     }
     return FLY_OK;
@@ -347,12 +349,12 @@ enum fly_status config_check_log(const struct node_config *c, struct fly_error *
     }
     if (!known) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "log-level '%.32s' is not one of error, warn, info, debug",
+                             "invalid log-level '%.32s': must be one of error, warn, info, debug",
                              c->log_level);
     }
     if (strcmp(c->log_format, "text") != 0 && strcmp(c->log_format, "json") != 0) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "log-format '%.32s' is not text or json",
-                             c->log_format);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid log-format '%.32s': must be text or json", c->log_format);
     }
     return FLY_OK;
 }
@@ -365,7 +367,7 @@ enum fly_status config_take_slice_memory(const struct node_config *c, uint64_t *
         return FLY_OK;
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "slice-memory '%.32s' is not from 16MB to 4GB, such as 512MB",
+                         "invalid slice-memory '%.32s': must be from 16MB to 4GB, such as 512MB",
                          c->slice_memory);
 }
 
@@ -381,7 +383,7 @@ enum fly_status config_check(const struct node_config *c, struct config_http *ht
 
     if (status == FLY_OK && !loopback(c->rpc)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "rpc '%.64s' is not on loopback: flynode dev speaks without TLS; use "
+                             "rpc '%.64s' is not on loopback: flynode dev runs without TLS; use "
                              "tcp://127.0.0.1:PORT, tcp://[::1]:PORT or ipc:///PATH",
                              c->rpc);
     }
@@ -394,7 +396,7 @@ enum fly_status config_check(const struct node_config *c, struct config_http *ht
     status = status == FLY_OK ? config_take_nng(c, &rpc, &nng, error) : status;
     if (status == FLY_OK && nng.told && nng.on && !nng.address.loopback) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "nng '%.64s' is not on loopback: flynode dev speaks without TLS",
+                             "nng '%.64s' is not on loopback: flynode dev runs without TLS",
                              c->nng);
     }
     return status == FLY_OK ? config_take_http(c, &rpc, http, error) : status;

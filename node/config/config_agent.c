@@ -35,14 +35,15 @@ enum fly_status config_take_agent(const struct node_config *c, struct config_age
     }
     if (out->runtime[0] != '\0' && out->runtime[0] != '/') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "runtime '%.64s' is not off or the whole path of an OCI runtime, such "
-                             "as /usr/bin/crun",
+                             "invalid runtime '%.64s': must be off or the absolute path of an OCI "
+                             "runtime, such as /usr/bin/crun",
                              c->runtime);
     }
     if (!take_ports(c->vm_ports, out)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "vm-ports '%.32s' is not FROM-TO, two ports such as 20000-29999",
-                             c->vm_ports);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid vm-ports '%.32s': must be a port range FROM-TO, such as 20000-29999",
+            c->vm_ports);
     }
     return FLY_OK;
 }

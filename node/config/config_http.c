@@ -56,11 +56,11 @@ static enum fly_status take_address(const struct node_config *c, const struct co
     /* config_address_parse would take tcp:// */
     if (strstr(text, "://") != NULL ||
         !config_address_parse(text, CONFIG_HTTP_PORT, &out->address)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "http '%.64s' is not off, ADDR or ADDR:PORT with a numeric address of "
-                             "this host, such as 10.0.0.5:7403; http:// or https:// may stand in "
-                             "front",
-                             c->http);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid http '%.64s': must be off, ADDR or ADDR:PORT with an IP address of this host, "
+            "such as 10.0.0.5:7403, optionally prefixed with http:// or https://",
+            c->http);
     }
     return FLY_OK;
 }
@@ -73,12 +73,12 @@ static enum fly_status take_tls(const struct node_config *c, enum scheme scheme,
     char text[CONFIG_ADDRESS_TEXT_SIZE];
 
     if (cert != (c->http_key[0] != '\0')) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s is of no use without %s",
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s requires %s",
                              cert ? "http-cert" : "http-key", cert ? "http-key" : "http-cert");
     }
     if (scheme == HTTP && cert) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "http '%.64s' is without TLS, and http-cert is told: leave one out",
+                             "http '%.64s' disables TLS, but http-cert is set: remove one",
                              c->http);
     }
     out->https =
@@ -86,8 +86,8 @@ static enum fly_status take_tls(const struct node_config *c, enum scheme scheme,
     if (!out->https && !out->address.loopback && !insecure) {
         config_address_format(out->address.host, out->address.port, text);
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "http %s is not on loopback: tokens would travel in the clear. Leave "
-                             "http:// out for https, or say --http-insecure too",
+                             "http %s is not on loopback: tokens would be sent unencrypted. Omit "
+                             "http:// to use https, or add --http-insecure",
                              text);
     }
     return FLY_OK;
@@ -98,7 +98,8 @@ static enum fly_status take_count(const char *key, const char *text, uint32_t mi
 {
     if (!config_parse_number(text, strlen(text), max, out) || *out < min) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s '%.32s' is not a number from %u to %u", key, text, min, max);
+                             "invalid %s '%.32s': must be a number from %u to %u", key, text, min,
+                             max);
     }
     return FLY_OK;
 }
@@ -114,15 +115,17 @@ static enum fly_status take_autospawn(const struct node_config *c, struct config
     bool fits = false;
 
     if (token != (list != NULL)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s",
-                             token ? "autospawn-token-file is of no use without autospawn REGIONS"
-                                   : "autospawn needs --autospawn-token-file: whom it launches as");
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT, "%s",
+            token ? "autospawn-token-file requires autospawn REGIONS"
+                  : "autospawn needs --autospawn-token-file: the token to launch VMs with");
     }
     while (config_next_part(&list, part, sizeof part, &fits)) {
         if (!fits || !config_take_code(part, code)) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "autospawn '%.64s' is not a list of codes such as SIN,NRT",
-                                 c->autospawn);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid autospawn '%.64s': must be a list of region codes, such as SIN,NRT",
+                c->autospawn);
         }
         int size = snprintf(out->autospawn + used, sizeof out->autospawn - used, "%s%s",
                             used > 0 ? "," : "", code);

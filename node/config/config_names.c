@@ -14,8 +14,8 @@ static enum fly_status take_address(const char *key, const char *text, uint16_t 
 {
     if (strstr(text, "://") != NULL || !config_address_parse(text, port, out) || out->port == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s '%.64s' is not off, ADDR or ADDR:PORT with a numeric address of "
-                             "this host, such as 127.0.0.1:%u",
+                             "invalid %s '%.64s': must be off, ADDR or ADDR:PORT with an IP "
+                             "address of this host, such as 127.0.0.1:%u",
                              key, text, port);
     }
     return FLY_OK;
@@ -56,13 +56,13 @@ static enum fly_status take_domains(const struct node_config *c, struct config_n
 
     while (config_next_part(&list, part, sizeof part, &fits)) {
         if (out->domain_count == CONFIG_DOMAINS_MAX) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "domain names more than %d",
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "domain has more than %d entries",
                                  CONFIG_DOMAINS_MAX);
         }
         if (!fits || !take_domain(part, out->domains[out->domain_count++])) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "domain '%.64s' is not one such as example.lan (letters, digits "
-                                 "and -; umlauts as xn--…)",
+                                 "invalid domain '%.64s': must be a name such as example.lan "
+                                 "(letters, digits and -; international names as xn--…)",
                                  fits ? part : c->domain);
         }
     }
@@ -90,7 +90,7 @@ static enum fly_status take_hosts(const struct node_config *c, const struct conf
 enum fly_status config_take_names(const struct node_config *c, const struct config_address *rpc,
                                   struct config_names *out, struct fly_error *error)
 {
-    static const char *const needs = "%s is of no use without %s";
+    static const char *const needs = "%s requires %s";
 
     *out =
         (struct config_names){.on = strcmp(c->names, "off") != 0,

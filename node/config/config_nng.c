@@ -25,8 +25,8 @@ enum fly_status config_take_nng(const struct node_config *c, const struct config
     if (strstr(c->nng, "://") != NULL ||
         !config_address_parse(c->nng, CONFIG_NNG_PORT, &out->address)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "nng '%.64s' is not off, ADDR or ADDR:PORT with a numeric address of "
-                             "this host, such as 10.0.0.5:7405",
+                             "invalid nng '%.64s': must be off, ADDR or ADDR:PORT with an IP "
+                             "address of this host, such as 10.0.0.5:7405",
                              c->nng);
     }
     return FLY_OK;

@@ -27,8 +27,8 @@ enum {
 static enum fly_status bad_address(const char *key, const char *text, struct fly_error *error)
 {
     return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                         "%s '%.64s' is not ADDR or ADDR:PORT with a numeric address that others "
-                         "can dial, such as 10.0.0.5:7401 or [fd00::5]:7401",
+                         "invalid %s '%.64s': must be ADDR or ADDR:PORT with an IP address that "
+                         "other nodes can reach, such as 10.0.0.5:7401 or [fd00::5]:7401",
                          key, text);
 }
 
@@ -42,7 +42,7 @@ static enum fly_status take_beside(const char *key, const char *text,
     if (port > UINT16_MAX || (port == 0 && rpc->port != 0)) {
         if (text[0] == '\0') {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "rpc's port %u leaves no port beside it: tell --%s too", rpc->port,
+                                 "rpc port %u has no valid adjacent port: set --%s too", rpc->port,
                                  key);
         }
         port = CONFIG_RPC_PORT + step;
@@ -63,8 +63,8 @@ static enum fly_status take_advertise(const struct node_config *c, struct config
     }
     if (!config_host_parse(c->advertise, out) || out->any) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "advertise '%.64s' is not a numeric address that others can dial, "
-                             "without a port, such as 10.0.0.5 or fd00::5",
+                             "invalid advertise '%.64s': must be an IP address that other nodes "
+                             "can reach, without a port, such as 10.0.0.5 or fd00::5",
                              c->advertise);
     }
     return FLY_OK;
@@ -82,25 +82,27 @@ static enum fly_status check_reach(const struct config_address *told, struct con
         config_address_format(all[i]->host, all[i]->port, has);
         if (told->host[0] == '\0' && all[i]->any) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%s %s is every address of this host: tell others one of them "
+                                 "%s %s is a wildcard address: set the address for other nodes "
                                  "with --advertise ADDR",
                                  keys[i], has);
         }
         if (told->host[0] != '\0' && all[i]->loopback && !told->loopback) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%s %s is on loopback: others that are told %s cannot reach it",
-                                 keys[i], has, told->host);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "%s %s is on loopback: other nodes cannot reach it at the advertised address %s",
+                keys[i], has, told->host);
         }
         if (told->host[0] != '\0' && strchr(told->host, ':') != NULL &&
             strchr(all[i]->host, ':') == NULL) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%s %s is IPv4 and advertise %s is IPv6: both must be of one kind",
-                                 keys[i], has, told->host);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "%s %s is IPv4 and advertise %s is IPv6: both must use the same address family",
+                keys[i], has, told->host);
         }
         if (told->host[0] == '\0' && strcmp(all[i]->host, out->rpc.host) != 0) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "%s %s is not on rpc's address %s: others know one address of a "
-                                 "node; use one, or tell it with --advertise ADDR",
+                                 "%s %s is not on rpc's address %s: a node advertises only one "
+                                 "address; use the same address, or set --advertise ADDR",
                                  keys[i], has, out->rpc.host);
         }
     }
@@ -152,8 +154,8 @@ static enum fly_status take_joins(const struct node_config *c, struct config_run
         }
         if (!fits || !config_address_parse(part, GOSSIP_PORT, a) || a->any || a->port == 0) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "join '%.64s' is not ADDR or ADDR:PORT with the numeric gossip "
-                                 "address of another node, such as 10.0.0.5 or [fd00::5]:7400",
+                                 "invalid join '%.64s': must be ADDR or ADDR:PORT with the gossip "
+                                 "IP address of another node, such as 10.0.0.5 or [fd00::5]:7400",
                                  fits ? part : c->join);
         }
         out->join_count++;
@@ -169,20 +171,21 @@ static enum fly_status take_regions(const struct node_config *c, struct config_r
     bool fits = false;
 
     if (c->region[0] != '\0' && !config_take_code(c->region, out->region)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "region '%.32s' is not 2 to 8 letters or digits, such as SIN",
-                             c->region);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid region '%.32s': must be 2 to 8 letters or digits, such as SIN", c->region);
     }
     while (config_next_part(&list, part, sizeof part, &fits)) {
         char code[16] = "";
         if (!fits || !config_take_code(part, code)) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "regions '%.64s' is not a list of codes such as SIN,NRT",
-                                 c->regions);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid regions '%.64s': must be a list of region codes, such as SIN,NRT",
+                c->regions);
         }
         for (uint32_t i = 0; i < out->region_count; i++) {
             if (strcmp(out->regions[i], code) == 0) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT, "regions names %s twice", code);
+                return fly_error_set(error, FLY_INVALID_ARGUMENT, "regions lists %s twice", code);
             }
         }
         if (out->region_count == CONFIG_REGIONS_MAX) {
@@ -211,9 +214,10 @@ static enum fly_status take_share(const struct node_config *c, struct config_run
                              &out->share) ||
         !config_parse_number(slash + 1, strlen(slash + 1), CONFIG_SHARES_MAX, &out->shares) ||
         out->share == 0 || out->share > out->shares) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "share '%.32s' is not K/N with 1 <= K <= N <= %d, such as 1/3",
-                             c->share, CONFIG_SHARES_MAX);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid share '%.32s': must be K/N with 1 <= K <= N <= %d, such as 1/3", c->share,
+            CONFIG_SHARES_MAX);
     }
     return FLY_OK;
 }
@@ -224,8 +228,8 @@ enum fly_status config_take_host_cores(const struct node_config *c, uint32_t *ou
     if (c->host_cores[0] != '\0' &&
         (!config_parse_number(c->host_cores, strlen(c->host_cores), CORES_MAX, out) || *out == 0)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host-cores '%.32s' is not a number from 1 to %d", c->host_cores,
-                             CORES_MAX);
+                             "invalid host-cores '%.32s': must be a number from 1 to %d",
+                             c->host_cores, CORES_MAX);
     }
     return FLY_OK;
 }
@@ -243,10 +247,10 @@ static enum fly_status take_reserve(const struct node_config *c, struct config_r
         !config_parse_number(c->host_reserve, (size_t)(slash - c->host_reserve), CORES_MAX,
                              &out->reserve_cores) ||
         (strcmp(slash + 1, "0") != 0 && !fly_size_parse(slash + 1, &out->reserve_memory_bytes))) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host-reserve '%.32s' is not CORES/MEMORY to keep back, such as 1/1GB "
-                             "or 0/0",
-                             c->host_reserve);
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "invalid host-reserve '%.32s': must be CORES/MEMORY, such as 1/1GB or 0/0",
+            c->host_reserve);
     }
     return FLY_OK;
 }
@@ -254,7 +258,8 @@ static enum fly_status take_reserve(const struct node_config *c, struct config_r
 static enum fly_status take_brought(const struct node_config *c, struct config_run *out,
                                     struct fly_error *error)
 {
-    static const char *const needs = "%s needs --machines FILE: it is a part of that file";
+    static const char *const needs =
+        "%s needs --machines FILE: the setting selects part of that file";
     enum fly_status status = take_share(c, out, error);
 
     out->host = strcmp(c->host, "on") == 0;
@@ -265,12 +270,13 @@ static enum fly_status take_brought(const struct node_config *c, struct config_r
         return fly_error_set(error, FLY_INVALID_ARGUMENT, needs, "regions");
     }
     if (status == FLY_OK && c->host_reserve[0] != '\0' && !out->host) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host-reserve needs --host: it is kept back from this host");
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "host-reserve needs --host: the setting reserves capacity on this host");
     }
     if (status == FLY_OK && c->host_cores[0] != '\0' && !out->host) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "host-cores needs --host: it is about this host");
+                             "host-cores needs --host: the setting applies to this host");
     }
     status = status == FLY_OK ? config_take_host_cores(c, &out->host_cores, error) : status;
     return status == FLY_OK ? take_reserve(c, out, error) : status;
@@ -335,12 +341,14 @@ static enum fly_status take_who(const struct node_config *c, struct config_run *
 {
     if (c->roles[0] != '\0' && !node_roles_parse(c->roles, &out->roles)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "roles '%.64s' is not a list of peer, edge, dash, admit", c->roles);
+                             "invalid roles '%.64s': must be a list of peer, edge, dash, admit",
+                             c->roles);
     }
     if (c->name[0] != '\0') {
         if (!fly_name_ok(c->name)) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "name '%.64s' is not 1 to 63 of a to z, 0 to 9 and -", c->name);
+            return fly_error_set(
+                error, FLY_INVALID_ARGUMENT,
+                "invalid name '%.64s': must be 1 to 63 characters from a-z, 0-9 and -", c->name);
         }
         (void)fly_copy_string(out->name, sizeof out->name, c->name);
     }
@@ -359,7 +367,7 @@ static enum fly_status take_rates(const struct node_config *c, struct config_run
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rates); i++) {
         if (!config_parse_number(rates[i].text, strlen(rates[i].text), RATE_MAX, rates[i].to)) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s '%.32s' is not 0 to %d",
+            return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid %s '%.32s': must be 0 to %d",
                                  rates[i].key, rates[i].text, RATE_MAX);
         }
     }
@@ -386,9 +394,10 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
     }
     if (status == FLY_OK && (!fly_duration_parse(c->flush_interval, &out->flush_interval_ms) ||
                              out->flush_interval_ms > FLUSH_MAX_MS)) {
-        status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "flush-interval '%.32s' is not from 1ms to 10s, such as 50ms",
-                               c->flush_interval);
+        status =
+            fly_error_set(error, FLY_INVALID_ARGUMENT,
+                          "invalid flush-interval '%.32s': must be from 1ms to 10s, such as 50ms",
+                          c->flush_interval);
     }
     status = status == FLY_OK ? config_take_slice_memory(c, &memory, error) : status;
     status = status == FLY_OK ? config_take_agent(c, &agent, error) : status;
@@ -403,13 +412,13 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
     if (status == FLY_OK && strcmp(c->status, "off") != 0 &&
         (!config_address_parse(c->status, 0, &watched) || watched.port == 0)) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "status '%.64s' is not off or ADDR:PORT with a numeric address of "
-                               "this host, such as 127.0.0.1:7407",
+                               "invalid status '%.64s': must be off or ADDR:PORT with an IP "
+                               "address of this host, such as 127.0.0.1:7407",
                                c->status);
     }
     if (status == FLY_OK && c->revocation[0] != '\0' && !out->strict) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
-                               "revocation '%.32s' is not strict, and it is nothing else",
+                               "invalid revocation '%.32s': the only valid value is strict",
                                c->revocation);
     }
     return status;

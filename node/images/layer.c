@@ -89,7 +89,7 @@ static const char *words_of(struct archive *a)
 {
     const char *words = archive_error_string(a);
 
-    return words != NULL ? words : "it is cut off or damaged";
+    return words != NULL ? words : "the archive is truncated or damaged";
 }
 
 /* --- the archive's bytes --- */
@@ -146,7 +146,7 @@ static void check_digest(struct layer *l, const uint8_t expected[static DIGEST_S
     }
     (void)EVP_DigestFinal_ex(l->hash, digest, NULL);
     if (memcmp(digest, expected, DIGEST_SIZE) != 0) {
-        give_up(EXIT_ARCHIVE, "the layer's bytes are not those that its digest names");
+        give_up(EXIT_ARCHIVE, "the layer's contents do not match its digest");
     }
 }
 
@@ -209,7 +209,7 @@ static void take_mark(char *path, char *name)
         return; /* notes that aufs made for itself */
     }
     if (hidden[0] == '\0' || strcmp(hidden, ".") == 0 || strcmp(hidden, "..") == 0) {
-        give_up(EXIT_ARCHIVE, "'%s' hides nothing", path);
+        give_up(EXIT_ARCHIVE, "'%s': invalid whiteout entry", path);
     }
     (void)printf("-%.*s%c", (int)(name > path ? name - path - 1 : 0), path, '\0');
     memmove(name, hidden, strlen(hidden) + 1);
@@ -217,7 +217,7 @@ static void take_mark(char *path, char *name)
         return;
     }
     if (errno != EEXIST || lstat(path, &info) != 0) {
-        give_up(EXIT_HOST, "'%s': cannot be hidden: %s", path, strerror(errno));
+        give_up(EXIT_HOST, "'%s': cannot create whiteout: %s", path, strerror(errno));
     }
     if (S_ISDIR(info.st_mode)) { /* this layer has a new one */
         hide_all(path);
@@ -238,7 +238,7 @@ static void check_room(struct layer *l)
     struct statvfs disk;
 
     if (l->bytes > BYTES_MAX) {
-        give_up(EXIT_ARCHIVE, "the layer has more than %llu GB when it is unpacked",
+        give_up(EXIT_ARCHIVE, "the unpacked layer is larger than %llu GB",
                 (unsigned long long)BYTES_MAX >> 30);
     }
     if (l->bytes - l->looked_at >= FREE_BYTES_MIN / 4) {
@@ -246,7 +246,7 @@ static void check_room(struct layer *l)
         if (statvfs("/", &disk) == 0 &&
             ((uint64_t)disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN ||
              (disk.f_files != 0 && disk.f_favail < FREE_FILES_MIN))) { /* 0: it has no limit */
-            give_up(EXIT_HOST, "the host's disk has no room for the image");
+            give_up(EXIT_HOST, "not enough disk space on the host for the image");
         }
     }
 }
@@ -338,7 +338,7 @@ static void take_entry(struct layer *l, struct archive_entry *entry)
     l->bytes += FILE_BYTES;
     check_room(l);
     if (told == NULL || !fly_copy_string(path, sizeof path, told)) {
-        give_up(EXIT_ARCHIVE, "file %u of the layer has no name, or one that is too long",
+        give_up(EXIT_ARCHIVE, "the name of file %u in the layer is missing or too long",
                 l->entries);
     }
     for (size_t size = strlen(path); size > 0 && path[size - 1] == '/'; size--) {
@@ -375,7 +375,7 @@ static void take_all(struct layer *l)
         read = l->ended ? ARCHIVE_EOF : ARCHIVE_OK;
     }
     if (read != ARCHIVE_EOF) {
-        give_up(EXIT_ARCHIVE, "the layer is no tar archive that can be read: %s", words_of(l->in));
+        give_up(EXIT_ARCHIVE, "the layer is not a readable tar archive: %s", words_of(l->in));
     }
     if (archive_write_close(l->out) != ARCHIVE_OK) {
         give_up(EXIT_HOST, "%s", words_of(l->out));
@@ -399,24 +399,24 @@ int main(int argc, char **argv)
 
     if (argc < 2 || argc > 3 || parent < 0 ||
         !fly_hex_decode(argv[1], strlen(argv[1]), digest, sizeof digest)) {
-        give_up(EXIT_USAGE, "usage: flylayer SHA256 [PARENT] <ARCHIVE, in an empty folder");
+        give_up(EXIT_USAGE, "usage: flylayer SHA256 [PARENT] <ARCHIVE, in an empty directory");
     }
     /* No locale is set: in one of UTF-8 libarchive composes the accents of names, and translations
      * would be looked for among the layer's own files. */
     (void)umask(022);
     open_archives(&layer);
     if (!confine()) {
-        give_up(EXIT_HOST, "cannot give up rights: %s", strerror(errno));
+        give_up(EXIT_HOST, "cannot drop privileges: %s", strerror(errno));
     }
     if (!parent_death_signal(parent, SIGKILL)) {
-        give_up(EXIT_HOST, "the agent that started it has exited");
+        give_up(EXIT_HOST, "the agent that started flylayer has exited");
     }
     take_all(&layer);
     check_digest(&layer, digest);
     bool told = fflush(stdout) == 0;
     int root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (!told || root < 0 || fchmod(root, 0755) != 0 || syncfs(root) != 0) {
-        give_up(EXIT_HOST, "the host's disk did not take the image: %s", strerror(errno));
+        give_up(EXIT_HOST, "cannot write the image to the host's disk: %s", strerror(errno));
     }
     _exit(EXIT_SUCCESS);
 }

@@ -89,7 +89,7 @@ static enum fly_status save(const struct admission_book *book, struct fly_error 
     char *text = json_dumps(root, JSON_INDENT(1));
     json_decref(root);
     if (text == NULL) {
-        return fly_error_set(error, FLY_INTERNAL, "no memory for %s", ADMISSION_FILE);
+        return fly_error_set(error, FLY_INTERNAL, "out of memory for %s", ADMISSION_FILE);
     }
     enum fly_status status = folder_write(book->folder, ADMISSION_FILE, text, strlen(text), error);
     free(text);
@@ -168,19 +168,19 @@ static enum fly_status take_book(const json_t *root, struct admission_book *book
     const json_t *tokens = json_object_get(root, "tokens");
 
     if (format == NULL || strncmp(format, book_family, sizeof book_family - 1) != 0) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%s: not a file of ours", ADMISSION_FILE);
+        return fly_error_set(error, FLY_DATA_LOSS, "%s: invalid file format", ADMISSION_FILE);
     }
     if (strcmp(format, book_format) != 0) {
-        return fly_error_set(error, FLY_UNIMPLEMENTED, "%s: its format is %.40s", ADMISSION_FILE,
-                             format);
+        return fly_error_set(error, FLY_UNIMPLEMENTED, "%s: unsupported format %.40s",
+                             ADMISSION_FILE, format);
     }
     if (!json_is_array(tokens) || json_array_size(tokens) > ADMISSION_TOKENS_MAX) {
-        return fly_error_set(error, FLY_DATA_LOSS, "%s: no list of tokens", ADMISSION_FILE);
+        return fly_error_set(error, FLY_DATA_LOSS, "%s: the token list is missing", ADMISSION_FILE);
     }
     for (size_t i = 0; i < json_array_size(tokens); i++) {
         if (!take_token(json_array_get(tokens, i), &book->tokens[i])) {
-            return fly_error_set(error, FLY_DATA_LOSS, "%s: token %zu makes no sense",
-                                 ADMISSION_FILE, i);
+            return fly_error_set(error, FLY_DATA_LOSS, "%s: token %zu is invalid", ADMISSION_FILE,
+                                 i);
         }
         book->count++;
     }
@@ -193,7 +193,7 @@ static enum fly_status load(struct admission_book *book, struct fly_error *error
     ssize_t size = -1;
     enum fly_status status =
         text == NULL
-            ? fly_error_set(error, FLY_INTERNAL, "no memory for %s", ADMISSION_FILE)
+            ? fly_error_set(error, FLY_INTERNAL, "out of memory for %s", ADMISSION_FILE)
             : folder_read(book->folder, ADMISSION_FILE, text, FILE_BYTES_MAX, &size, error);
 
     if (status == FLY_OK && size >= 0) {
@@ -215,7 +215,7 @@ enum fly_status admission_book_open(const struct folder *folder, struct admissio
 
     if (book == NULL || sodium_init() < 0) {
         free(book);
-        return fly_error_set(error, FLY_INTERNAL, "no memory for %s", ADMISSION_FILE);
+        return fly_error_set(error, FLY_INTERNAL, "out of memory for %s", ADMISSION_FILE);
     }
     book->folder = folder;
     enum fly_status status = load(book, error);
@@ -284,16 +284,19 @@ enum fly_status admission_book_make(struct admission_book *book, uint32_t roles,
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "a join token needs roles");
     }
     if (uses < 1 || uses > ADMISSION_USES_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "uses: 1 to %d", ADMISSION_USES_MAX);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "uses must be 1 to %d",
+                             ADMISSION_USES_MAX);
     }
     if (life_ms < ADMISSION_LIFE_MIN_MS || life_ms > ADMISSION_LIFE_MAX_MS) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a join token lives 1s to 30d");
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a join token's lifetime must be 1s to 30d");
     }
     drop_old(book, now_ms);
     if (book->count == ADMISSION_TOKENS_MAX) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "there are %d join tokens; they go a day after they expired",
-                             ADMISSION_TOKENS_MAX);
+        return fly_error_set(
+            error, FLY_RESOURCE_EXHAUSTED,
+            "the limit of %d join tokens is reached; a token is removed a day after it has expired",
+            ADMISSION_TOKENS_MAX);
     }
     struct admission_token *token = &book->tokens[book->count];
     *token = (struct admission_token){
@@ -326,20 +329,21 @@ enum fly_status admission_book_revoke(struct admission_book *book, const char *i
     drop_old(book, now_ms);
     if (size == 0 || size >= JOIN_TOKEN_ID_TEXT_SIZE || strspn(id, "0123456789abcdef") != size) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "not the id of a join token: 1 to 16 hex digits");
+                             "invalid join token id: must be 1 to 16 hex digits");
     }
     for (size_t i = 0; i < book->count; i++) {
         char text[JOIN_TOKEN_ID_TEXT_SIZE];
         join_token_id_format(book->tokens[i].id, text);
         if (memcmp(text, id, size) == 0) {
             if (found != NULL) {
-                return fly_error_set(error, FLY_INVALID_ARGUMENT, "several join tokens begin so");
+                return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                     "several join tokens match this id prefix");
             }
             found = &book->tokens[i];
         }
     }
     if (found == NULL) {
-        return fly_error_set(error, FLY_NOT_FOUND, "no join token %s was made at this node", id);
+        return fly_error_set(error, FLY_NOT_FOUND, "no join token %s was created on this node", id);
     }
     bool before = found->revoked;
     found->revoked = true;
@@ -407,7 +411,7 @@ static enum admission_outcome take_use(struct admission_book *book, struct admis
         return ADMISSION_OK;
     }
     if (token->bearer_count >= token->uses) {
-        return refuse(error, ADMISSION_USED_UP, "the join token is used up; ask for another");
+        return refuse(error, ADMISSION_USED_UP, "the join token is used up; ask for a new one");
     }
     uint32_t fresh = request->slice_tag != 0 ? request->slice_tag : allot(book, tags);
     if (fresh == 0) {
@@ -433,8 +437,9 @@ enum admission_outcome admission_book_admit(struct admission_book *book,
     uint8_t hash[32];
 
     if (token == NULL) {
-        return refuse(error, ADMISSION_UNKNOWN,
-                      "this node made no such join token, or dropped it long after it expired");
+        return refuse(
+            error, ADMISSION_UNKNOWN,
+            "no such join token: this node did not create it, or removed it after it expired");
     }
     hash_secret(request->id, request->secret, hash);
     if (sodium_memcmp(hash, token->secret_hash, sizeof hash) != 0) {
@@ -444,13 +449,13 @@ enum admission_outcome admission_book_admit(struct admission_book *book,
         return refuse(error, ADMISSION_REVOKED, "the join token was revoked");
     }
     if (now_ms >= token->expires_ms) {
-        return refuse(error, ADMISSION_EXPIRED, "the join token has expired; ask for another");
+        return refuse(error, ADMISSION_EXPIRED, "the join token has expired; ask for a new one");
     }
     if ((request->roles & ~token->roles) != 0) {
         char roles[NODE_ROLES_TEXT_SIZE];
         char words[96];
         node_roles_format(token->roles, ',', roles);
-        (void)snprintf(words, sizeof words, "the join token gives only these roles: %s", roles);
+        (void)snprintf(words, sizeof words, "the join token grants only these roles: %s", roles);
         return refuse(error, ADMISSION_ROLE, words);
     }
     return take_use(book, token, request, tags, tag, error);

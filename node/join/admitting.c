@@ -203,9 +203,10 @@ static void create_token(struct admitting *a, struct rpc_call *call)
 
     if (!roles_of(q, &roles)) {
         status = fly_error_set(&error, FLY_INVALID_ARGUMENT,
-                               "roles are some of peer, edge, dash, admit");
+                               "roles must be one or more of peer, edge, dash, admit");
     } else if (life_s > (uint64_t)ADMISSION_LIFE_MAX_MS / 1000) {
-        status = fly_error_set(&error, FLY_INVALID_ARGUMENT, "a join token lives at most 30 days");
+        status = fly_error_set(&error, FLY_INVALID_ARGUMENT,
+                               "a join token can be valid for at most 30 days");
     } else {
         status = join_token_issue(a->config.identity, a->book, roles, (int64_t)life_s * 1000,
                                   q->uses == 0 ? 1 : q->uses, &a->config.address, 1, now().wall_ms,
@@ -372,7 +373,8 @@ enum fly_status admitting_create(struct admitting **out, const struct admitting_
     sigset_t old;
 
     if (!config->identity->has_admission) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node admits nobody");
+        return fly_error_set(error, FLY_FAILED_PRECONDITION,
+                             "this node does not admit other nodes");
     }
     enum fly_status status = admission_book_open(&config->identity->folder, &book, error);
     if (status != FLY_OK) {

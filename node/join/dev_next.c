@@ -41,8 +41,7 @@ static void say_invite(const char *state, const char *rpc)
             FLY_OK &&
         size > 0 && cluster_record_decode(text, (size_t)size, &identity.record, &error) == FLY_OK &&
         founding_invite(&identity, rpc, fly_clock_wall_ms(), invite, &error) == FLY_OK) {
-        (void)fprintf(stderr, "or sign in, once and for all shells:\n\n  flyrpc login %s\n\n",
-                      invite);
+        (void)fprintf(stderr, "Or sign in once for all shells:\n\n  flyrpc login %s\n\n", invite);
     }
     folder_close(&identity.folder);
 }
@@ -51,7 +50,7 @@ void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
 {
     char *whole = realpath(state, NULL);
 
-    (void)fputs("\nIt runs until Ctrl-C. In another shell:\n\n", stderr);
+    (void)fputs("\nPress Ctrl-C to stop the node. In another shell:\n\n", stderr);
     say_path();
     (void)fprintf(stderr,
                   "  export FLYRPC_EDGE=%s\n"
@@ -64,7 +63,7 @@ void founding_say_dev(const char *state, const char *rpc, const char *dashboard)
     say_invite(state, rpc);
     if (dashboard != NULL) {
         (void)fprintf(stderr,
-                      "The dashboard is %s. It asks for a token: echo \"$FLYRPC_TOKEN\"\n\n",
+                      "The dashboard is at %s. Sign in with the token: echo \"$FLYRPC_TOKEN\"\n\n",
                       dashboard);
     }
     free(whole);

@@ -19,13 +19,16 @@ error_t founding_parse(int key, const char *value, struct argp_state *state,
         return 0;
     case 'n':
         if (!fly_name_ok(value)) {
-            argp_error(state, "--name '%.80s' is not 1 to 63 of a-z, 0-9 and -", value);
+            argp_error(state,
+                       "invalid --name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -",
+                       value);
         }
         (void)fly_copy_string(args->settings.name, sizeof args->settings.name, value);
         return 0;
     case 'r':
         if (!config_take_code(value, args->settings.region)) {
-            argp_error(state, "--region '%.40s' is not a region code (2 to 8 letters or digits)",
+            argp_error(state,
+                       "invalid --region '%.40s': must be a region code (2 to 8 letters or digits)",
                        value);
         }
         return 0;

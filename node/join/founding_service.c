@@ -29,8 +29,9 @@ const char *founding_state(struct argp_state *state, const char *told)
         argp_error(state, "%s", error.text);
     }
     if (config.state[0] != '/') {
-        argp_error(state,
-                   "--state DIR is needed, for its keys and its log, such as --state ~/flylight");
+        argp_error(
+            state,
+            "--state DIR is required for the node's keys and log, such as --state ~/flylight");
     }
     return config.state;
 }
@@ -48,13 +49,13 @@ enum fly_status founding_begin(const char *dir, bool no_start, struct founding_s
     }
     if (geteuid() != 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "%s is the folder of this machine's service: run this as root, or "
-                             "with another --state",
+                             "%s is the state directory of the installed service: run this as "
+                             "root, or with another --state",
                              dir);
     }
     if (setegid(ours.st_gid) != 0 || seteuid(ours.st_uid) != 0) {
-        return fly_error_set(error, FLY_INTERNAL, "%s: cannot become its owner: %s", dir,
-                             strerror(errno));
+        return fly_error_set(error, FLY_INTERNAL, "%s: cannot switch to the directory's owner: %s",
+                             dir, strerror(errno));
     }
     out->owned = true;
     out->systemd = access("/run/systemd/system", F_OK) == 0;
@@ -92,7 +93,7 @@ int founding_end(const struct founding_service *service)
          waitpid(pid, &status, 0) == pid && status == 0)) {
         return 0;
     }
-    (void)fprintf(stderr, "flynode: the node is made, but its service did not start: "
+    (void)fprintf(stderr, "flynode: the node was created, but its service did not start: see "
                           "journalctl -u flynode\n");
     return 1;
 }

@@ -38,19 +38,19 @@ struct init_args {
 /* --- what was typed --- */
 
 static const struct argp_option options[] = {
-    {"state", 's', "DIR", 0, "state folder to make [as the settings of run say]", 0},
-    {"name", 'n', "NAME", 0, "this node's name: a-z, 0-9, - [the host's]", 0},
-    {"region", 'r', "CODE", 0, "region this node is in, such as SIN", 0},
+    {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
+    {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
+    {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
     {"advertise", OPTION_ADVERTISE, "ADDR", 0,
-     "address by which other machines reach this one [127.0.0.1: only this machine]", 0},
-    {"rpc", OPTION_RPC, "ADDR:PORT", 0, "where it will take RPC [the advertised address, 7401]", 0},
+     "address at which other machines reach this node [127.0.0.1: only this machine]", 0},
+    {"rpc", OPTION_RPC, "ADDR:PORT", 0, "RPC listen address [the advertised address, 7401]", 0},
     {"roles-for-join", OPTION_ROLES, "LIST", 0,
-     "roles that the first join token gives: peer, edge, dash, admit [peer,edge]", 0},
-    {"uses", OPTION_USES, "N", 0, "nodes that may join with the first join token [16]", 0},
+     "roles that the first join token grants: peer, edge, dash, admit [peer,edge]", 0},
+    {"uses", OPTION_USES, "N", 0, "number of nodes that can use the first join token [16]", 0},
     {"ttl", OPTION_TTL, "TIME", 0, "how long the first join token is valid, such as 30m, 7d [1h]",
      0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
-    {"host", OPTION_HOST, NULL, 0, "bring this machine to the cluster: VMs are placed on it", 0},
+    {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
     {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
     {0},
 };
@@ -70,18 +70,21 @@ static void parse_join_option(int key, const char *value, struct argp_state *sta
     struct init_args *args = state->input;
 
     if (key == OPTION_ROLES && !node_roles_parse(value, &args->join_roles)) {
-        argp_error(state, "--roles-for-join '%.80s' is not a list out of peer,edge,dash,admit",
+        argp_error(state,
+                   "invalid --roles-for-join '%.80s': must be a list of peer,edge,dash,admit",
                    value);
     }
     if (key == OPTION_USES) {
         args->uses = parse_uses(value);
         if (args->uses == 0) {
-            argp_error(state, "--uses '%.40s' is not 1 to %d", value, ADMISSION_USES_MAX);
+            argp_error(state, "invalid --uses '%.40s': must be 1 to %d", value, ADMISSION_USES_MAX);
         }
     }
     if (key == OPTION_TTL &&
         (!fly_duration_parse(value, &args->life_ms) || args->life_ms > ADMISSION_LIFE_MAX_MS)) {
-        argp_error(state, "--ttl '%.40s' is not a time up to 30d, such as 30m, 1h or 7d", value);
+        argp_error(state,
+                   "invalid --ttl '%.40s': must be a duration up to 30d, such as 30m, 1h or 7d",
+                   value);
     }
 }
 
@@ -93,8 +96,8 @@ static void take_advertise(const char *text, struct argp_state *state, struct co
     if (!config_address_parse(text, 1, out) || !config_address_parse(text, 2, &other) ||
         out->port == other.port || out->any) {
         argp_error(state,
-                   "--advertise '%.64s' is not a numeric address, without a port, that others can "
-                   "dial",
+                   "invalid --advertise '%.64s': must be an IP address that other nodes can reach, "
+                   "without a port",
                    text);
     }
 }
@@ -112,16 +115,18 @@ static void take_addresses(struct init_args *args, struct argp_state *state)
         take_advertise(args->advertise, state, &told);
     }
     if (!config_address_parse(rpc, CONFIG_RPC_PORT, &bind) || bind.port == 0) {
-        argp_error(state, "--rpc '%.64s' is not ADDR or ADDR:PORT with a numeric address", rpc);
+        argp_error(state, "invalid --rpc '%.64s': must be ADDR or ADDR:PORT with an IP address",
+                   rpc);
     }
     if (args->advertise == NULL) {
         told = bind;
     }
     told.port = bind.port;
     if (!join_address_from(&told, &args->address)) {
-        argp_error(state,
-                   "--rpc %.64s is every address of this host: tell others one with --advertise",
-                   rpc);
+        argp_error(
+            state,
+            "--rpc %.64s is a wildcard address: set the address for other nodes with --advertise",
+            rpc);
     }
     if (!bind.any && bind.loopback != told.loopback) {
         argp_error(state, "--rpc %s and --advertise %s: one is on loopback, the other is not",
@@ -191,34 +196,35 @@ static void print_text(const struct identity *identity, const struct init_args *
     fly_time_format(token->expires_ms, until);
     founding_next(&args->service, args->node.state, true, next);
     char *state = realpath(args->node.state, NULL);
-    (void)printf("Cluster %s is made; this node is %s, its keys are in %s.\n\n"
-                 "Join token (roles %s, for %u nodes, until %s):\n\n%s\n\n"
-                 "Next, here:\n"
-                 "  %s\n"
-                 "then, in another shell:\n"
-                 "%s%s%s"
-                 "  %sflyrpc members\n"
-                 "and on each other machine:\n"
-                 "%s"
-                 "From a machine without a node you sign in once, until tomorrow, with:\n\n"
-                 "flyrpc login %s\n\n"
-                 "For other people, 'flyrpc invite NAME' makes a word like that.\n",
-                 identity->record.id, identity->settings.name, args->node.state, roles,
-                 (unsigned)args->uses, until, text, next,
-                 args->service.owned ? "" : "  export FLYNODE_STATE='",
-                 args->service.owned ? ""
-                 : state != NULL     ? state
-                                     : args->node.state,
-                 args->service.owned ? "" : "'\n", args->service.owned ? "sudo " : "",
-                 args->service.owned ? "  sudo flynode join TOKEN\n"
-                                     : "  flynode join --state DIR TOKEN\n"
-                                       "  flynode run --state DIR --host\n",
-                 invite);
+    (void)printf(
+        "Cluster %s was created; this node is %s, its keys are in %s.\n\n"
+        "Join token (roles %s, for %u nodes, until %s):\n\n"
+        "%s\n\n"
+        "Next, here:\n"
+        "  %s\n"
+        "then, in another shell:\n"
+        "%s%s%s  %sflyrpc members\n"
+        "and on each other machine:\n"
+        "%sTo sign in from another computer, use this one-time invite code by tomorrow:\n\n"
+        "flyrpc login %s\n\n"
+        "To create an invite code for another user, run 'flyrpc invite NAME'.\n",
+        identity->record.id, identity->settings.name, args->node.state, roles, (unsigned)args->uses,
+        until, text, next, args->service.owned ? "" : "  export FLYNODE_STATE='",
+        args->service.owned ? ""
+        : state != NULL     ? state
+                            : args->node.state,
+        args->service.owned ? "" : "'\n", args->service.owned ? "sudo " : "",
+        args->service.owned ? "  sudo flynode join TOKEN\n"
+                            : "  flynode join --state DIR TOKEN\n"
+                              "  flynode run --state DIR --host\n",
+        invite);
     free(state);
     if (!args->address.tls) {
-        (void)printf("\nThe join token's address is on loopback: only this machine can use it. For "
-                     "others, use\n--advertise ADDR with another folder%s.\n",
-                     args->service.owned ? " (purge the package, install it again)" : "");
+        (void)printf(
+            "\n"
+            "The join token's address is on loopback: only this machine can use it. To add other\n"
+            "machines, use --advertise ADDR with a new state directory%s.\n",
+            args->service.owned ? " (purge and reinstall the package)" : "");
     }
 }
 
@@ -248,10 +254,10 @@ int init_run(int argc, char **argv)
     static const struct argp argp = {
         .options = options,
         .parser = parse,
-        .doc = "Makes a new cluster: its keys and this node's, in a folder that has none yet, and "
-               "a join token for other nodes.\vNothing needs to run. The folder's ca.key and "
-               "tls-ca.key are only needed to let other nodes admit (role admit): they may be "
-               "moved away. Whoever has issuer.key makes tokens for users.",
+        .doc = "Creates a cluster: writes the cluster and node keys to a new state directory, and "
+               "prints a join token for other nodes.\vNo running node is required. ca.key and "
+               "tls-ca.key are only needed to grant the admit role, and can be stored elsewhere. "
+               "Anyone with issuer.key can create user tokens.",
     };
     static struct identity identity;
     struct init_args args = {.uses = USES_DEFAULT, .life_ms = life_default_ms};
@@ -275,9 +281,9 @@ int init_run(int argc, char **argv)
     if (status != FLY_OK) {
         return founding_fail(status, &error);
     }
-    fly_program_did("cluster %s is made, its keys are in %s. Its join token is lost; for another, "
-                    "run the node, then 'flyrpc join-token create' with a token of 'flyrpc token "
-                    "create --state %s --scope admin'",
+    fly_program_did("cluster %s was created, its keys are in %s. The join token is lost; for a new "
+                    "one, start the node and run 'flyrpc join-token create' with a token from "
+                    "'flyrpc token create --state %s --scope admin'",
                     identity.record.id, args.node.state, args.node.state);
     status = make_token(&identity, &args, now_ms, text, &token, &error);
     if (status == FLY_OK) {

@@ -22,15 +22,13 @@ enum fly_status join_client_init(struct join_client *client, const struct join_t
         char when[FLY_TIME_TEXT_SIZE];
         fly_time_format(token->expires_ms, when);
         return fly_error_set(error, FLY_PERMISSION_DENIED,
-                             "the join token expired at %s; ask for "
-                             "another",
-                             when);
+                             "the join token expired at %s; ask for a new one", when);
     }
     if (roles == 0 || (roles & ~token->roles) != 0) {
         char may[NODE_ROLES_TEXT_SIZE];
         node_roles_format(token->roles, ',', may);
         return fly_error_set(error, FLY_PERMISSION_DENIED,
-                             "the join token gives only these roles: %s", may);
+                             "the join token grants only these roles: %s", may);
     }
     client->token = token;
     client->identity = identity;
@@ -57,8 +55,7 @@ void join_client_begin(struct join_client *client, Fly__V1__JoinBeginRequest *re
 static enum fly_status distrust(struct fly_error *error, const char *why)
 {
     return fly_error_set(error, FLY_UNAUTHENTICATED,
-                         "whoever answers there is not a node of the join token's cluster: %s",
-                         why);
+                         "the server is not a node of the join token's cluster: %s", why);
 }
 
 static enum fly_status trust_server(struct join_client *c, const Fly__V1__JoinBeginReply *reply,
@@ -70,11 +67,11 @@ static enum fly_status trust_server(struct join_client *c, const Fly__V1__JoinBe
 
     if (reply->ca.len != NODE_KEY_SIZE || reply->box.len != JOIN_BOX_SIZE ||
         reply->signature.len != NODE_SIGNATURE_SIZE) {
-        return distrust(error, "its answer makes no sense");
+        return distrust(error, "malformed response");
     }
     join_token_ca_hash(reply->ca.data, hash);
     if (memcmp(hash, c->token->ca_hash, sizeof hash) != 0) {
-        return distrust(error, "it has another CA");
+        return distrust(error, "the server has another CA");
     }
     if (credential_decode(reply->credential.data, reply->credential.len, &c->server, &why) !=
             FLY_OK ||
@@ -82,12 +79,12 @@ static enum fly_status trust_server(struct join_client *c, const Fly__V1__JoinBe
         return distrust(error, why.text);
     }
     if ((c->server.roles & NODE_ROLE_ADMIT) == 0) {
-        return distrust(error, "it may not admit others");
+        return distrust(error, "the server may not admit nodes");
     }
     size_t size = join_begin_message(c->nonce, reply->box.data, c->token->cluster, message);
     if (!node_signed(c->server.key, JOIN_BEGIN_DOMAIN, (struct fly_bytes){message, size},
                      reply->signature.data)) {
-        return distrust(error, "it shows a credential and does not hold its key");
+        return distrust(error, "the server does not hold the key of its credential");
     }
     return FLY_OK;
 }
@@ -143,7 +140,7 @@ static enum fly_status seal_secret(struct join_client *c, const uint8_t *box, si
     FLY_CHECK(size <= sizeof packed);
     (void)fly__v1__join_secret__pack(&secret, packed);
     if (crypto_box_seal(c->sealed, packed, size, box) != 0) {
-        status = distrust(error, "its key is none");
+        status = distrust(error, "invalid server key");
     }
     *sealed_size = size + JOIN_SEAL_OVERHEAD;
     sodium_memzero(packed, sizeof packed);
@@ -174,8 +171,8 @@ enum fly_status join_client_admit(struct join_client *client, const Fly__V1__Joi
 
 static enum fly_status refuse(struct fly_error *error, const char *what)
 {
-    return fly_error_set(error, FLY_UNAUTHENTICATED,
-                         "what the admitting node gave is not right: %s", what);
+    return fly_error_set(error, FLY_UNAUTHENTICATED, "invalid response from the admitting node: %s",
+                         what);
 }
 
 static bool take_pem(const char *text, char *out, size_t max)
@@ -195,7 +192,7 @@ static enum fly_status take_record(struct join_client *c, const char *text, stru
     /* record.ca of the folder was set from what the token's hash vouched for */
     if (!record.has_ca || memcmp(record.ca, id->record.ca, sizeof record.ca) != 0 ||
         strcmp(record.id, c->token->cluster) != 0) {
-        return refuse(error, "its cluster record is of another cluster");
+        return refuse(error, "the cluster record belongs to another cluster");
     }
     id->record = record;
     return FLY_OK;
@@ -215,7 +212,7 @@ static enum fly_status take_admission(struct join_client *c, const Fly__V1__Join
     }
     return take_pem(w->tls_issuer, a->tls.certificate, sizeof a->tls.certificate)
                ? FLY_OK
-               : refuse(error, "its TLS issuer is too long");
+               : refuse(error, "the TLS issuer is too long");
 }
 
 static enum fly_status take_seeds(struct node_settings *settings, const Fly__V1__JoinWelcome *w,
@@ -228,7 +225,7 @@ static enum fly_status take_seeds(struct node_settings *settings, const Fly__V1_
     for (size_t i = 0; i < w->n_seeds; i++) {
         struct config_address address;
         if (!config_address_parse(w->seeds[i], 0, &address) || address.port == 0 || address.any) {
-            return refuse(error, "a seed is no address");
+            return refuse(error, "invalid seed address");
         }
         config_address_format(address.host, address.port, settings->seeds[i]);
         settings->seed_count++;
@@ -245,13 +242,13 @@ static enum fly_status compare_held(const struct join_client *c, struct fly_erro
         return FLY_OK;
     }
     if (given->slice_tag != c->held.slice_tag) {
-        return refuse(error, "another slice than this node has: it runs an older version, so "
-                             "upgrade it, or ask another node that admits");
+        return refuse(error, "wrong slice for this node: the admitting node runs an older version; "
+                             "upgrade it, or use another admitting node");
     }
     return given->expires_ms > c->held.expires_ms
                ? FLY_OK
-               : refuse(error, "a credential that ends no later than the present one: look at its "
-                               "clock");
+               : refuse(error, "the new credential expires no later than the current one: check "
+                               "the admitting node's clock");
 }
 
 /* Whether all this belongs together and to our keys, identity_join_save looks at. */
@@ -271,18 +268,18 @@ static enum fly_status take_welcome(struct join_client *c, const Fly__V1__JoinWe
     }
     if (memcmp(id->credential.key, id->keys.public_key, NODE_KEY_SIZE) != 0 ||
         strcmp(id->credential.name, c->name) != 0 || id->credential.roles != c->roles) {
-        return refuse(error, "its credential is not what was asked for");
+        return refuse(error, "the credential does not match the request");
     }
     if (id->credential.slice_tag == 0 || id->credential.slice_tag != w->slice_tag ||
         id->credential.slice_tag == id->record.root_tag) {
-        return refuse(error, "its slice tag");
+        return refuse(error, "bad slice tag");
     }
     status = compare_held(c, error);
     if (status != FLY_OK) {
         return status;
     }
     if (w->gossip_key.len != SEAL_KEY_SIZE || w->gossip_key_id > UINT8_MAX) {
-        return refuse(error, "its gossip key");
+        return refuse(error, "bad gossip key");
     }
     id->group = (struct seal_ring){.count = 1, .ids = {(uint8_t)w->gossip_key_id}};
     memcpy(id->group.keys[0], w->gossip_key.data, SEAL_KEY_SIZE);
@@ -307,7 +304,7 @@ enum fly_status join_client_welcome(struct join_client *client,
     if (reply->sealed.len < JOIN_SEAL_OVERHEAD || size > sizeof plain ||
         crypto_box_seal_open(plain, reply->sealed.data, reply->sealed.len, client->reply_box,
                              client->reply_secret) != 0) {
-        return refuse(error, "it is not sealed for us");
+        return refuse(error, "the response is not encrypted for this node");
     }
     void *memory = calloc(1, WELCOME_ARENA);
     struct fly_arena arena = fly_arena_over(memory, WELCOME_ARENA);

@@ -27,14 +27,14 @@ struct join_args {
 };
 
 static const struct argp_option options[] = {
-    {"state", 's', "DIR", 0, "state folder to make [as the settings of run say]", 0},
-    {"name", 'n', "NAME", 0, "this node's name: a-z, 0-9, - [the host's]", 0},
-    {"region", 'r', "CODE", 0, "region this node is in, such as SIN", 0},
-    {"roles", OPTION_ROLES, "LIST", 0, "out of peer, edge, dash, admit [all that the token gives]",
+    {"state", 's', "DIR", 0, "state directory to create [as for flynode run]", 0},
+    {"name", 'n', "NAME", 0, "node name: a-z, 0-9, - [the hostname]", 0},
+    {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
+    {"roles", OPTION_ROLES, "LIST", 0, "any of peer, edge, dash, admit [all that the token grants]",
      0},
-    {"timeout", OPTION_TIMEOUT, "TIME", 0, "wait so long for each address [10s]", 0},
+    {"timeout", OPTION_TIMEOUT, "TIME", 0, "timeout for each address [10s]", 0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
-    {"host", OPTION_HOST, NULL, 0, "bring this machine to the cluster: VMs are placed on it", 0},
+    {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
     {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
     {0},
 };
@@ -69,7 +69,7 @@ static void take_token(struct argp_state *state, char *value)
     enum fly_status status;
 
     if (args->has_token) {
-        argp_error(state, "one join token is enough");
+        argp_error(state, "only one join token is allowed");
     }
     if (strcmp(value, "-") == 0) {
         status = read_token(&args->token, &error);
@@ -92,12 +92,13 @@ static error_t parse(int key, char *value, struct argp_state *state)
     switch (key) {
     case OPTION_ROLES:
         if (!node_roles_parse(value, &args->roles)) {
-            argp_error(state, "--roles '%.80s' is not a list out of peer,edge,dash,admit", value);
+            argp_error(state, "invalid --roles '%.80s': must be a list of peer,edge,dash,admit",
+                       value);
         }
         return 0;
     case OPTION_TIMEOUT:
         if (!fly_duration_parse(value, &args->timeout_ms)) {
-            argp_error(state, "--timeout '%.40s' is not a time such as 5s", value);
+            argp_error(state, "invalid --timeout '%.40s': must be a duration such as 5s", value);
         }
         return 0;
     case ARGP_KEY_ARG:
@@ -106,7 +107,7 @@ static error_t parse(int key, char *value, struct argp_state *state)
     case ARGP_KEY_END:
         args->node.state = founding_state(state, args->node.state);
         if (!args->has_token) {
-            argp_error(state, "a join token is needed: `flynode init` and `flyrpc join-token "
+            argp_error(state, "a join token is required: `flynode init` and `flyrpc join-token "
                               "create` print one");
         }
         if (args->node.settings.host &&
@@ -152,9 +153,9 @@ int join_run(int argc, char **argv)
         .options = options,
         .parser = parse,
         .args_doc = "TOKEN",
-        .doc = "Makes this machine a node of a cluster, with a join token of it.\vA node that "
-               "admits must run at the token's address. TOKEN \"-\" is read from standard input. "
-               "Exit code 64: usage; 69: nobody answered; 77: refused.",
+        .doc = "Joins this machine to a cluster, using a join token.\vA node with the admit role "
+               "must be running at the token's address. If TOKEN is \"-\", the token is read from "
+               "standard input. Exit code 64: usage error; 69: no response; 77: refused.",
     };
     static struct identity identity;
     struct join_args args = {.roles = 0};

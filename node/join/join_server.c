@@ -79,9 +79,8 @@ enum fly_status join_token_issue(const struct identity *identity, struct admissi
         ((roles & NODE_ROLE_ADMIT) != 0 && !identity->has_ca)) {
         return fly_error_set(error, FLY_PERMISSION_DENIED,
                              identity->has_admission
-                                 ? "role admit is given where ca.key and tls-ca.key are, and not "
-                                   "here"
-                                 : "this node does not admit others");
+                                 ? "only a node with ca.key and tls-ca.key can grant the role admit"
+                                 : "this node does not admit other nodes");
     }
     enum fly_status status = admission_book_make(book, roles, life_ms, uses, now_ms, &token, error);
     if (status == FLY_OK) {
@@ -139,12 +138,12 @@ static bool take_rate(struct join_server *s, int64_t now_ms)
 static enum fly_status limited(struct fly_error *error)
 {
     return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "too many nodes join at once; try again in a moment");
+                         "too many nodes are joining; try again in a moment");
 }
 
 static enum fly_status malformed(struct fly_error *error, const char *what)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s makes no sense", what);
+    return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s is invalid", what);
 }
 
 /* A key of Begin is good for one to two lives. */
@@ -293,7 +292,7 @@ static enum fly_status take_held(struct join_server *s, const ProtobufCBinaryDat
         memcmp(out->held.key, out->grant.key, sizeof out->held.key) != 0 ||
         memcmp(out->held.tls_hash, hash, sizeof hash) != 0 || out->held.slice_tag == 0 ||
         out->held.slice_tag == record->root_tag) {
-        return malformed(error, "the credential that is to be renewed");
+        return malformed(error, "the credential to renew");
     }
     return FLY_OK;
 }
@@ -355,11 +354,11 @@ static enum fly_status open_secret(struct join_server *s, const struct box *box,
 
     if (sealed->len < JOIN_SEAL_OVERHEAD || sealed->len > JOIN_SECRET_MAX + JOIN_SEAL_OVERHEAD ||
         crypto_box_seal_open(plain, sealed->data, sealed->len, box->public_key, box->secret) != 0) {
-        return malformed(error, "what is sealed");
+        return malformed(error, "the encrypted payload");
     }
     const struct fly_bytes bytes = {plain, sealed->len - JOIN_SEAL_OVERHEAD};
     if (validate_message(type, bytes, sizeof memory, NULL, error) != FLY_OK) {
-        status = malformed(error, "what is sealed");
+        status = malformed(error, "the encrypted payload");
     } else {
         const void *secret = validate_unpack(type, bytes, &arena);
         FLY_CHECK(secret != NULL);
@@ -377,20 +376,21 @@ static enum fly_status may_give(struct join_server *s, const struct wish *wish, 
     const struct identity *id = s->identity;
 
     if (now_ms >= id->admission.record.expires_ms) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "this node's admission has expired: it admits no others");
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "this node's admission has expired: the node cannot admit other nodes");
     }
     if ((wish->grant.roles & ~id->admission.record.roles) != 0) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node may not give these roles");
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "this node may not grant these roles");
     }
     if (wish->admits && !id->has_ca) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "role admit is given where ca.key and tls-ca.key are, and not here");
+                             "only a node with ca.key and tls-ca.key can grant the role admit");
     }
     if (s->hooks.name_taken(s->hooks.user, wish->grant.name, &wish->request.node)) {
         return fly_error_set(error, FLY_ALREADY_EXISTS,
-                             "another node is called %s; choose another --name, or if this machine "
-                             "takes its place, type `flyrpc members forget %s` and join again",
+                             "another node is named %s; choose another --name or, if this machine "
+                             "replaces that node, run `flyrpc members forget %s` and join again",
                              wish->grant.name, wish->grant.name);
     }
     return FLY_OK;
@@ -477,7 +477,7 @@ static enum fly_status give(struct join_server *s, const struct wish *wish, int6
         fly__v1__join_admit_reply__init(&answer->message);
         answer->message.sealed = (ProtobufCBinaryData){size + JOIN_SEAL_OVERHEAD, answer->sealed};
         if (crypto_box_seal(answer->sealed, w->packed, size, wish->reply_box) != 0) {
-            status = malformed(error, "the key for the answer");
+            status = malformed(error, "the response key");
         }
     }
     sodium_memzero(w, sizeof *w);
@@ -538,7 +538,7 @@ enum fly_status join_server_admit(struct join_server *server,
     turn_boxes(server, now.boot_ms);
     const struct box *box = find_box(server, &request->box);
     if (box == NULL) {
-        return fly_error_set(error, FLY_ABORTED, "the answer of Begin is too old; begin again");
+        return fly_error_set(error, FLY_ABORTED, "the Begin response is too old; call Begin again");
     }
     enum fly_status status = open_secret(server, box, &request->sealed, &wish, error);
     if (status == FLY_OK) {

@@ -47,7 +47,7 @@ static enum fly_status ask_members(struct renewing *r, struct identity *copy,
 {
     struct gossip_member *members = calloc(DIRECTORY_MEMBERS_MAX, sizeof *members);
     enum fly_status status =
-        fly_error_set(error, FLY_UNAVAILABLE, "no member that admits others is alive");
+        fly_error_set(error, FLY_UNAVAILABLE, "no node with the admit role is alive");
 
     FLY_CHECK(members != NULL);
     uint32_t count = gossip_thread_members(r->gossip, members, DIRECTORY_MEMBERS_MAX);
@@ -101,8 +101,9 @@ static time_t look(struct renewing *r)
     r->again_s = 2 * wait_s < LOOK_S ? 2 * wait_s : LOOK_S;
     if (wait_s > QUIET_S) {
         fly_time_format(c->expires_ms, until);
-        fly_log_warn("node.credential_runs_out", F_STR("at", until), F_STR("error", error.text),
-                     F_STR("hint", "start a node that admits, with this version or a later one"));
+        fly_log_warn(
+            "node.credential_runs_out", F_STR("at", until), F_STR("error", error.text),
+            F_STR("hint", "start a node with the admit role, running this version or later"));
     }
     return wait_s;
 }

@@ -91,7 +91,7 @@ mistyped ${token%????}AAAA
 newer fly-join-2.${token#fly-join-1.}
 END
 expect_exit 64 flynode join --state "$tmp/c"
-expect_text "$err" "a join token is needed"
+expect_text "$err" "a join token is required"
 expect_exit 77 flynode join --state "$tmp/c" --roles peer,dash "$token"
 expect_text "$err" "only these roles: peer,edge"
 [ ! -e "$tmp/c" ] || fail "a folder was made"

@@ -209,15 +209,15 @@ END
 refused 75 "File name too long" translated
 
 step "what is wrong is named"
-refused 65 "not those that its digest names" all "$(printf '%064d' 0)"
+refused 65 "do not match its digest" all "$(printf '%064d' 0)"
 head -c 3000 "$tmp/all" >"$tmp/cut"
-refused 65 "cut off" cut
+refused 65 "truncated" cut
 head -c 3000 /dev/urandom >"$tmp/noise"
-refused 65 "no tar archive" noise
+refused 65 "not a readable tar archive" noise
 archive nothing <<'END'
 add("etc/.wh...")
 END
-refused 65 "hides nothing" nothing
+refused 65 "invalid whiteout entry" nothing
 head -c 1024 /dev/zero >"$tmp/empty"
 unpack empty
 expect_equal "$code" 0 "exit code of an empty layer"

@@ -26,9 +26,9 @@ kill "$listener"
 
 step "the settings name the folder of init; a relative one there does not count"
 expect_exit 64 flynode init
-expect_text "$err" "--state DIR is needed"
+expect_text "$err" "--state DIR is required"
 expect_exit 64 flynode join "$join_token"
-expect_text "$err" "--state DIR is needed"
+expect_text "$err" "--state DIR is required"
 mkdir -p "$XDG_CONFIG_HOME/flylight"
 settings=$XDG_CONFIG_HOME/flylight/flynode.json
 echo '{"state": "relative"}' >"$settings"

@@ -38,7 +38,7 @@ is_empty() { [ "$(kept)" -lt 2000000 ]; }
 # refused IMAGE
 refused() {
     expect_exit 75 launch "$1"
-    expect_text "$err" "the host's disk has no room for the image"
+    expect_text "$err" "not enough disk space on the host for the image"
     wait_for 60 "the image to be gone" is_empty
 }
 
@@ -70,7 +70,7 @@ comes() { [ "$(kept)" -gt 5000000 ]; }
 until comes; do sleep 0.01; done
 fallocate -l 200M "$tmp/host/filler"
 wait "$launching" && fail "it was launched"
-expect_text "$tmp/launch.err" "the host's disk has no room for the image"
+expect_text "$tmp/launch.err" "not enough disk space on the host for the image"
 wait_for 60 "the image to be gone" is_empty
 
 step "with room it runs"

@@ -59,7 +59,7 @@ expect_exit 0 flynode join --state "$tmp/e" --name e "$token"
 
 step "a name that another node has"
 create
-refused 1 "another node is called b" b2 --name b
+refused 1 "another node is named b" b2 --name b
 
 step "revoked"
 create

@@ -90,9 +90,9 @@ static void test_bad_files(void **state)
         const char *says;
     } rows[] = {
         {"{\"rcp\": \"x\"}", "unknown setting 'rcp'"},
-        {"{\"rpc\": {}}", "rpc is not a text"},
-        {"{\"join\": [\"a\", null]}", "join is not a text"},
-        {"{\"log-level\": \"warn\", \"log_level\": \"info\"}", "are one setting"},
+        {"{\"rpc\": {}}", "rpc must be a string"},
+        {"{\"join\": [\"a\", null]}", "join must be a string"},
+        {"{\"log-level\": \"warn\", \"log_level\": \"info\"}", "are the same setting"},
         {"", "is empty"},
         {"{\"rpc\": \"a\", \"rpc\": \"b\"}", "duplicate"},
         {"[]", "not a JSON object"},

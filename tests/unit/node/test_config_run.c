@@ -295,13 +295,13 @@ static void test_refused(void **state)
         const char *set;
         const char *says;
     } rows[] = {
-        {"roles=king", "roles 'king' is not a list of peer, edge, dash, admit"},
+        {"roles=king", "roles 'king': must be a list of peer, edge, dash, admit"},
         {"roles=edge machines=/m", "machines needs the role peer"},
         {"roles=edge host=on", "host needs the role peer"},
         {"name=Bob", "name 'Bob'"},
         {"region=S", "region 'S'"},
         {"region=S-N", "region 'S-N'"},
-        {"rpc=localhost", "rpc 'localhost' is not ADDR"},
+        {"rpc=localhost", "rpc 'localhost': must be ADDR"},
         {"rpc=10.0.0.5:65536", "rpc '10.0.0.5:65536'"},
         {"rpc=10.0.0.5:", "rpc '10.0.0.5:'"},
         {"rpc=10.0.0.5:-1", "rpc '10.0.0.5:-1'"},
@@ -313,58 +313,58 @@ static void test_refused(void **state)
         {"rpc=ipc:///x", "rpc 'ipc:///x'"},
         {"gossip=nowhere", "gossip 'nowhere'"},
         {"pub=127.0.0.1:7401", "rpc and pub have the same port 7401"},
-        {"rpc=127.0.0.1:65535", "tell --pub too"},
-        {"rpc=127.0.0.1:1", "tell --gossip too"},
-        {"rpc=0.0.0.0", "rpc 0.0.0.0:7401 is every address of this host: tell others one of them "
+        {"rpc=127.0.0.1:65535", "set --pub too"},
+        {"rpc=127.0.0.1:1", "set --gossip too"},
+        {"rpc=0.0.0.0", "rpc 0.0.0.0:7401 is a wildcard address: set the address for other nodes "
                         "with --advertise ADDR"},
-        {"rpc=[::]:5", "rpc [::]:5 is every address"},
-        {"advertise=0.0.0.0", "advertise '0.0.0.0' is not a numeric address"},
+        {"rpc=[::]:5", "rpc [::]:5 is a wildcard address"},
+        {"advertise=0.0.0.0", "advertise '0.0.0.0': must be an IP address"},
         {"advertise=host.example", "advertise 'host.example'"},
         {"advertise=10.0.0.5:7401", "without a port"},
-        {"rpc=127.0.0.1 advertise=10.0.0.5",
-         "rpc 127.0.0.1:7401 is on loopback: others that are told 10.0.0.5 cannot reach it"},
+        {"rpc=127.0.0.1 advertise=10.0.0.5", "rpc 127.0.0.1:7401 is on loopback: other nodes "
+                                             "cannot reach it at the advertised address 10.0.0.5"},
         {"rpc=10.0.0.5 gossip=127.0.0.1", "gossip 127.0.0.1:7400 is not on rpc's address 10.0.0.5"},
-        {"rpc=0.0.0.0 advertise=fd00::5", "both must be of one kind"},
+        {"rpc=0.0.0.0 advertise=fd00::5", "both must use the same address family"},
         {"join=peer-1", "join 'peer-1'"},
         {"join=10.0.0.1,,10.0.0.2", "join "},
         {"join=10.0.0.1:0", "join '10.0.0.1:0'"},
         {"share=1/3", "share needs --machines FILE"},
         {"regions=SIN", "regions needs --machines FILE"},
-        {"machines=/m share=0/3", "share '0/3' is not K/N with 1 <= K <= N <= 1024, such as 1/3"},
+        {"machines=/m share=0/3", "share '0/3': must be K/N with 1 <= K <= N <= 1024, such as 1/3"},
         {"machines=/m share=4/3", "share '4/3'"},
         {"machines=/m share=1/1025", "share '1/1025'"},
         {"machines=/m share=1", "share '1'"},
         {"machines=/m share=1/3/5", "share '1/3/5'"},
         {"machines=/m share=1@/3", "share '1 /3'"},
-        {"machines=/m regions=SIN,sin", "regions names SIN twice"},
+        {"machines=/m regions=SIN,sin", "regions lists SIN twice"},
         {"machines=/m regions=SIN,", "regions 'SIN,'"},
         {"host-reserve=1/1GB", "host-reserve needs --host"},
         {"host-cores=4", "host-cores needs --host"},
-        {"host=on host-cores=0", "host-cores '0' is not a number"},
+        {"host=on host-cores=0", "host-cores '0': must be a number"},
         {"host=on host-reserve=1", "host-reserve '1'"},
         {"host=on host-reserve=1/x", "host-reserve '1/x'"},
         {"host=on host-reserve=-1/1GB", "host-reserve '-1/1GB'"},
-        {"flush-interval=0ms", "flush-interval '0ms' is not from 1ms to 10s"},
+        {"flush-interval=0ms", "flush-interval '0ms': must be from 1ms to 10s"},
         {"flush-interval=11s", "flush-interval '11s'"},
         {"flush-interval=50", "flush-interval '50'"},
-        {"http=localhost", "http 'localhost' is not off, ADDR or ADDR:PORT"},
+        {"http=localhost", "http 'localhost': must be off, ADDR or ADDR:PORT"},
         {"http=tcp://127.0.0.1:7403", "http 'tcp://127.0.0.1:7403'"},
         {"http=http://http://127.0.0.1", "http 'http://http://127.0.0.1'"},
         {"http=127.0.0.1:70000", "http '127.0.0.1:70000'"},
         {"http=127.0.0.1:7401", "http and rpc have the same port 7401"},
         {"http=127.0.0.1:7402", "http and pub have the same port 7402"},
-        {"http=http://10.0.0.5:80", "http 10.0.0.5:80 is not on loopback: tokens would travel"},
+        {"http=http://10.0.0.5:80", "http 10.0.0.5:80 is not on loopback: tokens would be sent"},
         {"http=http://0.0.0.0", "http 0.0.0.0:7403 is not on loopback"},
         {"roles=peer http=127.0.0.1", "http needs the role dash, and the roles of this node are"},
-        {"http-cert=/c", "http-cert is of no use without http-key"},
-        {"http-key=/k", "http-key is of no use without http-cert"},
-        {"http=http://127.0.0.1 http-cert=/c http-key=/k", "http-cert is told: leave one out"},
-        {"launches-per-minute=0", "launches-per-minute '0' is not a number from 1 to 100000"},
+        {"http-cert=/c", "http-cert requires http-key"},
+        {"http-key=/k", "http-key requires http-cert"},
+        {"http=http://127.0.0.1 http-cert=/c http-key=/k", "http-cert is set: remove one"},
+        {"launches-per-minute=0", "launches-per-minute '0': must be a number from 1 to 100000"},
         {"launches-per-minute=ten", "launches-per-minute 'ten'"},
-        {"vms-max=-1", "vms-max '-1' is not a number from 0"},
+        {"vms-max=-1", "vms-max '-1': must be a number from 0"},
         {"vms-max=", "vms-max ''"},
         {"autospawn=SIN", "autospawn needs --autospawn-token-file"},
-        {"autospawn-token-file=/t", "autospawn-token-file is of no use without autospawn"},
+        {"autospawn-token-file=/t", "autospawn-token-file requires autospawn"},
         {"autospawn=SIN,,NRT autospawn-token-file=/t", "autospawn 'SIN,,NRT'"},
         {"log-level=loud", "log-level 'loud'"},
         {"state=", "state is empty"},
@@ -389,7 +389,7 @@ static void test_refused(void **state)
     assert_int_equal(config_check_roles(&c, NODE_ROLE_EDGE, &error), FLY_INVALID_ARGUMENT);
     assert_int_equal(config_check_roles(&c, NODE_ROLE_ALL, &error), FLY_OK);
     assert_int_equal(config_set(&c, "host", "maybe", &error), FLY_INVALID_ARGUMENT);
-    assert_string_equal(error.text, "host 'maybe' is not on or off");
+    assert_string_equal(error.text, "invalid host 'maybe': must be on or off");
 }
 
 static void test_sources(void **state)
@@ -433,7 +433,7 @@ static void test_sources(void **state)
 
     assert_int_equal(setenv("FLYNODE_HOST", "perhaps", 1), 0);
     assert_int_equal(config_load_run(&c, &error), FLY_INVALID_ARGUMENT);
-    assert_string_equal(error.text, "FLYNODE_HOST: host 'perhaps' is not on or off");
+    assert_string_equal(error.text, "FLYNODE_HOST: invalid host 'perhaps': must be on or off");
     assert_int_equal(unsetenv("FLYNODE_HOST"), 0);
 
     for (int i = 0; i <= CONFIG_JOIN_MAX; i++) {

@@ -172,7 +172,7 @@ static void test_left(void **state)
         agent.loop.ended = false;
         loop_run(&agent.loop);
     }
-    assert_non_null(strstr(answer.told.error.text, "not those that its digest names"));
+    assert_non_null(strstr(answer.told.error.text, "do not match its digest"));
     agent.loop.ended = false;
     loop_run(&agent.loop); /* until on_sweep */
     assert_int_equal(faccessat(parent.fd, "images/new-7", F_OK, 0), -1);
@@ -188,7 +188,7 @@ static void test_wrong(void **state)
     build(&b, "words", "of others");
     b.digest.bytes[0] ^= 1;
     assert_int_equal(send_all(&b)->error.status, FLY_INVALID_ARGUMENT);
-    assert_non_null(strstr(answer.told.error.text, "not those that its digest names"));
+    assert_non_null(strstr(answer.told.error.text, "do not match its digest"));
     assert_false(is_there(&b, "layers"));
     assert_false(is_there(&b, "blobs"));
     assert_int_equal(ask(&b, AGENT_LAYER_PUT, 0, 0)->have, 0);
