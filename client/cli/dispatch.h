@@ -9,6 +9,11 @@
 /* One subcommand: argv[0] is its name. Returns the exit code. */
 typedef int command_main(int argc, char **argv);
 
+/* Begins the definition of a command. Only its row in client/commands.h makes it known. */
+#define COMMAND_MAIN(function)                                                                     \
+    command_main function;                                                                         \
+    int function(int argc, char **argv)
+
 /* A table of subcommands: finds argv[1] and runs it; --help lists them, `help NAME` is NAME's. */
 struct command_entry {
     const char *name;

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "client/cli/arguments.h"
-#include "client/deploy/commands.h"
+#include "client/cli/dispatch.h"
 #include "client/deploy/deploy_follow.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
@@ -308,7 +308,7 @@ static int detach(struct deploy *d)
     return write(checked[1], &byte, 1) == 1 ? deploy(d) : EXIT_INTERRUPTED;
 }
 
-int command_deploy(int argc, char **argv)
+COMMAND_MAIN(command_deploy)
 {
     static struct deploy d;
     static char *given[ARGUMENTS_MAX]; /* values of variables get covered */

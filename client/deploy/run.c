@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "client/cli/arguments.h"
-#include "client/deploy/commands.h"
+#include "client/cli/dispatch.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
 #include "client/deploy/run_job.h"
@@ -25,7 +25,7 @@ static int run_as_job(struct command *command, const struct launch_input *input)
     return code == EXIT_DONE ? ended : code;
 }
 
-int command_run(int argc, char **argv)
+COMMAND_MAIN(command_run)
 {
     static struct deploy_rollout r;
     static struct launch_input input;

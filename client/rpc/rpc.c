@@ -7,11 +7,10 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/lib/output/text.h"
-#include "client/rpc/commands.h"
 #include "fly/v1/reflection.rpc.h"
 #include "proto/base/check.h"
 
-int command_rpc(int argc, char **argv)
+COMMAND_MAIN(command_rpc)
 {
     static const struct command_entry commands[] = {
         {"list", command_rpc_list, "List services, or the methods of a service", NULL},

@@ -11,7 +11,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "client/top/commands.h"
+#include "client/cli/dispatch.h"
 #include "client/top/top.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -230,7 +230,7 @@ static int read_signals(void)
     return fd;
 }
 
-int command_top(int argc, char **argv)
+COMMAND_MAIN(command_top)
 {
     struct top_input input = {.batch = false};
     const struct command_spec spec = {

@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
-#include "client/watch/commands.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
@@ -324,7 +324,7 @@ static void say_end(struct watch *w)
     }
 }
 
-int command_watch(int argc, char **argv)
+COMMAND_MAIN(command_watch)
 {
     static struct watch w = {.input = {.since = ""}};
     const struct command_spec spec = {

@@ -28,7 +28,6 @@ int work_say_missing(const struct command *command, const Fly__V1__WorkReply *to
 int64_t work_duration(const char *name, const char *value);
 
 /* flyrpc work */
-command_main command_work;
 
 command_main work_put;
 command_main work_cron;

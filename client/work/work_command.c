@@ -132,7 +132,7 @@ static int work_result(int argc, char **argv)
     return command_end(&command, work_await(&command, command.words[0], wait_ms));
 }
 
-int command_work(int argc, char **argv)
+COMMAND_MAIN(command_work)
 {
     static const struct command_entry commands[] = {
         {"put", work_put, "Add a job to a queue, with data from standard input",

@@ -5,7 +5,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/auth/commands.h"
 #include "client/lib/config/context.h"
 #include "client/lib/output/text.h"
 #include "proto/auth/token_chain.h"
@@ -144,7 +143,7 @@ static int drop(int argc, char **argv)
     return command_end(&command, EXIT_DONE);
 }
 
-int command_context(int argc, char **argv)
+COMMAND_MAIN(command_context)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List contexts", NULL},

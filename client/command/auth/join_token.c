@@ -11,7 +11,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/auth/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -278,7 +277,7 @@ static int revoke(int argc, char **argv)
     return command_end(&command, code);
 }
 
-int command_join_token(int argc, char **argv)
+COMMAND_MAIN(command_join_token)
 {
     static const struct command_entry commands[] = {
         {"create", create, "Create a token for a new node", "--roles peer --ttl 10m"},

@@ -8,8 +8,8 @@
 #include "client/cli/admitting.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/auth/commands.h"
 #include "client/lib/config/context.h"
 #include "client/lib/config/sign_in.h"
 #include "fly/v1/edge.rpc.h"
@@ -82,7 +82,7 @@ static void put_invite(const struct command *command, const char *scope,
                 command->words[0], expires);
 }
 
-int command_invite(int argc, char **argv)
+COMMAND_MAIN(command_invite)
 {
     struct invite_input input = {0};
     const struct command_spec spec = {
@@ -213,7 +213,7 @@ static int keep(struct command *command, const struct invite *invite, const stru
     return EXIT_DONE;
 }
 
-int command_login(int argc, char **argv)
+COMMAND_MAIN(command_login)
 {
     const char *name = NULL;
     const struct command_spec spec = {

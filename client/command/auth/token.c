@@ -6,7 +6,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/auth/commands.h"
 #include "client/command/auth/token_edge.h"
 #include "client/lib/config/issuer.h"
 #include "client/lib/output/text.h"
@@ -343,7 +342,7 @@ static int inspect(int argc, char **argv)
     return command_end(&command, EXIT_DONE);
 }
 
-int command_token(int argc, char **argv)
+COMMAND_MAIN(command_token)
 {
     static const struct command_entry commands[] = {
         {"create", create, "Create a token", "--subject ci --scope launch,read --ttl 90d"},

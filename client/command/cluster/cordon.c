@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/command/cluster/cordon.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -58,7 +58,7 @@ static int run(int argc, char **argv, const struct command_spec *spec, bool cord
     return command_end(&command, code);
 }
 
-int command_cordon(int argc, char **argv)
+COMMAND_MAIN(command_cordon)
 {
     const struct command_spec spec = {
         .name = "flyrpc cordon",
@@ -73,7 +73,7 @@ int command_cordon(int argc, char **argv)
     return run(argc, argv, &spec, true);
 }
 
-int command_uncordon(int argc, char **argv)
+COMMAND_MAIN(command_uncordon)
 {
     const struct command_spec spec = {
         .name = "flyrpc uncordon",

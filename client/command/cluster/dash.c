@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -59,7 +59,7 @@ static int show(const struct command *command, const Fly__V1__MembersReply *repl
     return open ? command_open_url(command, url) : EXIT_DONE;
 }
 
-int command_dash(int argc, char **argv)
+COMMAND_MAIN(command_dash)
 {
     bool open = false;
     const struct command_spec spec = {

@@ -8,9 +8,9 @@
 #include <sys/statvfs.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -283,7 +283,7 @@ static void look_at_token(struct doctor *d, int64_t now_ms)
             : NULL);
 }
 
-int command_doctor(int argc, char **argv)
+COMMAND_MAIN(command_doctor)
 {
     const struct command_spec spec = {
         .name = "flyrpc doctor",

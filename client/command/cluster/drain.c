@@ -14,9 +14,9 @@
 
 #include "client/app/rollout.h"
 #include "client/cli/again.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/token_edge.h"
-#include "client/command/cluster/commands.h"
 #include "client/command/cluster/cordon.h"
 #include "client/deploy/deploy_stop.h"
 #include "client/lib/launching.h"
@@ -325,7 +325,7 @@ static int move_all(struct drain *d)
     return code;
 }
 
-int command_drain(int argc, char **argv)
+COMMAND_MAIN(command_drain)
 {
     static const struct table_column columns[] = {
         {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"", false}};

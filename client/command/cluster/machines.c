@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -123,7 +123,7 @@ static void put_json(const struct machine_list *shown)
     command_end_json_elements(shown->count);
 }
 
-int command_machines(int argc, char **argv)
+COMMAND_MAIN(command_machines)
 {
     struct input input = {.prefix = ""};
     const struct command_spec spec = {

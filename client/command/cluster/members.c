@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/check.h"
+
+command_main command_members_forget;
 
 enum { WORDS_SIZE = 256, RTT_TEXT_SIZE = 32, COLUMNS_MAX = 9, KEY_WIDE = 1 };
 
@@ -128,7 +130,7 @@ static void put_paragraph(const char *text)
     }
 }
 
-int command_members(int argc, char **argv)
+COMMAND_MAIN(command_members)
 {
     bool wide = false;
     const struct command_spec spec = {

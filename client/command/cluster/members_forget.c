@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "fly/v1/admin.rpc.h"
 
 static bool has_role(const Fly__V1__Member *member, const char *role)
@@ -124,7 +124,7 @@ static int forget(struct command *command, const Fly__V1__MembersReply *members,
     return code;
 }
 
-int command_members_forget(int argc, char **argv)
+COMMAND_MAIN(command_members_forget)
 {
     const struct command_spec spec = {
         .name = "flyrpc members forget",

@@ -7,7 +7,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -189,7 +188,7 @@ static int take_away(int argc, char **argv)
                               .doc = "Removes a user's quota.\vNeeds a token with scope admin."});
 }
 
-int command_quota(int argc, char **argv)
+COMMAND_MAIN(command_quota)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List quotas and usage", NULL},

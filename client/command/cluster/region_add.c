@@ -6,9 +6,10 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+
+command_main command_regions;
 
 enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS, RELEASE = 11 };
 
@@ -88,7 +89,7 @@ static int add(int argc, char **argv)
     return command_end(&command, exit_code);
 }
 
-int command_region_change(int argc, char **argv)
+COMMAND_MAIN(command_region_change)
 {
     static const struct command_entry commands[] = {
         {"add", add, "Add or update a custom region", "CELLAR Cellar --at 52.52,13.40"},

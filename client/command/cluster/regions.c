@@ -5,8 +5,8 @@
 #include <strings.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/regions.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -140,7 +140,7 @@ static void put_json(Fly__V1__Region *const *regions, size_t count)
     command_end_json_elements(count);
 }
 
-int command_regions(int argc, char **argv)
+COMMAND_MAIN(command_regions)
 {
     struct input input = {.order = REGIONS_BY_CODE};
     const struct command_spec spec = {

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
@@ -159,7 +159,7 @@ static int rescue(int argc, char **argv)
     return command_end(&command, code);
 }
 
-int command_replicas(int argc, char **argv)
+COMMAND_MAIN(command_replicas)
 {
     const char *word = argc > 1 ? argv[1] : "";
 

@@ -7,7 +7,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -279,7 +278,7 @@ static int forget(int argc, char **argv)
     return command_end(&command, code);
 }
 
-int command_slice(int argc, char **argv)
+COMMAND_MAIN(command_slice)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List slices with their owners and free capacity", NULL},

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/cluster/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 
@@ -23,7 +23,7 @@ static void put_line(const char *key, const char *value)
     (void)printf("%-9s  %s\n", key, clean);
 }
 
-int command_version(int argc, char **argv)
+COMMAND_MAIN(command_version)
 {
     const struct command_spec spec = {
         .name = "flyrpc version",

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
@@ -132,7 +132,7 @@ static int cancel(struct command *command, const struct keytext *text)
     return code;
 }
 
-int command_cancel(int argc, char **argv)
+COMMAND_MAIN(command_cancel)
 {
     const struct command_spec spec = {
         .name = "flyrpc cancel",

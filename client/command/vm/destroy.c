@@ -2,13 +2,13 @@
 #include <stdio.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 
-int command_destroy(int argc, char **argv)
+COMMAND_MAIN(command_destroy)
 {
     const struct command_spec spec = {
         .name = "flyrpc destroy",

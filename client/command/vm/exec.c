@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -314,7 +314,7 @@ static void run(struct talk *t, struct failure *failure)
     }
 }
 
-int command_exec(int argc, char **argv)
+COMMAND_MAIN(command_exec)
 {
     static char *shell[] = {"sh", "-c", "exec \"$(command -v bash || echo sh)\"", NULL};
     static struct talk t;

@@ -4,9 +4,9 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -109,7 +109,7 @@ static bool take_page(const struct input *input, const Fly__V1__HistoryReply *pa
     return page->next[0] != '\0';
 }
 
-int command_history(int argc, char **argv)
+COMMAND_MAIN(command_history)
 {
     static const struct table_column columns[] = {
         {"TIME", false}, {"BY", false},      {"WHAT", false}, {"VM", false},

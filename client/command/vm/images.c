@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -69,7 +69,7 @@ static void put_freed(const struct command *command, const Fly__V1__ImagesReply 
     }
 }
 
-int command_images(int argc, char **argv)
+COMMAND_MAIN(command_images)
 {
     const bool prune = argc > 1 && strcmp(argv[1], "prune") == 0;
     const struct command_spec specs[] = {

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/vm/commands.h"
 #include "client/command/vm/launch_many.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/launching.h"
@@ -245,7 +245,7 @@ static enum fly_status settle_key(struct command *command, const struct keytext 
     return status;
 }
 
-int command_launch(int argc, char **argv)
+COMMAND_MAIN(command_launch)
 {
     static struct launch_input input;
     const struct command_spec spec = {

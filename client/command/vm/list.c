@@ -5,9 +5,9 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_table.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -163,7 +163,7 @@ static void put_json(struct shown *shown)
     command_end_json_elements(count);
 }
 
-int command_list(int argc, char **argv)
+COMMAND_MAIN(command_list)
 {
     struct input input = {.machine = "", .name = "", .subject = "", .label = ""};
     const struct command_spec spec = {

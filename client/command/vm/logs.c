@@ -13,9 +13,9 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/command/vm/logs_copies.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
@@ -179,7 +179,7 @@ static int delete_log(struct command *command, const char *vm)
     return code;
 }
 
-int command_logs(int argc, char **argv)
+COMMAND_MAIN(command_logs)
 {
     struct input input = {.logs = {.put = put, .more = more}};
     const struct command_spec spec = {

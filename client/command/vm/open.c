@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 
 int command_open_url(const struct command *command, char *url)
@@ -69,7 +69,7 @@ static int show(const struct command *command, const Fly__V1__Vm *vm)
     return has_screen() ? command_open_url(command, url) : EXIT_DONE;
 }
 
-int command_open(int argc, char **argv)
+COMMAND_MAIN(command_open)
 {
     return command_about_vm(argc, argv,
                             &(struct command_about){

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/placing.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -212,7 +212,7 @@ static void take_spec(struct ask *ask)
     };
 }
 
-int command_place_vm(int argc, char **argv)
+COMMAND_MAIN(command_place_vm)
 {
     const struct command_spec spec = {
         .name = "flyrpc place",
@@ -367,7 +367,7 @@ static const Fly__V1__Vm *ask_vm(struct ask *ask, struct rpc_reply *reply, int *
     return vm;
 }
 
-int command_why(int argc, char **argv)
+COMMAND_MAIN(command_why)
 {
     const struct command_spec spec = {
         .name = "flyrpc why",

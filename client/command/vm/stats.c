@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
@@ -164,7 +164,7 @@ static int look(struct input *input)
     return code;
 }
 
-int command_stats(int argc, char **argv)
+COMMAND_MAIN(command_stats)
 {
     static struct input input;
     const struct command_spec spec = {

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
@@ -57,7 +57,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     return command_end(&command, code);
 }
 
-int command_status(int argc, char **argv)
+COMMAND_MAIN(command_status)
 {
     return command_about_vm(argc, argv,
                             &(struct command_about){
@@ -66,7 +66,7 @@ int command_status(int argc, char **argv)
                             });
 }
 
-int command_stop(int argc, char **argv)
+COMMAND_MAIN(command_stop)
 {
     return command_about_vm(
         argc, argv,
@@ -80,7 +80,7 @@ int command_stop(int argc, char **argv)
         });
 }
 
-int command_start(int argc, char **argv)
+COMMAND_MAIN(command_start)
 {
     return command_about_vm(
         argc, argv,
@@ -120,7 +120,7 @@ static int restart_copies(struct command *command)
     return code;
 }
 
-int command_restart(int argc, char **argv)
+COMMAND_MAIN(command_restart)
 {
     return command_about_vm(
         argc, argv,

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -167,7 +167,7 @@ static int show_all(struct command *command, struct request *requests, size_t co
     return code;
 }
 
-int command_trace(int argc, char **argv)
+COMMAND_MAIN(command_trace)
 {
     const struct command_spec spec = {
         .name = "flyrpc trace",

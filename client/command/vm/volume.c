@@ -7,7 +7,6 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/command/vm/commands.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -346,7 +345,7 @@ static int remove_it(int argc, char **argv)
     return run(argc, argv, 2);
 }
 
-int command_volume(int argc, char **argv)
+COMMAND_MAIN(command_volume)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List volumes with their VMs and snapshots", NULL},

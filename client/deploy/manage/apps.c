@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/deploy/commands.h"
 #include "client/deploy/deploy_copies.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"
@@ -245,7 +245,7 @@ static bool put_copy(void *user, const Fly__V1__Vm *vm)
     return true;
 }
 
-int command_ps(int argc, char **argv)
+COMMAND_MAIN(command_ps)
 {
     static const struct table_column columns[] = {
         {"ID", false}, {"RELEASE", true}, {"STATE", false}, {"REGION", false}, {"MACHINE", false}};
@@ -275,7 +275,7 @@ int command_ps(int argc, char **argv)
     return command_end(&command, say_missing(&command, missing, code));
 }
 
-int command_apps(int argc, char **argv)
+COMMAND_MAIN(command_apps)
 {
     const struct command_spec spec = {
         .name = "flyrpc apps",

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
@@ -49,7 +49,7 @@ static void put_json(const struct deploy_releases *of)
     command_end_json_elements(of->count);
 }
 
-int command_releases(int argc, char **argv)
+COMMAND_MAIN(command_releases)
 {
     static struct deploy_releases releases;
     const struct command_spec spec = {
@@ -124,7 +124,7 @@ static void keep_attached(struct deploy_rollout *r)
     }
 }
 
-int command_rollback(int argc, char **argv)
+COMMAND_MAIN(command_rollback)
 {
     static struct deploy_rollout r;
     static struct launch_input input;

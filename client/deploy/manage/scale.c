@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
-#include "client/deploy/commands.h"
+#include "client/cli/dispatch.h"
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 static const char *const taken[] = {"memory", "cores", "region"};
 
-int command_scale(int argc, char **argv)
+COMMAND_MAIN(command_scale)
 {
     static struct deploy_rollout r;
     static struct launch_input input;

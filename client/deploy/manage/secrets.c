@@ -7,7 +7,6 @@
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
-#include "client/deploy/commands.h"
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -127,7 +126,7 @@ static int unset(int argc, char **argv)
     return command_end(&command, code);
 }
 
-int command_secrets(int argc, char **argv)
+COMMAND_MAIN(command_secrets)
 {
     static const struct command_entry commands[] = {
         {"list", list, "List the names of secrets", "shop"},

@@ -1,0 +1,77 @@
+/*
+ * commands - the commands of flyrpc, in the order of --help. A row has the fields of struct
+ * command_entry. flyrpc.c includes this file twice: to declare the functions, and for its table.
+ */
+
+HEADING("Apps:")
+COMMAND("deploy", command_deploy, "Deploy a directory, git repository or image as an app", "./shop")
+COMMAND("apps", command_apps, "List or destroy apps", NULL)
+COMMAND("ps", command_ps, "List the replicas of an app", "shop")
+COMMAND("releases", command_releases, "List the releases of an app", "shop")
+COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", "shop")
+COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
+        "shop 3 --memory 512MB")
+COMMAND("secrets", command_secrets, "Manage an app's secret environment variables", NULL)
+COMMAND("run", command_run, "Run a one-off program with an app's files", "shop -- ./migrate")
+
+HEADING("VMs:")
+COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",
+        "--region SIN --memory 6 --cores 4 -- sleep 60")
+COMMAND("list", command_list, "List VMs", "--region SIN")
+COMMAND("ls", command_list, NULL, NULL)
+COMMAND("status", command_status, "Show a VM", "web")
+COMMAND("stop", command_stop, "Stop the program in a VM", "web")
+COMMAND("start", command_start, "Start the program in a VM", "web")
+COMMAND("restart", command_restart, "Restart the program in a VM", "web")
+COMMAND("destroy", command_destroy, "Permanently destroy a VM", "web")
+COMMAND("cancel", command_cancel, "Cancel a launch whose outcome is unknown", "order-17")
+
+HEADING("Inside VMs:")
+COMMAND("open", command_open, "Show and open the URL of a VM", "web")
+COMMAND("logs", command_logs, "Show the output of a VM", "web --follow")
+COMMAND("exec", command_exec, "Run a program or a shell in a running VM",
+        "web -- tar x -C /data <files.tar")
+COMMAND("stats", command_stats, "Show the CPU, memory, process and disk usage of VMs", NULL)
+COMMAND("volume", command_volume, "Manage persistent volumes and their snapshots", NULL)
+COMMAND("images", command_images, "List cached images, or remove unused images", NULL)
+
+HEADING("Jobs:")
+COMMAND("work", command_work, "Manage job queues and run workers", NULL)
+
+HEADING("Capacity:")
+COMMAND("regions", command_regions, "List regions with their machines and free capacity", NULL)
+COMMAND("region", command_region_change, "Add a custom region", NULL)
+COMMAND("machines", command_machines, "List machines and their free capacity", "--region SIN")
+COMMAND("place", command_place_vm, "Preview where a launch would go, and how many VMs fit",
+        "--region SIN --memory 6 --cores 4")
+COMMAND("why", command_why, "Explain why machines cannot take a VM",
+        "--region SIN --memory 600 --cores 4")
+COMMAND("quota", command_quota, "Manage per-user resource limits", NULL)
+
+HEADING("Events:")
+COMMAND("watch", command_watch, "Stream cluster events", "--for name=web")
+COMMAND("top", command_top, "Show a live view of regions, machines and members", NULL)
+COMMAND("dash", command_dash, "Show the address of the dashboard", "--open")
+COMMAND("history", command_history, "List past events and who caused them", "--since 24h")
+COMMAND("trace", command_trace, "Show the calls that a request caused on each node", "web")
+
+HEADING("Nodes:")
+COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
+COMMAND("members", command_members, "List the nodes of the cluster", NULL)
+COMMAND("store", command_replicas, "Show the etcd members, and which nodes may fail", NULL)
+COMMAND("replicas", command_replicas, NULL, NULL)
+COMMAND("slice", command_slice, "List, move or forget slices (shards of cluster state)", NULL)
+COMMAND("cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta")
+COMMAND("uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta")
+COMMAND("drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta")
+COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
+
+HEADING("Signing in:")
+COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
+COMMAND("context", command_context, "Manage the clusters that you are signed in to", NULL)
+COMMAND("invite", command_invite, "Create a one-time invite code for a user", "ada")
+COMMAND("token", command_token, "Manage access tokens", NULL)
+
+HEADING("Other:")
+COMMAND("rpc", command_rpc, "List, describe and call RPC methods; show metrics and health", NULL)
+COMMAND("version", command_version, "Show the versions of flyrpc and the edge", NULL)
