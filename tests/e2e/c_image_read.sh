@@ -61,7 +61,7 @@ step "one of several is chosen by its tag"
 expect_exit 0 umoci tag --image "$layout:v1" other
 expect_exit 0 umoci config --image "$layout:other" --config.user 2000
 says "append a colon and one of these names: v1, other" "$layout"
-says "has no image 'v2': it has v1, other" "$layout:v2"
+says "has no image 'v2'; it contains v1, other" "$layout:v2"
 says "is for arm64, but --arch is amd64" "$layout:v1" amd64
 expect_exit 0 fly_image "$layout:other" arm64
 expect_json '.user == "2000"'

@@ -72,9 +72,10 @@ static int settle(int argc, char **argv, bool home)
     const struct command_spec spec = {
         .name = home ? "flyrpc store local" : "flyrpc store together",
         .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
-                      "Launches continue during the move. Needs a token with scope admin."
+                      "Launches continue during the move. Needs a token with scope admin.\n"
+                      "Alias: flyrpc replicas local"
                     : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
-                      "Needs a token with scope admin.",
+                      "Needs a token with scope admin.\nAlias: flyrpc replicas together",
     };
     Fly__V1__SettleRequest request = FLY__V1__SETTLE_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -125,7 +126,8 @@ static int rescue(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc store rescue",
         .doc = "Restarts the store from one etcd member when the quorum is permanently lost.\v"
-               "Select the surviving node with --addr. Needs a token with scope admin.",
+               "Select the surviving node with --addr. Needs a token with scope admin.\n"
+               "Alias: flyrpc replicas rescue",
         .options = options,
         .take = command_take_flag,
         .user = &yes,
