@@ -175,7 +175,8 @@ static uint32_t read_slice(struct node *n, struct rpc_call *call)
     }
     if (tag == n->identity.record.root_tag && owner != NULL && directory_serves(owner)) {
         refuse(call, FLY_FAILED_PRECONDITION,
-               "the slice is not lost: another peer leads it, and it holds the cluster's settings",
+               "the slice is not lost: another peer leads it, and it records the cluster's used "
+               "invites and user-chosen launch keys",
                "leave the slice on that peer");
         return 0;
     }
