@@ -6,7 +6,7 @@ fly_library(fly_replica GLOB replica/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
 fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wire)
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
-fly_library(fly_agent_core GLOB agent/agent_core.c LINK fly_wire)
+fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
 fly_library(fly_journal GLOB journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
 fly_library(fly_images GLOB images/sources.c LINK fly_wire)
@@ -19,7 +19,8 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c folder/folder.c EXCEPT agent/agent_core.c agent/main.c
+fly_library(fly_agent GLOB agent/*.c folder/folder.c
+    EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
     GLOB *.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c

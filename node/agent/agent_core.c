@@ -118,7 +118,10 @@ bool agent_core_want(struct agent_core *c, const struct agent_vm *vm, int64_t no
         slot->tries = 0;
         slot->act_ms = turn_ms(slot, now_ms);
     }
-    if (!slot->logged || !is_over(slot->vm.state)) {
+    if (slot->vm.cached && !vm->cached) {
+        slot->tries = 0;
+    }
+    if (!slot->logged || slot->vm.cached || !is_over(slot->vm.state)) {
         slot->over_ms = now_ms;
     }
     slot->logged = true;
@@ -146,6 +149,11 @@ void agent_core_gone(struct agent_core *c, uint64_t id, int64_t now_ms)
 void agent_core_settle(struct agent_core *c)
 {
     c->settled = true;
+    for (uint32_t i = c->count; i-- > 0;) {
+        if (c->slots[i].logged && c->slots[i].vm.cached) {
+            agent_core_gone(c, c->slots[i].id, 0);
+        }
+    }
 }
 
 bool agent_core_has(const struct agent_core *c, uint64_t id)
@@ -178,7 +186,7 @@ static void retreat(struct slot *slot, const char *text, int64_t now_ms)
     slot->tries++;
     slot->act_ms = now_ms + pause_after(slot->tries);
     if (slot->logged && slot->vm.want == VM_WANT_RUN && !is_over(slot->vm.state) && !folder->held &&
-        slot->tries >= AGENT_TRIES_MAX) {
+        !slot->vm.cached && slot->tries >= AGENT_TRIES_MAX) {
         folder->turn = slot->vm.turn;
         folder->state = VM_FAILED;
         folder->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;
@@ -244,6 +252,22 @@ static bool is_stale(const struct slot *slot)
     return slot->unclean || (!slot->folder.held && slot->folder.turn > slot->vm.turn);
 }
 
+/* Whether a cached record is enough to start the VM. A missing directory, a later turn or a stored
+ * end each show that the host learned more after it wrote the cache. */
+static bool may_resume(const struct slot *slot, int64_t now_ms)
+{
+    const struct agent_folder *folder = &slot->folder;
+    const struct agent_vm *vm = &slot->vm;
+    const bool expired =
+        folder->ttl_s != 0 && now_ms >= slot->born_ms + (int64_t)folder->ttl_s * 1000;
+
+    if (vm->want != VM_WANT_RUN || is_over(vm->state) || vm->lease_ms != 0 || expired) {
+        return false;
+    }
+    return folder->there && !folder->held && !folder->once &&
+           (folder->turn < vm->turn || is_lost(slot));
+}
+
 /* The step that is missing, if one is. */
 static bool find_action(const struct agent_core *c, const struct slot *slot, int64_t now_ms,
                         struct agent_step *out)
@@ -253,6 +277,9 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, int
     bool current = folder->turn == vm->turn;
 
     *out = (struct agent_step){.vm.id = slot->id};
+    if (slot->logged && vm->cached && !may_resume(slot, now_ms)) {
+        return false;
+    }
     if (is_retiring(slot)) {
         out->action = is_over(folder->state) ? AGENT_END : AGENT_STOP;
         out->vm.turn = folder->turn;
@@ -360,7 +387,8 @@ static bool tell(struct slot *slot, int64_t from_ms, int64_t now_ms, int64_t *du
 static bool take_step(const struct agent_core *c, struct slot *slot, int64_t now_ms,
                       struct agent_step *out, int64_t *due_ms)
 {
-    if (slot->logged && slot->folder.held && slot->lease_ms != slot->vm.lease_ms) {
+    if (slot->logged && !slot->vm.cached && slot->folder.held &&
+        slot->lease_ms != slot->vm.lease_ms) {
         slot->lease_ms = slot->vm.lease_ms;
         *out = (struct agent_step){.action = AGENT_LEASE, .vm = slot->vm};
         return true;
@@ -375,7 +403,7 @@ static bool take_step(const struct agent_core *c, struct slot *slot, int64_t now
     if (!slot->logged) {
         return false;
     }
-    int64_t end_ms = find_end(slot);
+    int64_t end_ms = slot->vm.cached ? -1 : find_end(slot);
     if (end_ms >= 0 && tell(slot, end_ms, now_ms, due_ms)) {
         *out = (struct agent_step){.action = AGENT_DESTROY, .vm = slot->vm};
         return true;

@@ -22,6 +22,9 @@
  * stored) is started again, unless its workload says that it never is. Nothing is started whose
  * lease is over.
  *
+ * A cached record (agent_core_cache.h) may be outdated, so it leads only to START and REPORT, and
+ * the VM's directory overrules it. Any record of the log replaces it.
+ *
  * Memory is one block that the caller gives. Pure: no clock, no heap.
  */
 #ifndef FLY_AGENT_CORE_H
@@ -59,6 +62,7 @@ struct agent_vm {
     struct vm_seen seen;
     int64_t age_ms;   /* since its launch; counts when the VM is told for the first time */
     int64_t lease_ms; /* it may run until then; 0: for ever */
+    bool cached;      /* from the host's cache, not from the log; `seq` is then 0 */
 };
 
 /* Its folder, as it is now. */
@@ -106,7 +110,7 @@ struct agent_core *agent_core_init(void *memory);
 bool agent_core_want(struct agent_core *c, const struct agent_vm *vm, int64_t now_ms);
 /* The log has it no more. */
 void agent_core_gone(struct agent_core *c, uint64_t id, int64_t now_ms);
-/* All VMs of the log were told: folders of others can go. */
+/* All VMs of the log were told: all others can go, including cached ones. */
 void agent_core_settle(struct agent_core *c);
 
 /* Whether the log has this VM. */

@@ -40,6 +40,7 @@ static bool get_vm(struct fly_reader *r, struct agent_vm *vm)
     vm->state = fly_get_u8(r);
     vm_seen_get(r, &vm->seen);
     vm->age_ms = (int64_t)fly_get_u64(r);
+    vm->cached = vm->seq == 0;
     const bool leased = fly_reader_left(r) > 0;
     vm->lease_ms = leased ? (int64_t)fly_get_u64(r) : 0;
     return leased == (vm->lease_ms != 0) && vm->lease_ms >= 0 && fly_name_ok(vm->name) &&

@@ -105,6 +105,7 @@ static void on_changed(void *user)
 
 void node_agent_again(struct node *n)
 {
+    n->cache.current = false;
     n->agent.told = false;
 }
 
@@ -127,7 +128,9 @@ static void take_report(struct node *n, const struct agent_step *step, struct ow
         fly_log_info("vm.observed", F_STR("vm", id), F_U64("state", step->state),
                      F_STR("reason", step->text));
     }
-    if (n->host != NULL) {
+    if (step->vm.seq == 0) {
+        node_cache_report(n, step);
+    } else if (n->host != NULL) {
         host_call(n->host, &call, now);
     }
 }
@@ -300,10 +303,11 @@ void node_agent_open(struct node *n)
     }
     a->region = n->inventory.machines[n->inventory.host - 1].region;
     a->logs = log_pages_create(&logs);
+    node_cache_open(n);
 }
 
-/* Programs are told the machine's name, which the slice's inventory has found. */
-static void begin(struct node *n)
+/* Programs are told the machine's name. */
+static void begin(struct node *n, const char *machine)
 {
     const struct agent_hooks hooks = {.user = n,
                                       .report = on_report,
@@ -321,10 +325,10 @@ static void begin(struct node *n)
         .runtime = config.runtime[0] != '\0' ? config.runtime : NULL,
         .bind = directory_vm_host(n->run != NULL ? n->run->advertise : "127.0.0.1"),
         .region = n->agent.region,
-        .machine = n->reconcile.host_name,
+        .machine = machine,
         .port_min = config.port_min,
         .port_max = config.port_max};
-    if (n->reconcile.host_name[0] == '\0') {
+    if (machine[0] == '\0') {
         tell_none(n, "the machines file has it too");
     } else if (agent_create(&n->agent.agent, &agent, &hooks, &error) != FLY_OK) {
         tell_none(n, error.text);
@@ -332,33 +336,46 @@ static void begin(struct node *n)
 }
 
 /* Whether there is one that listens. Without it, no program comes to this machine. */
-static bool is_ready(struct node *n, struct owner *owner)
+static bool is_ready(struct node *n, const char *machine)
 {
+    struct owner *owner = host_ready_owner(n->host);
     struct node_agent *a = &n->agent;
 
     if (a->agent != NULL && agent_phase(a->agent) == AGENT_LOST) {
         agent_destroy(a->agent);
         a->agent = NULL;
         a->told = false;
-        owner_set_host(owner, "");
+        a->source = RECORDS_NONE;
+        if (owner != NULL) {
+            owner_set_host(owner, "");
+        }
     }
     if (a->agent == NULL) {
-        begin(n);
+        begin(n, machine);
     }
     return a->agent != NULL && agent_phase(a->agent) == AGENT_READY;
 }
 
-void node_agent_turn(struct node *n, bool may_speak)
+void node_agent_turn(struct node *n, bool may_speak, int64_t now_ms)
 {
     struct owner *owner = n->host != NULL ? host_owner(n->host) : NULL;
+    const bool log_available = may_speak && owner != NULL && n->inventory_applied;
+    const char *cached_machine = node_cache_turn(n, log_available, now_ms);
 
-    if (n->agent.none || !may_speak || owner == NULL || !n->inventory_applied ||
-        !is_ready(n, owner) || n->agent.told) {
+    if (n->agent.none) {
+        return;
+    }
+    if (cached_machine != NULL && is_ready(n, cached_machine) && n->agent.source == RECORDS_NONE) {
+        node_cache_tell(n);
+        n->agent.source = RECORDS_CACHE;
+    }
+    if (!log_available || !is_ready(n, n->reconcile.host_name) || n->agent.told) {
         return;
     }
     owner_set_host(owner, n->reconcile.host_name);
     node_programs_tell(n, owner_state(owner));
     n->agent.told = true;
+    n->agent.source = RECORDS_LOG;
 }
 
 void node_agent_stop(struct node *n)
@@ -380,6 +397,7 @@ void node_agent_fini(struct node *n)
 {
     struct node_agent *a = &n->agent;
 
+    node_cache_close(n);
     node_launch_fini(n);
     fetch_destroy(n->fetch);
     log_pages_destroy(a->logs);

@@ -59,7 +59,7 @@ static void step_phase(struct node *n, struct owner_now now)
     if (may_speak) {
         step_inventory(n, now);
     }
-    node_agent_turn(n, may_speak);
+    node_agent_turn(n, may_speak, now.boot_ms);
     node_programs_turn(n, now);
     if (n->phase == STARTING && (n->tag != 0 ? n->inventory_applied : atomic_load(&n->settled))) {
         begin_serving(n);

@@ -35,6 +35,7 @@
 #include "node/links/mailbox.h"
 #include "node/links/router.h"
 #include "node/links/streams.h"
+#include "node/loop/node_cache.h"
 #include "node/loop/node_dash.h"
 #include "node/loop/node_forget.h"
 #include "node/names/ingress.h"
@@ -100,6 +101,8 @@ struct node_agent {
     uint32_t jobs;        /* under way at the agent */
     bool told;            /* it knows all of the log, and is told of each change */
 
+    enum { RECORDS_NONE, RECORDS_CACHE, RECORDS_LOG } source; /* of the records that it has */
+
     uint8_t env_key[ENV_KEY_SIZE]; /* as it was asked for last */
 };
 
@@ -163,6 +166,7 @@ struct node {
     struct front *front;
     struct node_dash *dash; /* NULL: none */
     struct node_programs programs;
+    struct node_cache cache;
     struct node_agent agent;
     struct fetch *fetch; /* NULL: nothing runs here */
     struct facts facts;  /* of the machine, if the node brings it */
@@ -322,8 +326,8 @@ void node_agent_close(struct node *n);
 /* After the last letter. */
 void node_agent_fini(struct node *n);
 /* Makes it, and tells it all, once the slice may speak and has its machines: before, VMs that the
- * log does not know yet would end. */
-void node_agent_turn(struct node *n, bool may_speak);
+ * log does not know yet would end. Without a quorum it gets the cached records. */
+void node_agent_turn(struct node *n, bool may_speak, int64_t now_ms);
 /* The log was read again. */
 void node_agent_again(struct node *n);
 /* hosts_config.own */

@@ -82,6 +82,9 @@ void node_programs_event(struct node *n, const struct event *event)
 {
     struct owner *owner = n->agent.told && event->vm != 0 ? host_ready_owner(n->host) : NULL;
 
+    if (event->vm != 0 && event->want != 0) {
+        node_cache_event(n, event->vm);
+    }
     if (owner != NULL) {
         const struct slice_state *s = owner_state(owner);
         tell(n, slice_record_at(s, slice_vm_find(s, event->vm)));

@@ -58,17 +58,24 @@ static uint32_t hash_name(const struct names *n, const char *name)
     return hash(n, name, strlen(name));
 }
 
-static struct named_vm *find(struct names *n, uint64_t id)
+static uint32_t slot_of(const struct names *n, uint64_t id)
 {
     struct index_cursor at = index_search(&n->by_id, hash_id(n, id));
     uint32_t slot = 0;
 
     while ((slot = index_next(&n->by_id, &at)) != UINT32_MAX) {
         if (n->vms[slot].id == id) {
-            return &n->vms[slot];
+            break;
         }
     }
-    return NULL;
+    return slot;
+}
+
+static struct named_vm *find(struct names *n, uint64_t id)
+{
+    const uint32_t slot = slot_of(n, id);
+
+    return slot != UINT32_MAX ? &n->vms[slot] : NULL;
 }
 
 static struct named_vm *add(struct names *n, uint64_t id, const char *name)
@@ -161,6 +168,20 @@ bool names_event(struct names *n, const struct event *event)
     return true;
 }
 
+bool names_put(struct names *n, const struct vm *told)
+{
+    struct named_vm *vm = find(n, told->id);
+
+    if (vm == NULL && (vm = add(n, told->id, told->name)) == NULL) {
+        return false;
+    }
+    memcpy(vm->subject, told->subject, sizeof vm->subject);
+    vm->created_ms = told->created_ms;
+    see(vm, told->state, told->turn, &told->seen, 0);
+    n->version++;
+    return true;
+}
+
 /* --- lists --- */
 
 /* What is asked for from now on is at least as new as all that was heard before; a log that was
@@ -231,6 +252,14 @@ uint32_t names_count(const struct names *n)
 const struct named_vm *names_at(const struct names *n, uint32_t i)
 {
     return &n->vms[i];
+}
+
+const struct named_vm *names_by_id(const struct names *n, uint64_t id)
+{
+    const uint32_t slot = slot_of(n, id);
+    const struct named_vm *vm = slot != UINT32_MAX ? &n->vms[slot] : NULL;
+
+    return vm != NULL && vm->subject[0] != '\0' && vm->state != VM_DESTROYED ? vm : NULL;
 }
 
 struct index_cursor names_find(const struct names *n, const char *name)

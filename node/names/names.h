@@ -52,6 +52,10 @@ void names_list_begin(struct names *n, uint32_t slice);
 bool names_list_put(struct names *n, const struct vm *vm);
 void names_list_end(struct names *n);
 
+/* A VM as its host sees it without the log. Any event or list replaces it. False: the table is
+ * full. */
+bool names_put(struct names *n, const struct vm *vm);
+
 /* The slice was declared lost. */
 void names_drop(struct names *n, uint32_t slice);
 
@@ -60,6 +64,8 @@ uint64_t names_version(const struct names *n);
 /* All VMs, in no order: 0 .. names_count. What names_next would pass over has no subject. */
 uint32_t names_count(const struct names *n);
 const struct named_vm *names_at(const struct names *n, uint32_t i);
+/* NULL: unknown or destroyed. */
+const struct named_vm *names_by_id(const struct names *n, uint64_t id);
 
 /* The VMs with a name, of all users and in no order: cursor from names_find; NULL: no more. */
 struct index_cursor names_find(const struct names *n, const char *name);

@@ -30,6 +30,7 @@ struct registry {
     uint64_t resets; /* of it, when the list began */
     int64_t due_ms;  /* INT64_MAX: nothing is missing */
     bool full;       /* that was told */
+    bool awaits_log;
 };
 
 struct registry *registry_create(const struct registry_config *config)
@@ -70,7 +71,27 @@ void registry_event(struct registry *r, const struct event *event)
     check_room(r, names_event(r->names, event));
 }
 
+void registry_put(struct registry *r, const struct vm *vm)
+{
+    check_room(r, names_put(r->names, vm));
+}
+
+void registry_await_log(struct registry *r, bool awaited)
+{
+    r->awaits_log = awaited;
+}
+
 /* --- lists --- */
+
+void registry_list_again(struct registry *r, uint32_t slice)
+{
+    for (uint32_t i = 0; i < streams_count(r->config.streams); i++) {
+        if (streams_at(r->config.streams, i)->tag == slice) {
+            r->known[i] = (struct known){.resets = 0};
+            r->due_ms = 0;
+        }
+    }
+}
 
 static void list_begin(struct registry *r, const struct stream *st)
 {
@@ -209,7 +230,7 @@ const struct names *registry_names(const struct registry *r)
 
 bool registry_complete(const struct registry *r)
 {
-    if (r->config.links != NULL && !streams_complete(r->config.streams)) {
+    if (r->awaits_log || (r->config.links != NULL && !streams_complete(r->config.streams))) {
         return false;
     }
     for (uint32_t i = 0; i < streams_count(r->config.streams); i++) {

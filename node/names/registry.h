@@ -29,6 +29,11 @@ void registry_destroy(struct registry *r);
 
 /* Any slice's next event, as the catalog gets it. */
 void registry_event(struct registry *r, const struct event *event);
+/* As names_put. registry_list_again replaces such entries with the log's. */
+void registry_put(struct registry *r, const struct vm *vm);
+void registry_list_again(struct registry *r, uint32_t slice);
+/* Whether this host has VMs and has not read its log yet. The table is incomplete meanwhile. */
+void registry_await_log(struct registry *r, bool awaited);
 /* Lists that are missing. Nearly free when none is. */
 void registry_tick(struct registry *r, int64_t now_ms);
 int64_t registry_deadline(const struct registry *r);
