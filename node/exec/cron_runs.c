@@ -18,6 +18,7 @@ struct cron_run {
     struct fly_list link;
     struct cron_runs *all;
     uint64_t ticket;
+    uint64_t vm;
     char entry[APP_CRON_NAME_SIZE];
     cron_ended *ended;
     void *user;
@@ -57,7 +58,7 @@ static void on_keeper(struct end *keeper)
     finish(r, (uint32_t)json_integer_value(code),
            code != NULL    ? NULL
            : fault != NULL ? fault
-                           : "the VM ended, and the program with it");
+                           : "the VM stopped while the command was running");
     json_decref(told);
 }
 
@@ -84,7 +85,7 @@ void cron_runs_opened(struct cron_runs *all, uint64_t ticket, int fd, const stru
         if (fd >= 0 && ask(r, fd)) {
             end_wait(&r->keeper, UV_READABLE);
         } else {
-            finish(r, 0, fd < 0 ? error->text : "its keeper does not listen");
+            finish(r, 0, fd < 0 ? error->text : "the VM's keeper is not listening");
         }
         return;
     }
@@ -93,19 +94,30 @@ void cron_runs_opened(struct cron_runs *all, uint64_t ticket, int fd, const stru
     }
 }
 
+static bool has_capacity(const struct cron_runs *all, uint64_t vm)
+{
+    uint32_t own = 0;
+
+    for (struct fly_list *at = all->live.next; at != &all->live; at = at->next) {
+        own += FLY_CONTAINER(at, struct cron_run, link)->vm == vm;
+    }
+    return own < CRON_RUNS_RESERVED || all->count < CRON_RUNS_MAX;
+}
+
 bool cron_runs_begin(struct cron_runs *all, uint64_t vm, const char *entry, cron_ended *ended,
                      void *user, uint64_t context)
 {
     const uint64_t ticket = CRON_TICKET | ++all->next_id;
 
     FLY_CHECK(app_cron_name_ok(entry));
-    if (all->count == CRON_RUNS_MAX || !all->open(all->user, vm, ticket)) {
+    if (!has_capacity(all, vm) || !all->open(all->user, vm, ticket)) {
         return false;
     }
     struct cron_run *r = malloc(sizeof *r);
     FLY_CHECK(r != NULL);
     *r = (struct cron_run){.all = all,
                            .ticket = ticket,
+                           .vm = vm,
                            .ended = ended,
                            .user = user,
                            .context = context,
@@ -121,6 +133,6 @@ void cron_runs_stop(struct cron_runs *all)
 {
     for (struct fly_list *at = all->live.next, *next = NULL; at != &all->live; at = next) {
         next = at->next;
-        finish(FLY_CONTAINER(at, struct cron_run, link), 0, "its node stopped");
+        finish(FLY_CONTAINER(at, struct cron_run, link), 0, "the VM's node stopped");
     }
 }

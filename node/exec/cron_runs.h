@@ -15,7 +15,10 @@
 
 #define CRON_TICKET (UINT64_C(1) << 61)
 
-enum { CRON_RUNS_MAX = 64 };
+enum {
+    CRON_RUNS_RESERVED = 2, /* for each VM, however many runs the others have */
+    CRON_RUNS_MAX = 64,     /* with so many on the host, only reserved runs begin */
+};
 
 struct cron_runs {
     uv_loop_t *loop;

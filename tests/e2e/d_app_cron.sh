@@ -48,10 +48,10 @@ step "what fails is kept with its exit code; nothing else runs, and for nobody e
 expect_exit 1 flyrpc work put "$queue" --data sad --wait --timeout 60s
 expect_text "$err" "exit code 3"
 expect_exit 1 flyrpc work put "$queue" --data 'say}; id #' --wait --timeout 60s
-expect_text "$err" "not the name of an entry"
+expect_text "$err" "is not the name of a"
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/one/state" --sub eve --scope run,read,admin) \
     expect_exit 1 flyrpc work put "$queue" --data say --wait --timeout 60s
-expect_text "$err" "only the app's own user"
+expect_text "$err" "only the app's owner"
 
 step "plans follow the release"
 manifest 'say = "@monthly true"'

@@ -14,7 +14,14 @@
 #include "proto/model/app_cron.h"
 #include "proto/model/software.h"
 
-enum { LEASE_MS = 60000, CRONS_MAX = 256, WORDS_SIZE = 256 };
+enum {
+    LEASE_MS = 60000,
+    CRONS_MAX = 256,    /* with so many runs, an app gets only CRON_RUNS_RESERVED */
+    APP_RUNS_MAX = 32,  /* further jobs of the app wait */
+    ENTRY_RUNS_MAX = 8, /* further jobs of the entry wait, or are skipped ... */
+    STUCK_MS = 10000,   /* ... if even the newest run is this old */
+    WORDS_SIZE = 256,
+};
 
 struct cron_job {
     struct fly_list link;
@@ -24,6 +31,9 @@ struct cron_job {
     uint64_t lease;
     uint64_t vm;
     int64_t extend_ms;
+    int64_t began_ms;
+    char queue[WORK_NAME_SIZE];
+    char entry[APP_CRON_NAME_SIZE]; /* "" until it runs */
 };
 
 /* NULL: its log cannot be told anything now, and the lease ends by itself. */
@@ -65,10 +75,10 @@ static void on_ended(void *user, uint64_t context, uint32_t code, const char *fa
     (void)context;
     vmid_format(j->vm, vm);
     if (fault != NULL) {
-        (void)snprintf(words, sizeof words, "in copy %s: %.200s", vm, fault);
+        (void)snprintf(words, sizeof words, "in replica %s: %.200s", vm, fault);
     } else {
-        (void)snprintf(words, sizeof words, "exit code %u: `flyrpc logs %s` has what it printed",
-                       code, vm);
+        (void)snprintf(words, sizeof words, "exit code %u: `flyrpc logs %s` shows the output", code,
+                       vm);
     }
     finish(j, fault == NULL && code == 0 ? WORK_DONE : WORK_NEVER, words);
 }
@@ -134,6 +144,46 @@ static bool begin(struct cron_job *j, char *entry)
 
 /* --- the queue's side --- */
 
+static bool app_has_capacity(const struct front_work *w, const char *queue)
+{
+    uint32_t runs = 0;
+
+    for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
+        runs += strcmp(FLY_CONTAINER(at, struct cron_job, link)->queue, queue) == 0;
+    }
+    return runs < CRON_RUNS_RESERVED || (runs < APP_RUNS_MAX && w->cron_count < CRONS_MAX);
+}
+
+/* A job that waited for a stuck entry would block the app's other entries behind it in the queue.
+ */
+static void run_or_defer(struct cron_job *j, char entry[static APP_CRON_NAME_SIZE])
+{
+    struct front_work *w = j->work;
+    char text[WORDS_SIZE];
+    uint32_t runs = 0;
+    uint32_t stuck = 0;
+
+    j->began_ms = host_now().boot_ms;
+    for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
+        const struct cron_job *other = FLY_CONTAINER(at, struct cron_job, link);
+        if (other->vm == j->vm && strcmp(other->entry, entry) == 0) {
+            runs++;
+            stuck += j->began_ms - other->began_ms >= STUCK_MS;
+        }
+    }
+    memcpy(j->entry, entry, sizeof j->entry);
+    if (stuck >= ENTRY_RUNS_MAX) {
+        (void)snprintf(text, sizeof text,
+                       "skipped: %u earlier runs of '%s' are still running; restart the app to "
+                       "end them",
+                       stuck, entry);
+        finish(j, WORK_NEVER, text);
+    } else if (runs >= ENTRY_RUNS_MAX || j->vm == 0 || !begin(j, entry)) {
+        finish(j, WORK_GIVE_BACK, "");
+        w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
+    }
+}
+
 void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
                       const struct desk_answer *a)
 {
@@ -151,6 +201,7 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
                            .lease = a->lease,
                            .vm = copy_of(w->front, work_queue_at(work, job->queue)->name, subject),
                            .extend_ms = host_now().boot_ms + LEASE_MS / 3};
+    memcpy(j->queue, work_queue_at(work, job->queue)->name, sizeof j->queue);
     fly_list_append(&w->crons, &j->link);
     w->cron_count++;
     w->cron_ms = 0; /* another job may wait behind it */
@@ -158,12 +209,11 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
         work_read(work, job->data, job->data_size, (uint8_t *)entry);
     }
     if (strcmp(who, subject) != 0) {
-        finish(j, WORK_NEVER, "only the app's own user has its [cron] run");
+        finish(j, WORK_NEVER, "only the app's owner can run its [cron] entries");
     } else if (!app_cron_name_ok(entry)) {
-        finish(j, WORK_NEVER, "its data is not the name of an entry of [cron]");
-    } else if (j->vm == 0 || !begin(j, entry)) {
-        finish(j, WORK_GIVE_BACK, "");
-        w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
+        finish(j, WORK_NEVER, "the job's data is not the name of a [cron] entry");
+    } else {
+        run_or_defer(j, entry);
     }
 }
 
@@ -183,10 +233,10 @@ bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, s
         }
     }
     (void)fly_copy_string(lease.command.who, sizeof lease.command.who, w->front->config.node_name);
-    for (uint32_t i = 0; i < work_queue_slots(work) && w->cron_count < CRONS_MAX; i++) {
+    for (uint32_t i = 0; i < work_queue_slots(work); i++) {
         const struct work_queue *queue = work_queue_at(work, i);
         if (work_ready(queue) > 0 && copy_of(w->front, queue->name, subject) != 0 &&
-            owner_of(w, slice) != NULL) {
+            app_has_capacity(w, queue->name) && owner_of(w, slice) != NULL) {
             memcpy(lease.command.queue, queue->name, sizeof queue->name);
             desk_call(owner_desk(owner), &lease, now.boot_ms);
             asked = true;
@@ -216,7 +266,7 @@ void work_cron_serve(struct front_work *w, struct rpc_call *call)
     struct front *f = w->front;
 
     if (!app_cron_name_ok(q->entry) || vmid_tag(q->vm) != f->config.tag) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "that is no entry of a VM here",
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "no such cron entry or VM on this host",
                            (struct fly_bytes){.size = 0});
         return;
     }
@@ -228,6 +278,6 @@ void work_cron_serve(struct front_work *w, struct rpc_call *call)
     if (ticket != 0) {
         (void)front_slot_give(&f->served, ticket);
     }
-    rpc_call_turn_away(call, FLY_UNAVAILABLE, "this host cannot run it now",
+    rpc_call_turn_away(call, FLY_UNAVAILABLE, "this host cannot run the cron entry at the moment",
                        (struct fly_bytes){.size = 0});
 }
