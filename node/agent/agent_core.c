@@ -218,7 +218,7 @@ bool agent_core_found(struct agent_core *c, uint64_t id, const struct agent_fold
     if (folder->held && folder->state == VM_STARTED) {
         slot->tries = 0;
     } else if (before.held && !folder->held && slot->logged) {
-        retreat(slot, "its keeper ends again and again", now_ms);
+        retreat(slot, "the VM's keeper keeps exiting", now_ms);
     }
     if (!slot->logged && !folder->there) {
         drop(c, slot);
@@ -253,7 +253,8 @@ static bool is_stale(const struct slot *slot)
 }
 
 /* Whether a cached record is enough to start the VM. A missing directory, a later turn or a stored
- * end each show that the host learned more after it wrote the cache. */
+ * end each show that the host learned more after it wrote the cache. A missing state does not: a
+ * power cut can lose that of a running VM. */
 static bool may_resume(const struct slot *slot, int64_t now_ms)
 {
     const struct agent_folder *folder = &slot->folder;
@@ -331,8 +332,9 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     if (vm->want == VM_WANT_RUN) {
         out->state = VM_FAILED;
         out->seen.reason = FLY__V1__VM_REASON__VM_REASON_LOST;
-        (void)fly_copy_string(out->text, sizeof out->text,
-                              "it lost its keeper, and is not to be started again");
+        (void)fly_copy_string(
+            out->text, sizeof out->text,
+            "the VM's keeper exited, and the restart policy does not allow a restart");
         return is_lost(slot) && folder->once;
     }
     return true;

@@ -36,7 +36,7 @@ struct told {
 
 const char *node_agent_missing(const struct config_agent *config)
 {
-    return config->off ? "--runtime is off"
+    return config->off ? "disabled by `flynode run --runtime off`"
                        : agent_missing(config->runtime[0] != '\0' ? config->runtime : NULL);
 }
 
@@ -258,7 +258,8 @@ bool node_agent_host(void *user, struct host_facts *out)
 static void tell_none(struct node *n, const char *reason)
 {
     n->agent.none = true;
-    fly_log_info("agent.none", F_STR("effect", "this machine takes VMs, and runs nothing in them"),
+    fly_log_info("agent.none",
+                 F_STR("effect", "this machine accepts VM allocations, but cannot run programs"),
                  F_STR("reason", reason));
 }
 
@@ -295,7 +296,8 @@ void node_agent_open(struct node *n)
     FLY_CHECK(config_take_agent(n->config, &config, &error) == FLY_OK);
     const char *missing = node_agent_missing(&config);
     if (missing == NULL && n->http->on && !n->http->https && !n->http->address.loopback) {
-        missing = "with --http-insecure they would get the dashboard's sessions: use https";
+        missing = "with `flynode run --http-insecure`, programs would receive dashboard session "
+                  "cookies: use https";
     }
     if (missing != NULL) {
         tell_none(n, missing);
@@ -329,7 +331,7 @@ static void begin(struct node *n, const char *machine)
         .port_min = config.port_min,
         .port_max = config.port_max};
     if (machine[0] == '\0') {
-        tell_none(n, "the machines file has it too");
+        tell_none(n, "this host is also listed in the machines file");
     } else if (agent_create(&n->agent.agent, &agent, &hooks, &error) != FLY_OK) {
         tell_none(n, error.text);
     }

@@ -68,9 +68,8 @@ static void step_phase(struct node *n, struct owner_now now)
         front_open(n->front);
     }
     if (atomic_load(&n->twin) && n->phase < DRAINING) {
-        fly_log_error("node.twin",
-                      F_STR("error", "another process with this state folder's identity "
-                                     "is alive: the folder was copied"));
+        fly_log_error("node.twin", F_STR("error", "another running node has this state directory's "
+                                                  "identity: the directory was copied"));
         n->exit_code = 1;
         node_begin_drain(n);
     }
@@ -159,7 +158,7 @@ static void turn(struct node *n)
     }
     if (n->phase == CLOSING && now.boot_ms >= n->close_until_ms) {
         fly_log_error("node.abandoned",
-                      F_STR("reason", "the log does not close: its disk owes an answer"));
+                      F_STR("reason", "cannot close the log: the disk is not responding"));
         _exit(1); /* everything acknowledged is on the disk; nothing here can wait any longer */
     }
     if (n->phase == CLOSING) {
@@ -250,6 +249,6 @@ void node_run_loop(struct node *n)
     mailbox_fini(&n->mailbox);
     if (uv_loop_close(&n->loop) != 0) {
         fly_log_warn("node.handles_left",
-                     F_STR("cause", "a log that did not open is still closing"));
+                     F_STR("cause", "a log that failed to open is still closing"));
     }
 }

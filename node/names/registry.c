@@ -61,7 +61,7 @@ static void check_room(struct registry *r, bool had_room)
 {
     if (!had_room && !r->full) {
         fly_log_warn("names.full", F_U64("vms", NAMES_VMS_MAX),
-                     F_STR("effect", "further VMs are not reached by name"));
+                     F_STR("effect", "additional VMs are not reachable by name"));
     }
     r->full |= !had_room;
 }

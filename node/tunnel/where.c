@@ -19,14 +19,14 @@ static const char *subject_of(const struct tunnels_config *node, uint64_t vm, bo
         if (known != NULL && vmid_tag(vm) == node->tag) {
             return known->subject;
         }
-        (void)fly_error_set(error, FLY_UNAVAILABLE, "its node is not ready");
+        (void)fly_error_set(error, FLY_UNAVAILABLE, "the VM's node is not ready");
         return NULL;
     }
     const struct slice_state *s = owner_state(owner);
     uint32_t slot = slice_vm_find(s, vm);
     if (slot == SLICE_NONE ||
         (!even_destroyed && slice_record_at(s, slot)->state == VM_DESTROYED)) {
-        (void)fly_error_set(error, FLY_NOT_FOUND, "it was destroyed");
+        (void)fly_error_set(error, FLY_NOT_FOUND, "the VM was destroyed");
         return NULL;
     }
     return slice_record_at(s, slot)->subject;
@@ -46,14 +46,15 @@ enum fly_status where_leads(const struct tunnels_config *node, uint64_t from, co
     if (vm == NULL) {
         return registry_complete(node->registry)
                    ? error->status
-                   : fly_error_set(error, FLY_UNAVAILABLE, "the node does not know all VMs yet");
+                   : fly_error_set(error, FLY_UNAVAILABLE,
+                                   "the node is still loading the list of VMs");
     }
     *out = (struct tunnel_target){.vm = vm->id};
     (void)fly_copy_string(out->subject, sizeof out->subject, subject);
     if (vmid_tag(vm->id) != node->tag) {
         out->owner = directory_host(node->directory, vmid_tag(vm->id));
         if (out->owner == NULL || !directory_serves(out->owner)) {
-            return fly_error_set(error, FLY_UNAVAILABLE, "its node is down");
+            return fly_error_set(error, FLY_UNAVAILABLE, "the VM's node is down");
         }
     }
     return FLY_OK;

@@ -104,6 +104,7 @@ power_off p3
 wait_for 90 "a standby to destroy the VM" quietly flyrpc destroy "${ids[missed]}" --timeout 5s
 power_off p1
 power_off p2
+: >"$vms/${ids[shop]}/state.json" # not synced while a program runs
 
 step "alone, it serves its apps with their secrets, volumes and links"
 boot p3

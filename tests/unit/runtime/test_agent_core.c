@@ -27,6 +27,7 @@ struct machine_vm {
     struct agent_vm vm;         /* the log's record */
     struct agent_vm saved;      /* and an older one, from a backup */
     bool lost;                  /* … which is the log's now: nobody knows what ran in this turn */
+    struct agent_vm cached;     /* the host's copy during an outage; id 0: none */
     struct agent_folder folder; /* what really is */
     uint32_t runs;              /* in this turn */
     uint32_t failures;          /* to start it, in this turn and in a row */
@@ -38,6 +39,7 @@ struct world {
     struct agent_core *core;
     int64_t now_ms;
     bool calm;
+    bool alone;                 /* the host cannot read the log */
     struct machine_vm vms[VMS]; /* by id - 1 */
 };
 
@@ -62,7 +64,7 @@ static void tell_folder(struct world *w, struct machine_vm *m)
 
 static void tell_vm(struct world *w, const struct machine_vm *m)
 {
-    assert_true(agent_core_want(w->core, &m->vm, w->now_ms));
+    assert_true(agent_core_want(w->core, w->alone ? &m->cached : &m->vm, w->now_ms));
 }
 
 /* A new agent reads all folders, and is told the whole log, in any order. */
@@ -75,14 +77,16 @@ static void restart_agent(struct world *w)
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < VMS; i++) {
             struct machine_vm *m = &w->vms[i];
-            if ((pass == 0) == logged_first && m->logged) {
+            if ((pass == 0) == logged_first && (w->alone ? m->cached.id != 0 : m->logged)) {
                 tell_vm(w, m);
             } else if ((pass == 0) != logged_first && m->folder.there) {
                 tell_folder(w, m);
             }
         }
     }
-    agent_core_settle(w->core);
+    if (!w->alone) {
+        agent_core_settle(w->core);
+    }
 }
 
 /* --- what users do --- */
@@ -186,10 +190,12 @@ static void lose_keeper(struct machine_vm *m)
 
 static void start(struct world *w, struct machine_vm *m, const struct agent_step *step)
 {
-    assert_false(m->folder.held);       /* nothing runs twice */
-    assert_false(is_over(m->vm.state)); /* nor again, once the log has its end */
+    assert_false(m->folder.held); /* nothing runs twice */
+    assert_false(is_over(w->alone ? m->cached.state
+                                  : m->vm.state)); /* nor again, once the log has its end */
     assert_true(m->runs == 0 || !m->once || m->lost);
     m->folder.there = true;
+    m->folder.once = m->once; /* vm.json is written before the keeper starts */
     if (chance(w, 300)) {
         m->failures++;
         tell_folder(w, m);
@@ -212,6 +218,8 @@ static void command(struct world *w, struct machine_vm *m, const struct agent_st
     if (!m->folder.held) {
         return; /* it has just ended */
     }
+    /* a program that the log confirms is left alone */
+    assert_true(!m->logged || m->folder.turn != m->vm.turn);
     m->folder.turn = step->vm.turn;
     if (step->action == AGENT_STOP) {
         set_state(w, m, is_over(m->folder.state) ? VM_STOPPED : VM_STOPPING);
@@ -239,6 +247,15 @@ static void observe(struct world *w, struct machine_vm *m, const struct agent_st
     tell_vm(w, m);
 }
 
+static bool should_run_alone(const struct machine_vm *m)
+{
+    const bool overruled = m->folder.turn > m->cached.turn ||
+                           (m->folder.turn == m->cached.turn && is_over(m->folder.state));
+
+    return m->cached.want == VM_WANT_RUN && !is_over(m->cached.state) && m->cached.lease_ms == 0 &&
+           m->folder.there && !m->once && !overruled;
+}
+
 static void obey(struct world *w, const struct agent_step *step)
 {
     struct machine_vm *m = &w->vms[step->vm.id - 1];
@@ -247,6 +264,13 @@ static void obey(struct world *w, const struct agent_step *step)
         restart_agent(w); /* it was killed before it could */
         return;
     }
+    if (w->alone && step->action == AGENT_REPORT) {
+        m->cached.state = step->state;
+        m->cached.seen = step->seen;
+        tell_vm(w, m);
+        return;
+    }
+    assert_true(!w->alone || (step->action == AGENT_START && should_run_alone(m)));
     switch (step->action) {
     case AGENT_START:
         start(w, m, step);
@@ -321,6 +345,38 @@ static void turn(struct world *w)
     assert_true(due_ms == -1 || due_ms > w->now_ms);
 }
 
+/* A power cut. The host returns without a quorum and with a cache that may be outdated. */
+static void outage(struct world *w)
+{
+    for (struct machine_vm *m = w->vms; m < w->vms + VMS; m++) {
+        m->cached = chance(w, 200) ? m->saved : m->logged ? m->vm : (struct agent_vm){.id = 0};
+        m->cached.cached = true;
+        m->cached.seq = 0;
+        m->cached.lease_ms = chance(w, 200);
+        m->logged = m->logged && !chance(w, 100); /* a standby destroyed it */
+        lose_keeper(m);
+        m->folder.past = true;
+    }
+    w->alone = true;
+    restart_agent(w);
+    for (int i = 0; i < 2 * VMS; i++) {
+        w->calm = i >= VMS;
+        w->now_ms += AGENT_PAUSE_MAX_MS;
+        live(w, &w->vms[i % VMS]);
+        go_wrong(w, &w->vms[i % VMS]);
+        turn(w);
+    }
+    w->alone = false;
+    for (struct machine_vm *m = w->vms; m < w->vms + VMS; m++) {
+        assert_true(m->folder.held || !should_run_alone(m));
+        if (m->logged) {
+            tell_vm(w, m);
+        }
+    }
+    agent_core_settle(w->core);
+    w->calm = false;
+}
+
 static void judge(const struct machine_vm *m)
 {
     const struct agent_vm *vm = &m->vm;
@@ -375,6 +431,8 @@ static void play(struct world *w)
         }
         if (chance(w, 5)) {
             lose_log(w);
+        } else if (chance(w, 10)) {
+            outage(w);
         }
         turn(w);
     }
