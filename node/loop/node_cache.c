@@ -127,7 +127,8 @@ const char *node_cache_turn(struct node *n, bool log_available, int64_t now_ms)
     }
     save(n);
     if (!log_available && c->records->count > 0) {
-        return now_ms - c->log_seen_ms >= wait_ms ? c->records->vms[0].machine : NULL;
+        const bool log_opens = host_owner(n->host) != NULL;
+        return !log_opens && now_ms - c->log_seen_ms >= wait_ms ? c->records->vms[0].machine : NULL;
     }
     c->log_seen_ms = now_ms;
     registry_await_log(n->registry, false);

@@ -48,11 +48,18 @@ static void step_inventory(struct node *n, struct owner_now now)
     }
 }
 
+/* A log in etcd serves at once, but a host that was declared lost must not start its programs. */
+static bool may_begin(const struct node *n)
+{
+    return host_owner(n->host) != NULL &&
+           (n->agent.none || !host_shares(n->host) || !standing_awaits_answer(&n->standing));
+}
+
 static void step_phase(struct node *n, struct owner_now now)
 {
     bool may_speak = node_standing_turn(n, now);
 
-    if (may_speak && !n->inventory_applied && !n->reconcile.active && host_owner(n->host) != NULL) {
+    if (may_speak && !n->inventory_applied && !n->reconcile.active && may_begin(n)) {
         reconcile_begin(&n->reconcile, &n->inventory, n->host);
         n->reconcile.keep_cordons = true;
     }

@@ -49,10 +49,11 @@ if(TARGET flynode AND TARGET flyrpc)
     add_test(NAME e2e.d_chaos_members_60 COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/d_chaos_members.sh)
     set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" SKIP_RETURN_CODE 77 COST 200
         ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;CHAOS_FAULTS=60")
-    set_tests_properties(e2e.d_etcd_size PROPERTIES LABELS "e2e;slow" COST 150)
+    set_tests_properties(e2e.d_etcd_size e2e.d_lone_host_agent PROPERTIES LABELS "e2e;slow" COST 150)
     # the longest first: they would be waited for at the end
     foreach(name b_keeper c_halfclosed c_image_full d_alerts d_app_changes d_app_failover d_app_kills d_chaos
-            d_chaos_members d_forget d_garbage d_kills d_limits d_members d_replicas d_rescue d_revoke d_silent d_watch)
+            d_chaos_members d_forget d_garbage d_kills d_limits d_lone_host
+            d_members d_replicas d_rescue d_revoke d_silent d_watch)
         set_tests_properties(e2e.${name} PROPERTIES COST 50)
     endforeach()
     foreach(name e_web e_web_apps e_web_live e_web_restart e_web_run e_web_work) # dist_rebuild makes build/web

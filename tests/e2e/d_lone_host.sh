@@ -86,7 +86,7 @@ for node in p1 p2 p3; do
     wait_for "$ready_s" "$node to serve" member_serves "$node"
 done
 use_edges regions,launch,run,read,destroy,admin p1
-wait_for 120 "all logs to be in etcd" shared 3
+wait_for 200 "all logs to be in etcd" shared 3
 wait_for 60 "all to serve" members_are alive p1 p2 p3
 deploy db --port 5000 --volume data:/data:50MB
 deploy shop --secret WORD=hush --link db:5000
@@ -135,6 +135,15 @@ settles '.healthy and .restarts == 1'
 wait_for 30 "the link" says shop db xx
 expect_equal "$(keeper_of shop)" "$keeper" "the keeper of shop"
 no_keeper stopped || fail "the stopped VM was started"
+
+step "a host that was declared lost starts nothing, and deletes its cache"
+expect_exit 0 flyrpc list --name shop --json
+slice=$(json_get '.[0].slice')
+power_off p3
+wait_for 90 "the slice to be forgotten" quietly flyrpc slice forget "$slice" --yes
+boot p3
+wait_for 60 "the cache to be deleted" test ! -e "$tmp/p3/state/vm-cache"
+no_keeper shop || fail "a quarantined host started a program"
 for node in p3 p2 p1; do
     stop_node "$node"
 done

@@ -266,6 +266,19 @@ bool standing_warned(const struct standing *s)
     return s->warned;
 }
 
+bool standing_awaits_answer(const struct standing *s)
+{
+    bool alive = false;
+
+    for (uint32_t i = 0; i < s->member_count; i++) {
+        if (s->members[i].ask == STANDING_ANSWERED) {
+            return false;
+        }
+        alive |= s->members[i].presence == STANDING_ALIVE;
+    }
+    return alive && s->waited_ms < STANDING_WAIT_MS;
+}
+
 bool standing_forgotten(const struct standing *s)
 {
     return s->forgotten;

@@ -88,7 +88,7 @@ struct standing {
     enum standing_state state;
     struct standing_log log;
     int64_t told_ms;   /* the last time it was told */
-    int64_t waited_ms; /* in WAIT */
+    int64_t waited_ms; /* since WAIT began */
     bool warned;
     bool forgotten;
     struct standing_member members[STANDING_MEMBERS_MAX];
@@ -126,6 +126,9 @@ enum standing_state standing_state(const struct standing *s);
 const char *standing_text(const struct standing *s);
 /* It serves though nobody could be asked. */
 bool standing_warned(const struct standing *s);
+/* A live member is about to give the first answer, which may quarantine a log that served at once.
+ * False after STANDING_WAIT_MS. */
+bool standing_awaits_answer(const struct standing *s);
 
 /* An admin declared the slice lost. */
 bool standing_forgotten(const struct standing *s);
