@@ -191,9 +191,11 @@ static int roll_out(struct deploy *d)
         w->port = 0;
         w->health = (char *)(uintptr_t) "";
     }
+    const char *origin =
+        plan->source.repository[0] != '\0' ? plan->source.repository : plan->source.origin;
     /* a new origin needs a new release only if the name depends on the origin */
     json_t *rest = json_pack("[O,i,s,s]", plan->options, (int)w->port, w->health,
-                             plan->renamed || plan->app.name[0] != '\0' ? "" : plan->source.origin);
+                             plan->renamed || plan->app.name[0] != '\0' ? "" : origin);
     char *text = json_dumps(rest, JSON_SORT_KEYS);
     FLY_CHECK(text != NULL);
     memcpy(d->rollout.of.made_of, d->program_hash, sizeof d->program_hash);
@@ -209,7 +211,8 @@ static int roll_out(struct deploy *d)
     }
     free(text);
     json_decref(rest);
-    record_write(&plan->input.program.variables, plan->options, plan->source.origin);
+    record_write(&plan->input.program.variables, plan->options, plan->source.origin,
+                 plan->source.repository);
     return deploy_rollout_run(&d->rollout);
 }
 

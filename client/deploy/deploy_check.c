@@ -258,6 +258,21 @@ int deploy_check_capacity(struct deploy_rollout *r, const struct deploy_host *ho
                                r->input->region, (unsigned long long)capacity, count, size);
 }
 
+bool deploy_host_is_full(struct deploy_rollout *r, const struct deploy_host *host)
+{
+    const struct freed nothing = {.vms = 0};
+    char why[RPC_TEXT_SIZE];
+    uint64_t capacity = 0;
+
+    for (int i = 0; i < TRIES && capacity == 0; i++) {
+        if (!session_pause(i > 0 ? PAUSE_MS : 0) ||
+            count_capacity(r, host, &nothing, &capacity, why) != EXIT_DONE) {
+            return false;
+        }
+    }
+    return capacity == 0;
+}
+
 /* --- the host --- */
 
 /* Without a local copy of the image, the host fetches the layers from other hosts. */

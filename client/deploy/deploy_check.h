@@ -24,6 +24,9 @@ int deploy_check_capacity(struct deploy_rollout *r, const struct deploy_host *ho
 /* Uploads the files to the host, which checks its disk; the edge checks the versions of nodes. */
 int deploy_check_host(struct deploy_rollout *r, const struct deploy_host *host);
 
+/* Whether the host lacks capacity for another VM of the app's size while the holder exists. */
+bool deploy_host_is_full(struct deploy_rollout *r, const struct deploy_host *host);
+
 /* One KeepRelease with a key of the slice `home`; uploads what the host lacks. */
 enum fly_status deploy_stage(struct deploy_rollout *r, uint32_t home, const char *regions,
                              struct fly_bytes workload, struct failure *failure);

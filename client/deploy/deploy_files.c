@@ -3,27 +3,34 @@
 #include "client/app/app.h"
 #include "client/deploy/deploy_side.h"
 #include "proto/auth/token.h"
+#include "proto/base/start_script.h"
 
 enum { MEMORY_BYTES = 64000000 };
 
-bool deploy_files_fetch(struct command *command, const Fly__V1__Workload *workload,
-                        bool with_packages, char path[static SCRATCH_PATH_SIZE])
+/* Volumes below /app stay out of the archive. */
+#define ARCHIVE                                                                                    \
+    "cd " START_SCRIPT_SOURCE_VIEW                                                                 \
+    " 2>/dev/null || set -- -C /app --one-file-system; tar -c -f - \"$@\""
+
+/* NULL: the current release has none. */
+static const char *healthy_replica(const struct deploy_rollout *r)
+{
+    for (size_t i = 0; i < r->copies.count; i++) {
+        const struct rollout_copy *copy = &r->copies.copies[i];
+        if (copy->state == ROLLOUT_WELL && copy->release.number == r->current->number) {
+            return copy->id;
+        }
+    }
+    return NULL;
+}
+
+static bool fetch_with_new_vm(struct command *command, const Fly__V1__Workload *workload,
+                              char *const *words, const char *path)
 {
     static struct launch_input input = {.memory = "", .memory_bytes = MEMORY_BYTES, .cores = 1};
-    char *words[] = {
-        "sh", "-c",
-        with_packages ? "tar -c -f - -C /app ."
-                      : "tar -c -f - -C /app --exclude=node_modules --exclude=" APP_PYTHON_PACKAGES
-                        " .",
-        NULL};
     const bool json = command->json;
     int ended = 0;
 
-    if (workload->folder.len == 0 || workload->release == NULL ||
-        (deploy_scopes(command) & TOKEN_SCOPE_EXEC) == 0 || !scratch_folder(path)) {
-        return false;
-    }
-    command_say(command, "reading the app's files from its host");
     program_init(&input.program);
     input.program.given = true;
     input.program.workload.folder = workload->folder;
@@ -33,6 +40,28 @@ bool deploy_files_fetch(struct command *command, const Fly__V1__Workload *worklo
     const bool done =
         deploy_side_unpack(command, &input, words, path, &ended, NULL) == EXIT_DONE && ended == 0;
     command->json = json;
+    return done;
+}
+
+bool deploy_files_fetch(const struct deploy_rollout *r, bool with_packages,
+                        char path[static SCRATCH_PATH_SIZE])
+{
+    const Fly__V1__Workload *workload = &r->previous.workload;
+    struct command *command = r->command;
+    char *words[] = {"sh", "-c",
+                     with_packages ? ARCHIVE " ."
+                                   : ARCHIVE
+                         " --exclude=node_modules --exclude=" APP_PYTHON_PACKAGES " .",
+                     NULL};
+
+    if (workload->folder.len == 0 || workload->release == NULL ||
+        (deploy_scopes(command) & TOKEN_SCOPE_EXEC) == 0 || !scratch_folder(path)) {
+        return false;
+    }
+    command_say(command, "reading the app's files from its host");
+    const char *replica = healthy_replica(r);
+    const bool done = (replica != NULL && deploy_side_unpack_from(command, replica, words, path)) ||
+                      fetch_with_new_vm(command, workload, words, path);
     if (!done) {
         scratch_remove(path);
     }

@@ -1,15 +1,16 @@
 /*
- * deploy_files - downloads the directory of a stored release, through a VM on a host that has it.
+ * deploy_files - downloads the directory of the current release, through a VM on a host that has
+ * it.
  */
 #ifndef FLY_CLIENT_DEPLOY_FILES_H
 #define FLY_CLIENT_DEPLOY_FILES_H
 
-#include "client/deploy/deploy_releases.h"
+#include "client/deploy/deploy_rollout.h"
 #include "client/lib/scratch.h"
 
 /* Into a new scratch directory, which the caller removes. False: that was not possible, for example
- * without the scope exec or without a free core. */
-bool deploy_files_fetch(struct command *command, const Fly__V1__Workload *workload,
-                        bool with_packages, char path[static SCRATCH_PATH_SIZE]);
+ * without the scope exec or with neither a healthy replica nor a free core. */
+bool deploy_files_fetch(const struct deploy_rollout *r, bool with_packages,
+                        char path[static SCRATCH_PATH_SIZE]);
 
 #endif

@@ -34,6 +34,7 @@ static bool check_name(const struct deploy_inherit *in, const json_t *record, js
     const struct deploy_plan *plan = in->plan;
     const char *name = plan->input.name;
     const char *origin = json_string_value(json_object_get(record, "origin"));
+    const char *repository = json_string_value(json_object_get(record, "repository"));
     char inferred[ORIGIN_SIZE] = "";
     char why[RPC_TEXT_SIZE];
     char text[2 * RPC_TEXT_SIZE + ORIGIN_SIZE];
@@ -42,7 +43,8 @@ static bool check_name(const struct deploy_inherit *in, const json_t *record, js
         infer_origin(in, inferred);
     }
     origin = origin != NULL ? origin : inferred;
-    const bool differs = origin[0] != '\0' && strcmp(origin, plan->source.origin) != 0;
+    const bool differs = origin[0] != '\0' && strcmp(origin, plan->source.origin) != 0 &&
+                         (repository == NULL || strcmp(repository, plan->source.repository) != 0);
     if (deploy_rollout_name_taken(in->rollout, why)) {
         (void)snprintf(text, sizeof text, "%s: choose another --name", why);
     } else if (differs && !plan->named) {
@@ -114,7 +116,7 @@ static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
         json_object_get(options, "health") == NULL) {
         return options;
     }
-    if (in->only_plan || !deploy_files_fetch(in->rollout->command, previous, false, path)) {
+    if (in->only_plan || !deploy_files_fetch(in->rollout, false, path)) {
         (void)json_array_append_new(notes, json_string(unsure));
         return options;
     }

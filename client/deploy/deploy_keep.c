@@ -128,8 +128,7 @@ static void fetch_files(struct deploy_rollout *r)
     struct dir dir = {.path = path};
     struct fly_error error = {0};
 
-    if (program->dir.archive != NULL ||
-        !deploy_files_fetch(r->command, &r->previous.workload, true, path)) {
+    if (program->dir.archive != NULL || !deploy_files_fetch(r, true, path)) {
         return;
     }
     if (dir_pack(&dir, &error) == FLY_OK) {

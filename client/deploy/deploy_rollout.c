@@ -188,8 +188,9 @@ static void restore(struct deploy_rollout *r)
 }
 
 /* Two replicas cannot hold one volume: the old one stops first, and returns if the new one fails.
- */
-static int replace(struct deploy_rollout *r, struct release *release, const char *holder)
+ * With `migrates`, the release command runs between the two. */
+static int replace(struct deploy_rollout *r, struct release *release, const char *holder,
+                   bool migrates)
 {
     struct command *command = r->command;
     struct rollout_copy old = {.ends = false};
@@ -204,12 +205,13 @@ static int replace(struct deploy_rollout *r, struct release *release, const char
         return code;
     }
     int code = deploy_destroy(command, &old, 1);
+    code = code == EXIT_DONE && migrates ? r->migrate(r->user) : code;
     code = code == EXIT_DONE ? deploy_start(r, release, 1) : code;
     if (code == EXIT_DONE) {
         return code;
     }
     struct rpc_reply reply = {0};
-    (void)session_resume();
+    code = session_resume() ? EXIT_INTERRUPTED : code;
     command->json = false; /* the first failure is the result */
     const Fly__V1__Vm *vm = deploy_status(command, holder, &reply);
     if (vm != NULL && vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
@@ -308,13 +310,20 @@ static int bring_up(struct deploy_rollout *r, struct release *release, size_t mi
 {
     struct deploy_host host = {.slice = 0};
     int code = prepare(r, release, missing, &host);
+    const bool migrates = code == EXIT_DONE && missing > 0 && r->migrate != NULL;
+    const bool stops_first = migrates && host.holder[0] != '\0' && deploy_host_is_full(r, &host);
 
-    if (code == EXIT_DONE && missing > 0 && r->migrate != NULL) {
+    if (stops_first) {
+        command_say(r->command,
+                    "machine %s has no capacity to run the release command beside the app, so the "
+                    "app stops first",
+                    host.machine);
+    } else if (migrates) {
         code = r->migrate(r->user);
     }
     code = code == EXIT_DONE && r->migrate != NULL ? check_not_superseded(r, release) : code;
     if (code == EXIT_DONE && missing > 0) {
-        code = host.holder[0] != '\0' ? replace(r, release, host.holder)
+        code = host.holder[0] != '\0' ? replace(r, release, host.holder, stops_first)
                                       : deploy_start(r, release, missing);
         r->replaced = host.holder[0] != '\0';
     }

@@ -98,7 +98,11 @@ int deploy_side(struct command *command, const struct launch_input *like, char *
         *ended = run(command, result.launched->vm->id, words, output);
     }
     if (result.end == OUTCOME_OK) {
+        const bool interrupted = session_resume(); /* or the VM would keep its cores for a day */
         (void)deploy_copies_end_one(command, result.launched->vm->id);
+        if (interrupted) {
+            session_interrupt();
+        }
     }
     launching_result_fini(&result);
     return code;
@@ -164,6 +168,22 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
         code = EXIT_ERROR;
     }
     return code;
+}
+
+bool deploy_side_unpack_from(const struct command *command, const char *vm, char *const *words,
+                             const char *folder)
+{
+    int pipes[2];
+    int unpacked = -1;
+
+    FLY_CHECK(pipe2(pipes, O_CLOEXEC) == 0);
+    const pid_t child = unpack(folder, pipes[0]);
+    (void)close(pipes[0]);
+    const int ended = run(command, vm, words, pipes[1]);
+    (void)close(pipes[1]);
+    while (child > 0 && waitpid(child, &unpacked, 0) < 0 && errno == EINTR) {
+    }
+    return ended == 0 && unpacked == 0;
 }
 
 int deploy_side_run(struct command *command, const struct launch_input *like, char *const *program,

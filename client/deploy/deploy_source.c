@@ -163,6 +163,52 @@ static void make_name(const char *word, char out[static FLY_NAME_SIZE])
     }
 }
 
+/* The first line that git prints, cut to out[max]; "": it says nothing. */
+static void ask_git(const char *const *argv, char *out, size_t max)
+{
+    posix_spawn_file_actions_t files;
+    int pipes[2];
+    pid_t child = 0;
+
+    out[0] = '\0';
+    if (pipe2(pipes, O_CLOEXEC) != 0) {
+        return;
+    }
+    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
+    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, pipes[1], STDOUT_FILENO) == 0);
+    FLY_CHECK(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
+              0);
+    const bool began =
+        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ) == 0;
+    (void)posix_spawn_file_actions_destroy(&files);
+    (void)close(pipes[1]);
+    const ssize_t size = read(pipes[0], out, max - 1);
+    out[size > 0 ? size : 0] = '\0';
+    out[strcspn(out, "\r\n")] = '\0';
+    (void)close(pipes[0]);
+    while (began && waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+    }
+}
+
+/* All checkouts of a repository are one source: a CI job gets a new path for each run. */
+static void find_repository(struct deploy_source *source)
+{
+    const char *const remote[] = {"git", "-C", source->path, "config", "--get", "remote.origin.url",
+                                  NULL};
+    const char *const prefix[] = {"git", "-C", source->path, "rev-parse", "--show-prefix", NULL};
+    char answer[SCRATCH_PATH_SIZE];
+    char text[ORIGIN_SIZE + SCRATCH_PATH_SIZE];
+
+    ask_git(remote, answer, sizeof answer);
+    if (answer[0] == '\0' || answer[0] == '.') { /* a relative path identifies nothing */
+        return;
+    }
+    origin_of_repository(answer, source->repository);
+    ask_git(prefix, answer, sizeof answer);
+    (void)snprintf(text, sizeof text, "%s/%s", source->repository, answer);
+    origin_of_path(text, source->repository);
+}
+
 void deploy_source_find(struct deploy_source *source, const char *word, const char *branch)
 {
     struct stat info;
@@ -191,6 +237,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
         command_usage("cannot select a branch: '%.200s' is not a git repository", word);
     }
     if (here && S_ISDIR(info.st_mode)) {
+        find_repository(source);
         return;
     }
     if (!here && (word[0] == '.' || word[0] == '/')) {
@@ -273,33 +320,6 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     }
     free(commit);
     free(to);
-}
-
-/* The first line that git prints, cut to out[max]; "": it says nothing. */
-static void ask_git(const char *const *argv, char *out, size_t max)
-{
-    posix_spawn_file_actions_t files;
-    int pipes[2];
-    pid_t child = 0;
-
-    out[0] = '\0';
-    if (pipe2(pipes, O_CLOEXEC) != 0) {
-        return;
-    }
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, pipes[1], STDOUT_FILENO) == 0);
-    FLY_CHECK(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
-              0);
-    const bool began =
-        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ) == 0;
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)close(pipes[1]);
-    const ssize_t size = read(pipes[0], out, max - 1);
-    out[size > 0 ? size : 0] = '\0';
-    out[strcspn(out, "\r\n")] = '\0';
-    (void)close(pipes[0]);
-    while (began && waitpid(child, NULL, 0) < 0 && errno == EINTR) {
-    }
 }
 
 void deploy_source_tell(const struct deploy_source *source,

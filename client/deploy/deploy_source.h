@@ -17,6 +17,7 @@ struct deploy_source {
     const char *path;         /* of the folder or the image's file, or the image's name */
     char name[FLY_NAME_SIZE]; /* for the app, made from it */
     char origin[ORIGIN_SIZE];
+    char repository[ORIGIN_SIZE]; /* of a git checkout: its remote and the path in it; else "" */
     char commit[WORKLOAD_SOURCE_MAX + 1]; /* the last one, as people call it; "": to be asked */
 };
 

@@ -74,6 +74,9 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
         } else if (same < given) {
             Fly__V1__Volume *volume = volumes->list[same];
             volume->size_bytes = volume->size_bytes != 0 ? volume->size_bytes : old->size_bytes;
+            if (same >= a->flag_volumes) { /* only --volume changes the mode */
+                volume->read_only = old->read_only;
+            }
         } else if (unmounted[i] || other < a->flag_volumes) {
             (void)json_array_append_new(
                 a->notes,

@@ -110,11 +110,13 @@ json_t *record_read(const struct variables *variables)
     return variable != NULL ? json_loads(variable->value, 0, NULL) : NULL;
 }
 
-void record_write(struct variables *variables, json_t *options, const char *origin)
+void record_write(struct variables *variables, json_t *options, const char *origin,
+                  const char *repository)
 {
     static char *text; /* `variables` borrows it */
     Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
-    json_t *record = json_pack("{s:O,s:s}", "options", options, "origin", origin);
+    json_t *record = json_pack("{s:O,s:s,s:s*}", "options", options, "origin", origin, "repository",
+                               repository[0] != '\0' ? repository : NULL);
 
     (void)variables_drop(variables, RECORD_VARIABLE);
     free(text);

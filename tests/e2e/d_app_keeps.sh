@@ -42,6 +42,16 @@ inside 1 'test -e /b/file || grep -w db /etc/hosts'
 sed -i 's/8080/8081/' "$app/Procfile"
 plan '.start == "python3 -m http.server 8081" and .health == "any" and .volumes == 1'
 
+step "a volume stays read-only, and another app's release command cannot reach it"
+deploy --volume a:/a:ro
+expect_exit 0 flyrpc rollback shop
+deploy --env COLOR=blue
+inside 0 'grep kept /a/file && ! touch /a/file'
+echo 'release: rm /a/file' >>"$app/Procfile"
+expect_exit 2 flyrpc deploy "$app" --name other --volume a:/a
+sed -i '/^release/d' "$app/Procfile"
+inside 0 'grep kept /a/file'
+
 step "a worker is declared in a file, or found to listen on no port"
 deploy --name shop-worker --memory 64MB --disk 10MB -- sleep 1000
 plan '.port == 0 and .start == "sleep 1000"' --name shop-worker
@@ -64,6 +74,22 @@ expect_exit 0 flyrpc deploy "$tmp/b/dist" --name dist
 expect_exit 0 flyrpc deploy "$tmp/b/../b/dist/"
 expect_exit 2 flyrpc scale dist 20
 refuse_text "$err" "--partial"
+
+step "checkouts of one repository are one source, but its directories are not"
+for checkout in job1 job2 fork; do
+    git init -q "$tmp/$checkout"
+    mkdir -p "$tmp/$checkout"/{site,docs/site}
+    echo "$checkout" | tee "$tmp/$checkout"/{site,docs/site}/index.html >/dev/null
+done
+git -C "$tmp/job1" remote add origin https://job:password@git.example/ada/site.git
+git -C "$tmp/job2" remote add origin git@git.example:ada/site
+git -C "$tmp/fork" remote add origin git@git.example:bob/site
+expect_exit 0 flyrpc deploy "$tmp/job1/site"
+expect_exit 0 flyrpc deploy "$tmp/job2/site"
+expect_exit 64 flyrpc deploy "$tmp/job2/docs/site"
+expect_exit 64 flyrpc deploy "$tmp/fork/site"
+git -C "$tmp/job2" remote remove origin
+expect_exit 0 flyrpc deploy "$tmp/job2/site"
 
 step "another user cannot replace or destroy an app; an admin destroys it with its releases"
 token_of() { flyrpc token create --state "$tmp/one/state" --subject "$1" --scope "launch,run,read,destroy$2"; }
