@@ -93,6 +93,36 @@ COMMAND_MAIN(command_start)
         });
 }
 
+/* When the VM's program started; 0: it is not running, or its host does not answer. */
+static int64_t started_at(struct command *command, char *id)
+{
+    Fly__V1__StatsRequest request = FLY__V1__STATS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int64_t time_ms = 0;
+
+    request.vm = id;
+    session_limit(&command->session, 0, 0); /* the default time limit begins again */
+    if (command_try(command, &rpc_edge_stats, &request.base, &reply, NULL) == FLY_OK) {
+        time_ms = ((const Fly__V1__StatsReply *)reply.message)->started_at_ms;
+    }
+    rpc_reply_fini(&reply);
+    return time_ms;
+}
+
+/* A restarting VM is `creating` while its old process stops, which may take hours. */
+static void wait_for_exit(struct command *command, char *id, int64_t started_ms)
+{
+    enum { PAUSE_MS = 250, PROGRESS_POLLS = 20 };
+
+    for (unsigned polls = 1;
+         started_ms != 0 && started_at(command, id) == started_ms && session_pause(PAUSE_MS);
+         polls++) {
+        if (polls % PROGRESS_POLLS == 0) {
+            command_say(command, "waiting for replica %s to stop", id);
+        }
+    }
+}
+
 /* One after the other, so that others answer meanwhile. */
 static int restart_copies(struct command *command)
 {
@@ -104,10 +134,13 @@ static int restart_copies(struct command *command)
         struct rpc_reply reply = {0};
         struct failure failure = {0};
         want.vm = command->copies[i];
+        const int64_t started_ms =
+            command->timeout_given_ms == 0 ? started_at(command, want.vm) : 0;
         if (command_try(command, &rpc_edge_want, &want.base, &reply, &failure) != FLY_OK) {
             code = command_fail_vm(command, &failure, true);
         } else if (((const Fly__V1__StatusReply *)reply.message)->vm != NULL) {
             struct launch_wait wait;
+            wait_for_exit(command, want.vm, started_ms);
             launch_wait_init(&wait, command, ((const Fly__V1__StatusReply *)reply.message)->vm);
             launch_wait(&wait, command, 0);
             code = code == EXIT_DONE ? command_show_vm(command, wait.vm) : code;
