@@ -40,6 +40,13 @@ FLYRPC_TOKEN=$bob expect_exit 0 flyrpc destroy "$vm"
 wait_for 30 "a program" launch --key first -- sleep 1000
 expect_exit 0 flyrpc destroy "$vm"
 
+step "an edge without a proxy refuses another user's name"
+shop=(--name shop --port 8080 --health none --wait -- sleep 1000)
+FLYRPC_ADDR=127.0.0.1:${node_port[host]} launch "${shop[@]}" || fail "the first VM was refused"
+FLYRPC_ADDR=127.0.0.1:${node_port[host]} FLYRPC_TOKEN=$bob launch "${shop[@]}" && fail "bob got the name"
+expect_json '.error.reason == "NAME_TAKEN"'
+launch "${shop[@]}" || fail "the owner's second VM was refused"
+
 step "another user is refused"
 wait_for 30 "a program" launch --key second -- sleep 1000
 settles '.state == "VM_STATE_STARTED"'

@@ -165,15 +165,32 @@ bool front_run_read(struct front *f, struct rpc_call *call, struct launch_spec *
                                  : needs->software);
 }
 
+/* Who else has the name; NULL: the user may take it. An edge without a proxy must refuse the name
+ * too, or the VM would inherit it at the other edges. Such an edge admits releases: `deploy` checks
+ * the name first, and may have stopped the app's only replica since. */
+static const char *name_owner(const struct front *f, const char *name, const char *subject,
+                              const Fly__V1__Workload *workload)
+{
+    if (workload->port == 0) {
+        return NULL;
+    }
+    const char *other = ingress_other(f->config.ingress, name, subject);
+    const struct named_vm *holder = names_holder(f->config.names, name);
+
+    if (other == NULL && workload->release == NULL && holder != NULL && holder->port != 0 &&
+        holder->subject[0] != '\0' && strcmp(holder->subject, subject) != 0) {
+        return holder->subject;
+    }
+    return other;
+}
+
 void front_run(struct front *f, const struct front_request *in)
 {
     struct launch_spec spec = {.cancel = false};
     struct front_needs needs;
 
     if (front_run_read(f, in->call, &spec, &needs, in->now)) {
-        const char *other = needs.workload->port != 0
-                                ? ingress_other(f->config.ingress, spec.name, in->user->subject)
-                                : NULL;
+        const char *other = name_owner(f, spec.name, in->user->subject, needs.workload);
         if (other != NULL) { /* home alone knows whether this key has a VM */
             (void)fly_copy_string(spec.name_of, sizeof spec.name_of, other);
             spec.only = LAUNCH_NOWHERE;
