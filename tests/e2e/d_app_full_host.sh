@@ -73,3 +73,4 @@ kill "$deploy"
 wait "$deploy"
 expect_equal "$?" 130 "the exit code"
 expect_text "$tmp/interrupted" "1 healthy replica"
+for name in c b a; do stop_node "$name"; done
