@@ -298,16 +298,6 @@ static const struct {
     {&rpc_admin_revoke_join_token, revoke_token},
 };
 
-bool admitting_serves(const struct rpc_method *method)
-{
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(served); i++) {
-        if (served[i].method == method) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void run_call(struct admitting *a, struct rpc_call *call)
 {
     for (size_t i = 0; i < FLY_ARRAY_COUNT(served); i++) {

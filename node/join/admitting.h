@@ -34,7 +34,5 @@ void admitting_destroy(struct admitting *a);
 /* Takes a call of Join, or of Admin's join tokens, that may be made; answers it later, or now when
  * too many wait. */
 void admitting_call(struct admitting *a, struct rpc_call *call);
-/* Whether admitting_call takes this method. */
-bool admitting_serves(const struct rpc_method *method);
 
 #endif
