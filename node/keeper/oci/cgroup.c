@@ -80,8 +80,9 @@ static bool is_v2(const char *path)
 
 /* --- v2 --- */
 
-/* A scope with Delegate=yes in which nobody is but the keeper and who waits for its start. */
-static bool own_scope(const char *home)
+/* A scope with Delegate=yes in which nobody is but the keeper and who waits for its start.
+ * Sets *starter to the parent only if it is in the scope: an orphan's parent is systemd itself. */
+static bool own_scope(const char *home, pid_t *starter)
 {
     char path[PATH_MAX + 64];
     char text[4096];
@@ -96,7 +97,9 @@ static bool own_scope(const char *home)
     get(text, sizeof text, TOP "%s/cgroup.procs", home);
     for (char *at = text; *at != '\0';) {
         long pid = strtol(at, &at, 10);
-        if (pid != getpid() && pid != getppid()) {
+        if (pid == getppid()) {
+            *starter = (pid_t)pid;
+        } else if (pid != getpid()) {
             return false;
         }
         at += strspn(at, "\n");
@@ -123,7 +126,8 @@ static void enter_v2(struct cgroup *c, const char *id)
     if (line != NULL) {
         (void)snprintf(c->home, sizeof c->home, "%.*s", (int)strcspn(line + 3, "\n"), line + 3);
     }
-    c->scope = own_scope(c->home);
+    pid_t starter = 0;
+    c->scope = own_scope(c->home, &starter);
     if (c->scope) {
         (void)fly_copy_string(c->base, sizeof c->base, c->home);
     } else {
@@ -134,8 +138,8 @@ static void enter_v2(struct cgroup *c, const char *id)
     (void)mkdir(path, 0755);
     (void)snprintf(path, sizeof path, TOP "%s/keeper", c->base);
     (void)mkdir(path, 0755);
-    if (c->scope) { /* a folder with processes of its own gets no limits below it */
-        (void)snprintf(pid, sizeof pid, "%d", getppid());
+    if (c->scope && starter != 0) { /* a folder with processes of its own gets no limits below it */
+        (void)snprintf(pid, sizeof pid, "%d", starter);
         (void)put(pid, TOP "%s/keeper/cgroup.procs", c->base);
     }
     (void)put("0", TOP "%s/keeper/cgroup.procs", c->base);
