@@ -11,17 +11,125 @@
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/clock.h"
+
+enum { PAUSE_MS = 250, PROGRESS_POLLS = 20 };
+
+/* When the VM's program started; 0: it is not running, or its host does not answer. */
+static int64_t started_at(struct command *command, char *id)
+{
+    Fly__V1__StatsRequest request = FLY__V1__STATS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int64_t time_ms = 0;
+
+    request.vm = id;
+    session_limit(&command->session, 0, 0); /* the default time limit begins again */
+    if (command_try(command, &rpc_edge_stats, &request.base, &reply, NULL) == FLY_OK) {
+        time_ms = ((const Fly__V1__StatsReply *)reply.message)->started_at_ms;
+    }
+    rpc_reply_fini(&reply);
+    return time_ms;
+}
+
+/* A restarting VM is `creating` while its old process stops, which may take hours. */
+static void wait_for_exit(struct command *command, char *id, int64_t started_ms)
+{
+    for (unsigned polls = 1;
+         started_ms != 0 && started_at(command, id) == started_ms && session_pause(PAUSE_MS);
+         polls++) {
+        if (polls % PROGRESS_POLLS == 0) {
+            command_say(command, "waiting for replica %s to stop", id);
+        }
+    }
+}
+
+/* `reply` is the response to the stop request, and is replaced by later ones. */
+static int wait_until_stopped(struct command *command, char *id, struct rpc_reply *reply)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + command->timeout_given_ms;
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    request.vm = id;
+    for (unsigned polls = 1; code == EXIT_DONE; polls++) {
+        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply->message)->vm;
+        if (vm != NULL && vm->want != FLY__V1__VM_WANT__VM_WANT_STOP) {
+            return command_fail_text(command, "another command started the VM again");
+        }
+        if (vm != NULL && vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
+            (void)command_show_vm(command, vm);
+            command_say(command,
+                        "the VM's host does not answer, so the program may still be running");
+            return EXIT_TRY_AGAIN;
+        }
+        if (vm == NULL || vm->state != FLY__V1__VM_STATE__VM_STATE_STOPPING) {
+            return command_show_vm(command, vm);
+        }
+        if (polls % PROGRESS_POLLS == 0) {
+            command_say(command, "waiting for VM %s to stop", id);
+        }
+        if (!session_pause(PAUSE_MS)) {
+            return EXIT_INTERRUPTED;
+        }
+        if (command->timeout_given_ms != 0 && fly_clock_boot_ms() >= until_ms) {
+            (void)command_show_vm(command, vm);
+            command_say(command, "the program is still stopping");
+            return EXIT_TRY_AGAIN;
+        }
+        session_limit(&command->session, 0, 0);
+        rpc_reply_fini(reply);
+        (void)command_call(command, &rpc_edge_status, &request.base, true, reply, &code);
+    }
+    return code;
+}
+
+static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant want)
+{
+    const int64_t started_ms =
+        want == FLY__V1__VM_WANT__VM_WANT_RESTART && command->timeout_given_ms == 0
+            ? started_at(command, id)
+            : 0;
+    Fly__V1__WantRequest request = FLY__V1__WANT_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    request.vm = id;
+    request.want = want;
+    if (command_try(command, &rpc_edge_want, &request.base, &reply, &failure) != FLY_OK) {
+        code = command_fail_vm(command, &failure, true);
+    } else if (want == FLY__V1__VM_WANT__VM_WANT_STOP) {
+        code = wait_until_stopped(command, id, &reply);
+    } else if (((const Fly__V1__StatusReply *)reply.message)->vm != NULL) {
+        struct launch_wait wait;
+        wait_for_exit(command, id, started_ms);
+        launch_wait_init(&wait, command, ((const Fly__V1__StatusReply *)reply.message)->vm);
+        launch_wait(&wait, command, 0);
+        code = command_show_vm(command, wait.vm);
+        const int ended = launch_wait_end(&wait, command);
+        code = code == EXIT_DONE ? ended : code;
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
 
 int command_about_vm(int argc, char **argv, const struct command_about *about)
 {
+    static const struct argp_option options[] = {
+        {"wait", 1, NULL, 0, "Wait until the program has stopped or started", 0}, {0}};
+    const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
+    bool waits = false;
     const struct command_spec spec = {
         .name = about->name,
         .args_doc = "VM",
         .doc = about->doc,
+        .options = asks ? NULL : options,
+        .take = asks ? NULL : command_take_flag,
+        .user = &waits,
         .words_min = 1,
         .words_max = 1,
     };
-    const bool asks = about->want == FLY__V1__VM_WANT__VM_WANT_NONE;
     Fly__V1__StatusRequest status = FLY__V1__STATUS_REQUEST__INIT;
     Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -36,6 +144,9 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     want.want = about->want;
     if (command.copies != NULL && about->copies != NULL) {
         return command_end(&command, about->copies(&command));
+    }
+    if (waits) {
+        return command_end(&command, change_and_wait(&command, want.vm, want.want));
     }
     if (command_try(&command, asks ? &rpc_edge_status : &rpc_edge_want,
                     asks ? &status.base : &want.base, &reply, &failure) != FLY_OK) {
@@ -93,62 +204,13 @@ COMMAND_MAIN(command_start)
         });
 }
 
-/* When the VM's program started; 0: it is not running, or its host does not answer. */
-static int64_t started_at(struct command *command, char *id)
-{
-    Fly__V1__StatsRequest request = FLY__V1__STATS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    int64_t time_ms = 0;
-
-    request.vm = id;
-    session_limit(&command->session, 0, 0); /* the default time limit begins again */
-    if (command_try(command, &rpc_edge_stats, &request.base, &reply, NULL) == FLY_OK) {
-        time_ms = ((const Fly__V1__StatsReply *)reply.message)->started_at_ms;
-    }
-    rpc_reply_fini(&reply);
-    return time_ms;
-}
-
-/* A restarting VM is `creating` while its old process stops, which may take hours. */
-static void wait_for_exit(struct command *command, char *id, int64_t started_ms)
-{
-    enum { PAUSE_MS = 250, PROGRESS_POLLS = 20 };
-
-    for (unsigned polls = 1;
-         started_ms != 0 && started_at(command, id) == started_ms && session_pause(PAUSE_MS);
-         polls++) {
-        if (polls % PROGRESS_POLLS == 0) {
-            command_say(command, "waiting for replica %s to stop", id);
-        }
-    }
-}
-
 /* One after the other, so that others answer meanwhile. */
 static int restart_copies(struct command *command)
 {
-    Fly__V1__WantRequest want = FLY__V1__WANT_REQUEST__INIT;
     int code = EXIT_DONE;
 
-    want.want = FLY__V1__VM_WANT__VM_WANT_RESTART;
     for (size_t i = 0; i < command->copy_count && code == EXIT_DONE; i++) {
-        struct rpc_reply reply = {0};
-        struct failure failure = {0};
-        want.vm = command->copies[i];
-        const int64_t started_ms =
-            command->timeout_given_ms == 0 ? started_at(command, want.vm) : 0;
-        if (command_try(command, &rpc_edge_want, &want.base, &reply, &failure) != FLY_OK) {
-            code = command_fail_vm(command, &failure, true);
-        } else if (((const Fly__V1__StatusReply *)reply.message)->vm != NULL) {
-            struct launch_wait wait;
-            wait_for_exit(command, want.vm, started_ms);
-            launch_wait_init(&wait, command, ((const Fly__V1__StatusReply *)reply.message)->vm);
-            launch_wait(&wait, command, 0);
-            code = code == EXIT_DONE ? command_show_vm(command, wait.vm) : code;
-            const int ended = launch_wait_end(&wait, command);
-            code = code == EXIT_DONE ? ended : code;
-        }
-        rpc_reply_fini(&reply);
-        failure_fini(&failure);
+        code = change_and_wait(command, command->copies[i], FLY__V1__VM_WANT__VM_WANT_RESTART);
     }
     return code;
 }
