@@ -66,10 +66,10 @@ while IFS='|' read -r want method json words; do
     expect_text "$err" "$words"
 done <<'END'
 64|fly.v1.Edge/Launch|{"region": "SIN", "cors": 1}|cors: fly.v1.LaunchRequest has no such field; did you mean 'cores'?
-64|fly.v1.Edge/Launch|{"cores": 4294967296}|cores: 4294967296 is not within uint32
+64|fly.v1.Edge/Launch|{"cores": 4294967296}|cores: 4294967296 is out of range for uint32
 64|fly.v1.Edge/Launch|{"key": "%"}|key: not base64
 64|fly.v1.Edge/Launch|{"cores": 1|JSON, line 1
-64|fly.v1.Edge/Launch|[]|an object is needed
+64|fly.v1.Edge/Launch|[]|expected an object
 1|fly.v1.Edge/Nothing|{}|NOT_FOUND
 1|fly.v1.Edge|{}|fly.v1.Edge is not a method
 1|fly.v1.Edge/Status|{"vm": "000000000000"}|NOT_FOUND

@@ -2,7 +2,7 @@
 
 if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
     foreach(lint arrows banned calls dist dist_rebuild docs eslint folders format older purity recursion shell size
-            tidy types)
+            python tidy types)
         add_test(NAME lint.${lint}
             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${lint} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
         set_tests_properties(lint.${lint} PROPERTIES LABELS lint SKIP_RETURN_CODE 77)
