@@ -24,6 +24,7 @@ void app_fini(struct app *app)
 {
     json_decref(app->env);
     json_decref(app->cron);
+    json_decref(app->check.headers);
     json_decref(app->mounts);
     json_decref(app->notes);
 }

@@ -25,6 +25,14 @@ enum app_kind {
     APP_BUILD,   /* an image that is made from `build` */
 };
 
+/* The details of a check in fly.toml; 0 or NULL: not given. */
+struct app_check {
+    int64_t interval_ms;
+    int64_t timeout_ms;
+    int64_t grace_period_ms;
+    json_t *headers; /* "Name: value" */
+};
+
 struct app {
     enum app_kind kind;
     char why[APP_WORD_SIZE];       /* "package.json: scripts.start" */
@@ -40,6 +48,7 @@ struct app {
     char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
     char region[8];
     char health[APP_WORD_SIZE]; /* "/path" */
+    struct app_check check;
     uint32_t port;
     uint32_t cores;
     uint64_t memory_bytes;

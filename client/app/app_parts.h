@@ -44,6 +44,9 @@ bool app_has_command(const struct app *app, const char *command);
 enum fly_status fly_toml_read(struct app_file *file);
 /* Takes its release_command. Refuses one that would not run. */
 enum fly_status fly_toml_take_release(const struct app_file *file);
+/* Takes the path, times and headers of a check. The first HTTP check is used, or else a TCP check.
+ */
+void fly_toml_take_check(const struct app_file *file, json_t *check);
 /* shipwreck.toml of Kraken. `lang`: python3, node, static, or what is not known. */
 enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_WORD_SIZE]);
 /* `web: COMMAND`, and other processes, of which one is started if there is no web. */

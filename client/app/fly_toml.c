@@ -152,24 +152,34 @@ static void take_port(const struct app_file *file, json_t *table)
     }
 }
 
-/* Only the path of the first HTTP check counts. */
 static void take_checks(const struct app_file *file, json_t *table, const char *key)
 {
-    struct app *app = file->app;
     json_t *checks = app_take(table, key);
     json_t *check = first(checks);
-    char path[sizeof app->health];
 
     for (size_t i = 1; check != NULL; check = json_array_get(checks, i++)) {
-        const unsigned line = toml_line(&file->toml, check, "path");
-        if (app_take_text(check, "path", path, sizeof path) && app->health[0] == '\0') {
-            (void)snprintf(app->health, sizeof app->health, "%s", path);
-        } else if (path[0] != '\0' && strcmp(path, app->health) != 0) {
-            app_note(file, line, "only the health check of %.64s is used", app->health);
+        if (json_object_size(check) > 0) {
+            fly_toml_take_check(file, check);
         }
         note_rest(file, check);
     }
     json_decref(checks);
+}
+
+/* [checks.NAME] */
+static void take_named_checks(const struct app_file *file, const char *process)
+{
+    json_t *checks = json_object_get(file->toml.root, "checks");
+    const char *name = NULL;
+    json_t *check = NULL;
+    void *next = NULL;
+
+    json_object_foreach_safe(checks, next, name, check)
+    {
+        if (json_is_object(check) && strcmp(name, "headers") != 0 && applies(check, process)) {
+            take_checks(file, checks, name);
+        }
+    }
 }
 
 static void take_service(const struct app_file *file, const char *key)
@@ -185,7 +195,7 @@ static void take_service(const struct app_file *file, const char *key)
         take_port(file, service);
         take_checks(file, service, "checks");
         take_checks(file, service, "http_checks");
-        json_decref(app_take(service, "tcp_checks"));
+        take_checks(file, service, "tcp_checks");
         json_t *ports = app_take(service, "ports");
         json_t *port = NULL;
         size_t i = 0;
@@ -438,6 +448,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     take_vm(file, process);
     take_service(file, "http_service");
     take_service(file, "services");
+    take_named_checks(file, process);
     take_checks(file, root, "checks");
     take_mounts(file, process);
     for (size_t i = 0; i < 2; i++) {

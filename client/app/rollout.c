@@ -84,8 +84,8 @@ size_t rollout_end(struct rollout_copy *copies, size_t count, const struct relea
         const int order = release_compare(&copy->release, release);
         kept += order == 0 && copy->state == ROLLOUT_WELL;
         const bool surplus = order == 0 && copy->state == ROLLOUT_WELL && kept > wanted;
-        copy->ends =
-            enough && (order < 0 || surplus || (order == 0 && copy->state == ROLLOUT_DEAD));
+        const bool broken = copy->state == ROLLOUT_DEAD || copy->state == ROLLOUT_UNHEALTHY;
+        copy->ends = enough && (order < 0 || surplus || (order == 0 && broken));
         ends += copy->ends;
     }
     return ends;

@@ -34,8 +34,9 @@ int release_compare(const struct release *a, const struct release *b);
 
 enum rollout_state {
     ROLLOUT_WELL,
-    ROLLOUT_STARTING, /* it may become well */
-    ROLLOUT_DEAD,     /* it ended, or gives up again and again */
+    ROLLOUT_STARTING,  /* it may become well */
+    ROLLOUT_UNHEALTHY, /* it runs, and now fails its health check */
+    ROLLOUT_DEAD,      /* it ended, or gives up again and again */
 };
 
 struct rollout_copy {

@@ -20,7 +20,7 @@
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_side.h"
 #include "client/redeploy/record.h"
-#include "fly/v1/admin.rpc.h"
+#include "client/spec/cluster_version.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
@@ -83,35 +83,18 @@ static int migrate(void *user)
     return code;
 }
 
-static bool lacks_stop(const char *version)
-{
-    return strncmp(version, "0.", 2) == 0 &&
-           strtoul(version + 2, NULL, 10) < SOFTWARE_GRACEFUL_STOP >> 8;
-}
-
 /* Most fly.toml files have stop settings, and must still deploy while a node is too old for them.
  * The edge refuses the options instead. */
 static void omit_unsupported_stop(struct deploy *d)
 {
-    const Fly__V1__MembersRequest request = FLY__V1__MEMBERS_REQUEST__INIT;
     Fly__V1__Workload *w = &d->plan.input.program.workload;
-    struct rpc_reply reply = {0};
 
     if ((w->stop_timeout_ms == 0 && w->stop_signal == 0) ||
         json_object_get(d->plan.options, "stop-timeout") != NULL ||
         json_object_get(d->plan.options, "stop-signal") != NULL) {
         return;
     }
-    bool old = lacks_stop(d->command.session.hello->version);
-    if (command_try(&d->command, &rpc_admin_members, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__MembersReply *told = (const Fly__V1__MembersReply *)reply.message;
-        for (size_t i = 0; i < told->n_members; i++) {
-            old = old || (told->members[i]->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT &&
-                          lacks_stop(told->members[i]->version_text));
-        }
-    }
-    rpc_reply_fini(&reply);
-    if (old) {
+    if (cluster_version_below(&d->command, SOFTWARE_GRACEFUL_STOP)) {
         command_say(&d->command, "kill_timeout and kill_signal have no effect until all nodes run "
                                  "Flylight 0.13.0: deploy again then");
         w->stop_timeout_ms = w->stop_signal = 0;
@@ -205,8 +188,9 @@ static int roll_out(struct deploy *d)
     const Fly__V1__Workload *before = &d->rollout.previous.workload;
     if (current != NULL &&
         memcmp(current->made_of, d->rollout.of.made_of, sizeof current->made_of) == 0 &&
-        (before->stop_timeout_ms != w->stop_timeout_ms || before->stop_signal != w->stop_signal)) {
-        /* a client of 0.12 changed the app, and left its stop settings out */
+        (before->stop_timeout_ms != w->stop_timeout_ms || before->stop_signal != w->stop_signal ||
+         (before->check == NULL) != (w->check == NULL))) {
+        /* a client of 0.12 changed the app, and left its stop or health settings out */
         deploy_release_mix(&d->rollout.of, "stop settings");
     }
     free(text);
@@ -270,6 +254,9 @@ static int deploy(struct deploy *d)
     command_say(&d->command, "the program does not answer on a port, so it is deployed as a "
                              "worker; if it is a web app, deploy it again with --port");
     record_set(d->plan.options, "worker", NULL);
+    if (d->plan.input.program.health.given[VM_HEALTH_CMD] == NULL) {
+        d->plan.input.program.workload.check = NULL; /* it was meant for the web process */
+    }
     r->build = r->migrate = NULL; /* they have run */
     r->worker_after_ms = 0;
     r->is_worker = false;

@@ -22,7 +22,7 @@ enum rollout_state deploy_state(const Fly__V1__Vm *vm)
 {
     switch ((int)vm->state) {
     case FLY__V1__VM_STATE__VM_STATE_STARTED:
-        return ROLLOUT_WELL;
+        return vm->healthy ? ROLLOUT_WELL : ROLLOUT_UNHEALTHY;
     case FLY__V1__VM_STATE__VM_STATE_CREATING:
         return vm->restarts >= RESTARTS_MAX ? ROLLOUT_DEAD : ROLLOUT_STARTING;
     default:

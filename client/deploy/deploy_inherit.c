@@ -74,6 +74,19 @@ static bool is_decided(const struct deploy_inherit *in, const char *option)
            json_object_get(in->unset, option) != NULL;
 }
 
+/* Whether the command line removes the check that this earlier --health-* option was for. */
+static bool loses_its_check(const struct deploy_inherit *in, bool becomes_worker,
+                            const char *option)
+{
+    const char *how = json_string_value(json_object_get(in->plan->options, "health"));
+
+    if (strcmp(option, "health-header") == 0 && is_decided(in, "health")) {
+        return (how != NULL ? how : in->plan->app.health)[0] != '/';
+    }
+    return strncmp(option, "health-", strlen("health-")) == 0 &&
+           (becomes_worker || (how != NULL && strcmp(how, "none") == 0));
+}
+
 /* Removes the earlier options that this command line replaces or contradicts. */
 static void remove_decided(const struct deploy_inherit *in, json_t *earlier)
 {
@@ -81,12 +94,18 @@ static void remove_decided(const struct deploy_inherit *in, json_t *earlier)
     const char *name = NULL;
     json_t *value = NULL;
     void *next = NULL;
+    const bool becomes_worker =
+        json_object_get(given, "worker") != NULL && json_object_get(earlier, "worker") == NULL;
 
     json_object_foreach_safe(earlier, next, name, value)
     {
-        if (is_decided(in, name)) {
+        if (is_decided(in, name) || loses_its_check(in, becomes_worker, name)) {
             (void)json_object_del(earlier, name);
         }
+    }
+    const char *how = json_string_value(json_object_get(earlier, "health"));
+    if (json_object_get(given, "health-cmd") != NULL && how != NULL && strcmp(how, "none") == 0) {
+        (void)json_object_del(earlier, "health");
     }
     if (json_object_get(given, "worker") != NULL) {
         (void)json_object_del(earlier, "port");

@@ -30,10 +30,32 @@ static const char doc[] =
     "--env.";
 
 /* Options of launch that a release can have. */
-static const char *const taken[] = {"name",       "region",       "memory",     "cores", "count",
-                                    "spread",     "port",         "health",     "env",   "env-file",
-                                    "disk",       "link",         "open",       "arch",  "volume",
-                                    "entrypoint", "stop-timeout", "stop-signal"};
+static const char *const taken[] = {"name",
+                                    "region",
+                                    "memory",
+                                    "cores",
+                                    "count",
+                                    "spread",
+                                    "port",
+                                    "health",
+                                    "env",
+                                    "env-file",
+                                    "disk",
+                                    "link",
+                                    "open",
+                                    "arch",
+                                    "volume",
+                                    "entrypoint",
+                                    "stop-timeout",
+                                    "stop-signal",
+                                    "health-cmd",
+                                    "health-header",
+                                    "health-interval",
+                                    "health-timeout",
+                                    "health-start-period",
+                                    "health-retries",
+                                    "health-restart-after",
+                                    "no-healthcheck"};
 
 static uint32_t failover_of(const char *value)
 {

@@ -320,6 +320,9 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         command->program = words;
         command->program_count = 3;
     }
+    program->health.file = app->worker ? NULL : &app->check;
+    program->health.ignore_image =
+        app->worker && (command->program_count > 0 || program->entrypoint != NULL);
     program->given = true;
     program->arch = plan->input.arch;
     return program_pack(program, command);

@@ -8,6 +8,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"
+#include "client/deploy/deploy_smoke.h"
 #include "client/deploy/deploy_start.h"
 #include "client/deploy/deploy_stop.h"
 #include "proto/auth/token.h"
@@ -199,6 +200,7 @@ static int replace(struct deploy_rollout *r, struct release *release, const char
         old = strcmp(r->copies.copies[i].id, holder) == 0 ? r->copies.copies[i] : old;
     }
     old.ends = true;
+    deploy_smoke_baseline(r);
     if (!deploy_stop(command, &old, 1, &r->previous.workload) || session_interrupted()) {
         const int code = session_resume() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN;
         deploy_stop_undo(command, &old, 1);

@@ -33,6 +33,7 @@ struct deploy_rollout {
     const struct deploy_release *current; /* the release to be replaced; NULL: none is stored */
     struct program previous;              /* what `current` runs, with all its variables */
     struct variables failed_variables;    /* of a release that `previous` has replaced again */
+    int previous_status;                  /* its answer to GET /; not positive: unknown */
     bool replaced;                        /* a replica ended before the new one started */
 };
 

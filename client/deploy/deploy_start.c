@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/command/vm/launch_wait.h"
+#include "client/deploy/deploy_smoke.h"
 #include "client/deploy/deploy_stop.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -144,11 +145,17 @@ static void settle_doubt(struct command *command, struct launched *l)
     rpc_reply_fini(&reply);
 }
 
+static bool is_checked(const Fly__V1__Workload *w)
+{
+    return strcmp(workload_health(w), "none") != 0 || (w->check != NULL && w->check->n_command > 0);
+}
+
 static int wait_until_healthy(struct deploy_rollout *r, char *id)
 {
     struct command *command = r->command;
     const int64_t given_ms = command->timeout_given_ms;
-    const bool checked = strcmp(workload_health(&r->input->program.workload), "none") != 0;
+    const Fly__V1__HealthSettings *check = r->input->program.workload.check;
+    const bool checked = is_checked(&r->input->program.workload);
     Fly__V1__Vm vm = FLY__V1__VM__INIT;
     struct launch_wait wait;
 
@@ -156,6 +163,7 @@ static int wait_until_healthy(struct deploy_rollout *r, char *id)
         command->timeout_given_ms = r->installs               ? INSTALL_MS
                                     : r->worker_after_ms != 0 ? r->worker_after_ms
                                                               : DEPLOY_START_MS;
+        command->timeout_given_ms += check != NULL ? check->start_period_ms : 0;
     }
     vm.id = id;
     launch_wait_init(&wait, command, &vm);
@@ -195,8 +203,11 @@ int deploy_start(struct deploy_rollout *r, struct release *release, size_t count
     int code = launch(r, release, count, &l);
 
     code = code == EXIT_DONE ? wait_for_all(r, &l) : code;
-    if (code == EXIT_DONE && strcmp(workload_health(workload), "none") == 0) {
+    if (code == EXIT_DONE && !is_checked(workload)) {
         code = session_pause(SETTLE_MS) ? wait_for_all(r, &l) : EXIT_INTERRUPTED;
+    } else if (code == EXIT_DONE && r->copies.count > 0 && !workload_is_site(workload) &&
+               release_compare(release, &r->copies.latest) != 0) {
+        code = deploy_smoke_test(r, l.copies, l.count);
     }
     if (code != EXIT_DONE) {
         if (session_resume()) {

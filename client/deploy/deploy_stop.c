@@ -92,7 +92,8 @@ static bool wait_for_exit(struct command *command, const struct rollout_copy *co
     if (!exited && !session_interrupted()) {
         command_say(command, "the host of replica %s did not report that it stopped", copy->id);
     } else if (exited && vm != NULL && vm->signal == SIGKILL && !kill_wanted &&
-               vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY && copy->state == ROLLOUT_WELL) {
+               vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
+               (copy->state == ROLLOUT_WELL || copy->state == ROLLOUT_UNHEALTHY)) {
         command_say(command,
                     "replica %s did not exit within its stop timeout and was killed; `flyrpc "
                     "deploy --stop-timeout` gives it more time",

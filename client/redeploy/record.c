@@ -46,6 +46,17 @@ void record_set_command(json_t *options, char *const *words, size_t count)
 
 void record_note(json_t *options, int key, const char *value)
 {
+    if (key == PROGRAM_NO_HEALTHCHECK) {
+        record_set(options, "health", "none");
+        return;
+    }
+    if (key == PROGRAM_CHECK + VM_HEALTH_HEADER) { /* repeatable, so its value is an array */
+        if (json_object_get(options, "health-header") == NULL) {
+            FLY_CHECK(json_object_set_new(options, "health-header", json_array()) == 0);
+        }
+        (void)json_array_append_new(json_object_get(options, "health-header"), json_string(value));
+        return;
+    }
     for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
         if (o->key == key && record_keeps(o->name)) {
             record_set(options, o->name, value);
@@ -57,7 +68,12 @@ void record_apply(json_t *options, struct launch_input *input, struct command *c
 {
     static char *words[WORKLOAD_WORDS_MAX + 1];
     const json_t *list = json_object_get(options, "command");
+    const json_t *headers = json_object_get(options, "health-header");
 
+    for (size_t i = 0; json_is_string(json_array_get(headers, i)); i++) {
+        launch_take(PROGRAM_CHECK + VM_HEALTH_HEADER, json_string_value(json_array_get(headers, i)),
+                    input);
+    }
     for (const struct argp_option *o = launch_options; o->name != NULL; o++) {
         const char *value = json_string_value(json_object_get(options, o->name));
         if (value != NULL && record_keeps(o->name)) {
@@ -94,11 +110,11 @@ void record_describe(json_t *options, json_t *lines)
     json_object_foreach(options, name, value)
     {
         char *words = record_shell_text(value);
-        (void)json_array_append_new(lines,
-                                    json_is_array(value) ? json_sprintf("the command %s", words)
-                                    : json_string_length(value) == 0
-                                        ? json_sprintf("--%s", name)
-                                        : json_sprintf("--%s %s", name, json_string_value(value)));
+        (void)json_array_append_new(
+            lines, strcmp(name, "command") == 0 ? json_sprintf("the command %s", words)
+                   : json_string_length(value) == 0
+                       ? json_sprintf("--%s", name)
+                       : json_sprintf("--%s %s", name, json_string_value(value)));
         free(words);
     }
 }

@@ -17,7 +17,8 @@
 /* The options that later deploys keep. */
 #define RECORD_OPTIONS                                                                             \
     "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
-    "stop-signal"
+    "stop-signal, health-cmd, health-header, health-interval, health-timeout, "                    \
+    "health-start-period, health-retries, health-restart-after"
 
 bool record_keeps(const char *option);
 /* Adds an option; `value` is NULL for a flag. Calls command_usage unless the text is UTF-8. */

@@ -63,6 +63,21 @@ const struct argp_option launch_options[] = {
      "succeeds), none (the program is running), or any (like tcp, but another HTTP port also "
      "counts)",
      1},
+    {"health-cmd", PROGRAM_CHECK + VM_HEALTH_CMD, "COMMAND", 0,
+     "Shell command that must exit with 0 in a healthy VM (default: the image's HEALTHCHECK)", 1},
+    {"health-header", PROGRAM_CHECK + VM_HEALTH_HEADER, "HEADER", 0,
+     "Add 'Name: value' to the HTTP health check (repeatable)", 1},
+    {"health-interval", PROGRAM_CHECK + VM_HEALTH_INTERVAL, "TIME", 0,
+     "Time between health checks (default 5s)", 1},
+    {"health-timeout", PROGRAM_CHECK + VM_HEALTH_TIMEOUT, "TIME", 0,
+     "Time limit of one health check (default 5s, or 30s for a command)", 1},
+    {"health-start-period", PROGRAM_CHECK + VM_HEALTH_START_PERIOD, "TIME", 0,
+     "Time after a start in which failed checks cause no restart or rollback", 1},
+    {"health-retries", PROGRAM_CHECK + VM_HEALTH_RETRIES, "N", 0,
+     "Consecutive failed checks that make the program unhealthy (default 3)", 1},
+    {"health-restart-after", PROGRAM_CHECK + VM_HEALTH_RESTART_AFTER, "TIME|off", 0,
+     "Restart a program that fails its checks for this long (default 30s, or 5m with a volume)", 1},
+    {"no-healthcheck", PROGRAM_NO_HEALTHCHECK, NULL, 0, "The same as --health none", 1},
     {"restart", PROGRAM_RESTART, "WHEN", 0, "Restart policy: on-failure (default), always or no",
      1},
     {"stop-timeout", PROGRAM_STOP_TIMEOUT, "TIME", 0,
@@ -228,6 +243,9 @@ static unsigned needed_minor(const struct launch_input *input)
         if (w->volumes[i]->read_only || w->volumes[i]->shared) {
             return SOFTWARE_VOLUME_MODES >> 8;
         }
+    }
+    if (w->check != NULL) {
+        return SOFTWARE_HEALTH_SETTINGS >> 8;
     }
     return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
            : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8

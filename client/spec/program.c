@@ -80,12 +80,19 @@ static void take_disk(struct program *program, const char *value)
 void program_take(struct program *program, int key, const char *value)
 {
     program->given = program->given || key != PROGRAM_TTL; /* an allocation may have that too */
+    if (key >= PROGRAM_CHECK && key < PROGRAM_CHECK + VM_HEALTH_OPTIONS) {
+        vm_health_take(&program->health, (enum vm_health_option)(key - PROGRAM_CHECK), value);
+        return;
+    }
     switch (key) {
     case PROGRAM_PORT:
         take_port(program, value);
         break;
     case PROGRAM_HEALTH:
         program->workload.health = (char *)(uintptr_t)value;
+        break;
+    case PROGRAM_NO_HEALTHCHECK:
+        program->workload.health = (char *)(uintptr_t) "none";
         break;
     case PROGRAM_RESTART:
         take_restart(program, value);
@@ -225,6 +232,11 @@ struct fly_bytes program_pack(struct program *program, struct command *command)
     workload->n_links = program->links.count;
     workload->volumes = program->volumes.list;
     workload->n_volumes = program->volumes.count;
+    /* another command without a port is a job or a worker, not the image's server */
+    program->health.ignore_image =
+        program->health.ignore_image ||
+        (workload->port == 0 && (command->program_count > 0 || program->entrypoint != NULL));
+    vm_health_finish(&program->health, workload, program->image.config, command);
     return program_bytes(program);
 }
 
@@ -253,6 +265,7 @@ void program_put_options(const struct program *program)
     put_option("--dir", program->dir.path);
     variables_put_options(&program->variables);
     put_option("--health", workload->health);
+    vm_health_put_options(&program->health);
     put_option("--restart", program->restart);
     put_option("--ttl", program->ttl);
     put_option("--disk", program->disk);

@@ -13,6 +13,7 @@
 #include "client/lib/launching.h"
 #include "client/spec/dir.h"
 #include "client/spec/variables.h"
+#include "client/spec/vm_health.h"
 #include "client/spec/vm_links.h"
 #include "client/spec/vm_volumes.h"
 #include "fly/v1/common.pb-c.h"
@@ -37,6 +38,8 @@ enum {
     PROGRAM_OPEN,
     PROGRAM_STOP_TIMEOUT,
     PROGRAM_STOP_SIGNAL,
+    PROGRAM_NO_HEALTHCHECK,
+    PROGRAM_CHECK, /* plus an enum vm_health_option */
 };
 
 struct program {
@@ -52,6 +55,7 @@ struct program {
     struct image image;
     uint32_t port_else; /* where an image listens that does not say */
     struct variables variables;
+    struct vm_health health;
     struct vm_links links;
     struct vm_volumes volumes;
 };

@@ -195,6 +195,12 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;
     }
+    if (software < SOFTWARE_HEALTH_SETTINGS && w->check != NULL) {
+        if (w->check->n_headers > 0) { /* the HTTP check would fail without them */
+            w->health = (char *)(uintptr_t) "";
+        }
+        w->check = NULL;
+    }
     for (size_t i = 0; software < SOFTWARE_VOLUME_MODES && i < w->n_volumes; i++) {
         if (w->volumes[i]->read_only) {
             return false;

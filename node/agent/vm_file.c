@@ -90,6 +90,26 @@ static json_t *encode_volumes(const char *dir, const Fly__V1__Workload *w)
     return volumes;
 }
 
+static json_t *encode_strings(char *const *strings, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(list, json_string(strings[i]));
+    }
+    return list;
+}
+
+static json_t *encode_check(const Fly__V1__HealthSettings *s)
+{
+    return json_pack("{s:o, s:o, s:i, s:i, s:i, s:i, s:i, s:b}", "command",
+                     encode_strings(s->command, s->n_command), "headers",
+                     encode_strings(s->headers, s->n_headers), "interval_ms", (int)s->interval_ms,
+                     "timeout_ms", (int)s->timeout_ms, "start_period_ms", (int)s->start_period_ms,
+                     "retries", (int)s->retries, "restart_after_ms", (int)s->restart_after_ms,
+                     "no_restart", s->no_restart);
+}
+
 char *vm_file_encode(const struct agent_config *config, const char *dir, const struct agent_vm *vm,
                      const Fly__V1__Workload *w, const struct vm_file *file)
 {
@@ -131,6 +151,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     }
     if (w->stop_timeout_ms != 0) {
         (void)json_object_set_new(all, "stop_timeout_ms", json_integer(w->stop_timeout_ms));
+    }
+    if (w->check != NULL) {
+        (void)json_object_set_new(all, "check", encode_check(w->check));
     }
     if (w->open) {
         (void)json_object_set_new(all, "open", json_true());

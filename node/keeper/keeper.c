@@ -280,12 +280,15 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }
 
-static void on_health(struct health *health, bool well, const char *words)
+static void on_health(struct health *health, bool restart)
 {
     struct keeper *k = FLY_CONTAINER(health, struct keeper, health);
 
-    life_health(&k->life, well, words);
+    life_health(&k->life, health->record.healthy, health->words);
     publish(k);
+    if (restart) {
+        obey(k, life_unhealthy(&k->life, k->vm.stop_timeout_ms, fly_clock_boot_ms()));
+    }
 }
 
 static void on_grown(struct output *output)
@@ -408,12 +411,7 @@ static bool open_parts(struct keeper *k)
                           .refused = on_refused,
                           .ended = on_ended,
                           .cleaned = on_cleaned};
-    k->health = (struct health){.loop = &k->loop,
-                                .inside = &k->run.inside,
-                                .port = vm->port,
-                                .how = vm->health,
-                                .answer.fd = -1,
-                                .told = on_health};
+    health_init(&k->health, &k->run, on_health);
     k->ctl = (struct ctl){.loop = &k->loop,
                           .children = &k->children,
                           .ring = &k->ring,
@@ -472,7 +470,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
         !open_parts(k)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(errno));
     }
-    (void)life_init(&k->life, k->vm.restart, strcmp(k->vm.health, "none") != 0);
+    (void)life_init(&k->life, k->vm.restart, health_is_enabled(&k->health));
     if (k->ending) {
         (void)life_stop(&k->life, 0, fly_clock_boot_ms());
     }

@@ -85,7 +85,10 @@ void vm_message_locate(struct vm_message *m, const struct directory *d, const ch
     const struct gossip_member *host = directory_host(d, vmid_tag(m->vm.id));
     (void)fly_copy_string(m->node, sizeof m->node, host != NULL ? host->credential.name : here);
     (void)directory_vm_address(d, vmid_tag(m->vm.id), m->address, sizeof m->address);
-    if (host != NULL && host->state == GOSSIP_DEAD && m->vm.state == VM_STARTED) {
+    /* Nobody observes the VMs of a host that is dead, has left, or was forgotten. */
+    const bool unobserved =
+        host != NULL ? !host->self && host->state >= GOSSIP_DEAD : d->member_count > 1;
+    if (unobserved && (m->vm.state == VM_STARTED || m->vm.state == VM_CREATING)) {
         m->pb.reason = FLY__V1__VM_REASON__VM_REASON_HOST;
     }
     m->pb.node = m->node;

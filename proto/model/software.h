@@ -30,6 +30,7 @@ enum {
     SOFTWARE_CRON = 11 << 8,             /* cron schedules */
     SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
+    SOFTWARE_HEALTH_SETTINGS = 13 << 8,  /* health check commands, headers and times */
     SOFTWARE_BULK_CALLS = 13 << 8,       /* link connections have their own call limit */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
     SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */

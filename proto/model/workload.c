@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/model/health_settings.h"
 #include "proto/model/placement.h"
 #include "proto/wire/validate.h"
 
@@ -45,7 +46,7 @@ bool workload_is_demo(const Fly__V1__Workload *w)
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
-           w->stop_timeout_ms == 0 && w->stop_signal == 0;
+           w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL;
 }
 
 static bool health_ok(const char *health)
@@ -341,6 +342,7 @@ static bool is_newer(const Fly__V1__Workload *w)
     for (size_t i = 0; i < w->n_links; i++) {
         newer = newer || w->links[i]->base.n_unknown_fields != 0;
     }
+    newer = newer || (w->check != NULL && w->check->base.n_unknown_fields != 0);
     newer = newer || (w->release != NULL && w->release->base.n_unknown_fields != 0);
     newer = newer || (w->image != NULL && w->image->base.n_unknown_fields != 0);
     for (size_t i = 0; w->image != NULL && i < w->image->n_layers; i++) {
@@ -381,6 +383,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK ? check_env(w, error) : status;
     status = status == FLY_OK ? check_rest(w, error) : status;
     status = status == FLY_OK && w->image != NULL ? check_image(w->image, error) : status;
+    status = status == FLY_OK && w->check != NULL ? health_settings_check(w->check, error) : status;
     status = status == FLY_OK ? check_volumes(w, error) : status;
     status = status == FLY_OK ? check_links(w, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;

@@ -11,7 +11,10 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/deploy/deploy_copies.h"
+#include "client/health/app_state.h"
 #include "client/lib/config/own_node.h"
+#include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/auth/token_chain.h"
@@ -248,6 +251,35 @@ static void look_at_runtimes(struct doctor *d)
     }
 }
 
+static bool look_at_replica(void *user, const Fly__V1__Vm *vm)
+{
+    struct doctor *d = user;
+    const enum replica_state state = app_state_of_replica(vm);
+    const struct running running = running_of_vm(vm);
+    struct release release;
+    char cause[SHAPE_VM_WORDS_SIZE];
+    char mend[WORDS_SIZE];
+
+    if (release_of(vm->labels, &release) &&
+        (state == REPLICA_UNKNOWN || state == REPLICA_UNHEALTHY || state == REPLICA_FAILED)) {
+        shape_vm_words(&running, cause);
+        (void)snprintf(mend, sizeof mend,
+                       state == REPLICA_UNKNOWN ? "start the host's node; if the host is lost: "
+                                                  "flyrpc destroy %.12s, and deploy the app again"
+                                                : "flyrpc logs %.12s",
+                       vm->id);
+        put(d, "apps", words(d, "replica %.12s of %.64s: %s", vm->id, vm->name, cause), mend);
+    }
+    return true;
+}
+
+static void look_at_apps(struct doctor *d)
+{
+    char missing[DEPLOY_SLICE_SIZE]; /* its node is reported as unreachable */
+
+    (void)deploy_each_vm(d->command, "", look_at_replica, d, missing);
+}
+
 static void look_at_disk(struct doctor *d)
 {
     char folder[SETTINGS_PATH_SIZE];
@@ -288,7 +320,8 @@ COMMAND_MAIN(command_doctor)
     const struct command_spec spec = {
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
-               "Checks nodes, ports, clocks, certificates, versions, runtimes and your token. On a "
+               "Checks nodes, ports, clocks, certificates, versions, runtimes, apps and your "
+               "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",
     };
@@ -309,6 +342,7 @@ COMMAND_MAIN(command_doctor)
         look_at_certificates(&d, all, now_ms);
         look_at_versions(&d, all);
         look_at_runtimes(&d);
+        look_at_apps(&d);
         look_at_disk(&d);
         look_at_token(&d, now_ms);
         if (command.json) {

@@ -151,7 +151,7 @@ static bool more(void *user)
     return true;
 }
 
-static void put_last_lines(struct command *command, const char *vm)
+void launch_wait_put_log(struct command *command, const char *vm)
 {
     struct logs logs = {.session = &command->session,
                         .vm = vm,
@@ -175,7 +175,7 @@ int launch_wait_end(struct launch_wait *wait, struct command *command)
     shape_vm_words(&running, words);
     if (wait->code == EXIT_ERROR) {
         command_say(command, "the program did not start (%s); last log lines:", words);
-        put_last_lines(command, wait->vm->id);
+        launch_wait_put_log(command, wait->vm->id);
     } else if (wait->code != EXIT_DONE) {
         command_say(command, "the VM exists, but its program has not started yet (%s)%s%s", words,
                     wait->failure.message[0] != '\0' ? ": " : "", wait->failure.message);

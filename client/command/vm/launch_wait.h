@@ -24,5 +24,7 @@ void launch_wait(struct launch_wait *wait, struct command *command, int64_t pass
  * code: 75 and 130 mean that the same launch with the same key goes on waiting. wait->vm is gone
  * afterwards. */
 int launch_wait_end(struct launch_wait *wait, struct command *command);
+/* Prints the last lines of a VM's log on stderr. */
+void launch_wait_put_log(struct command *command, const char *vm);
 
 #endif

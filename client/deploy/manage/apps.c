@@ -10,6 +10,7 @@
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_releases.h"
 #include "client/deploy/deploy_stop.h"
+#include "client/health/app_state.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -20,15 +21,16 @@ struct app_copy {
     char name[FLY_NAME_SIZE];
     char id[VMID_TEXT_SIZE];
     struct release release;
-    enum rollout_state state;
+    enum replica_state state;
 };
 
 /* One app in what is listed: `count` copies from `first` on, those of the latest release first. */
 struct app_row {
     const struct app_copy *first;
     size_t count;
-    size_t latest; /* copies of that release */
-    size_t well;   /* … that are */
+    size_t latest;   /* copies of that release */
+    size_t well;     /* … that are */
+    unsigned states; /* for app_state_name */
 };
 
 struct found {
@@ -40,7 +42,7 @@ struct found {
 static bool take(void *user, const Fly__V1__Vm *vm)
 {
     struct found *found = user;
-    struct app_copy copy = {.state = deploy_state(vm)};
+    struct app_copy copy = {.state = app_state_of_replica(vm)};
 
     if (!release_of(vm->labels, &copy.release)) {
         return true;
@@ -74,17 +76,15 @@ static struct app_row next_row(const struct found *found, size_t from)
         const bool latest = release_compare(&copy->release, &row.first->release) == 0;
         row.count++;
         row.latest += latest;
-        row.well += latest && copy->state == ROLLOUT_WELL;
+        row.well += latest && copy->state == REPLICA_HEALTHY;
+        row.states |= 1U << copy->state;
     }
     return row;
 }
 
 static const char *words(const struct app_row *row)
 {
-    return row->count > row->latest  ? "updating"
-           : row->well == row->count ? "running"
-           : row->well > 0           ? "degraded"
-                                     : "failed";
+    return app_state_name(row->states, row->count > row->latest);
 }
 
 static void put_table(const struct found *found)

@@ -20,6 +20,7 @@ static enum life_step run(struct life *l)
     l->state = LIFE_CREATING;
     l->healthy = false;
     l->alive = true;
+    l->failing = false;
     l->again = false;
     l->wait_ms = 0;
     l->due_ms = -1;
@@ -106,6 +107,11 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
     } else {
         say(l, "exited with %d", end.code);
     }
+    if (l->failing) {
+        l->draining = false;
+        say(l, "%s", "stopped because its health check kept failing");
+        return pause_first(l, now_ms);
+    }
     if (wanted) {
         return rest(l, LIFE_STOPPED);
     }
@@ -140,6 +146,7 @@ enum life_step life_tick(struct life *l, int64_t now_ms)
 
 enum life_step life_stop(struct life *l, int64_t grace_ms, int64_t now_ms)
 {
+    l->failing = false;
     l->again = false;
     if (!l->alive) {
         return rest(l, LIFE_STOPPED);
@@ -153,6 +160,16 @@ enum life_step life_stop(struct life *l, int64_t grace_ms, int64_t now_ms)
     l->healthy = false;
     l->due_ms = grace_ms > 0 ? now_ms + grace_ms : -1;
     return l->draining ? LIFE_DRAIN : grace_ms > 0 ? LIFE_TERM : LIFE_KILL;
+}
+
+enum life_step life_unhealthy(struct life *l, int64_t grace_ms, int64_t now_ms)
+{
+    if (l->restart == LIFE_NEVER || !l->alive || l->state == LIFE_STOPPING) {
+        return LIFE_WAIT;
+    }
+    const enum life_step step = life_stop(l, grace_ms, now_ms);
+    l->failing = true;
+    return step;
 }
 
 enum life_step life_start(struct life *l)

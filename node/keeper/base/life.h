@@ -51,6 +51,7 @@ struct life {
 
     bool alive;       /* processes are there, or being made */
     bool again;       /* when they have ended, new ones are wanted */
+    bool failing;     /* stopping because of its health check: it restarts as after a crash */
     bool draining;    /* stopping, and the stop signal was not sent yet */
     int64_t grace_ms; /* of that stop */
     int64_t since_ms; /* when they began */
@@ -64,6 +65,9 @@ enum life_step life_init(struct life *l, enum life_policy restart, bool asked);
 enum life_step life_running(struct life *l, int64_t now_ms);
 /* The answer to a question about its health; `words` (borrowed): why it is not well. */
 void life_health(struct life *l, bool well, const char *words);
+/* The program keeps failing its health check. Unless the policy is LIFE_NEVER, it is stopped
+ * gracefully and restarted after a pause. */
+enum life_step life_unhealthy(struct life *l, int64_t grace_ms, int64_t now_ms);
 /* No processes could be made: it is not tried again. */
 enum life_step life_refused(struct life *l, const char *words);
 /* `words` (borrowed, or NULL): a better reason than the number. */

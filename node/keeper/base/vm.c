@@ -150,6 +150,28 @@ static const char *find_fault(struct vm *vm, const struct numbers *n, const char
     return NULL;
 }
 
+static enum fly_status unpack_check(struct vm *vm, struct fly_error *error)
+{
+    struct vm_check *c = &vm->check;
+    struct health_policy *p = &c->policy;
+    int no_restart = 0;
+
+    if (json_unpack(vm->json, "{s?{s?o, s?o, s?i, s?i, s?i, s?i, s?i, s?b}}", "check", "command",
+                    &c->command, "headers", &c->headers, "interval_ms", &c->interval_ms,
+                    "timeout_ms", &c->timeout_ms, "start_period_ms", &p->start_period_ms, "retries",
+                    &p->retries, "restart_after_ms", &p->restart_after_ms, "no_restart",
+                    &no_restart) != 0 ||
+        (c->command != NULL && !all_strings(c->command)) ||
+        (c->headers != NULL && !all_strings(c->headers)) || c->interval_ms < 0 ||
+        c->timeout_ms < 0 || p->start_period_ms < 0 || p->retries < 0 || p->restart_after_ms < 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "check must have lists of strings, and numbers that are not negative");
+    }
+    p->no_restart = no_restart != 0;
+    p->stateful = json_array_size(vm->volumes) > 0;
+    return FLY_OK;
+}
+
 static enum fly_status unpack(struct vm *vm, struct fly_error *error)
 {
     struct numbers n = {.processes = VM_PROCESSES};
@@ -193,7 +215,7 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     vm->stop_timeout_ms = within(timeout_ms, 1, UINT32_MAX) ? timeout_ms : VM_STOP_TIMEOUT_MS;
     vm->out = out != 0;
     vm->open = open != 0;
-    return FLY_OK;
+    return unpack_check(vm, error);
 }
 
 enum fly_status vm_parse(const char *text, struct vm *out, struct fly_error *error)

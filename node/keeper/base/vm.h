@@ -12,8 +12,8 @@
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
- * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms. Members that are not known
- * here are left to newer keepers.
+ * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check. Members that are not
+ * known here are left to newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
 #define FLY_KEEPER_VM_H
@@ -22,6 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/keeper/base/health_policy.h"
 #include "node/keeper/base/life.h"
 #include "proto/base/status.h"
 
@@ -32,6 +33,15 @@ enum {
     VM_STOP_TIMEOUT_MS = 10000, /* the default */
     VM_LINKS_MAX = 16,
     VM_FILE_SIZE = 1 << 20, /* of vm.json */
+};
+
+/* The member "check", with the fields of HealthSettings in common.proto. 0 or NULL: the default. */
+struct vm_check {
+    const json_t *command;
+    const json_t *headers;
+    int interval_ms;
+    int timeout_ms;
+    struct health_policy policy;
 };
 
 /* All text lives in `json`. */
@@ -48,6 +58,7 @@ struct vm {
     uint16_t host_port;    /* outside; 0: only by `dial` */
     const char *bind;      /* a numeric address */
     const char *health;    /* "none", "tcp" or a path for HTTP */
+    struct vm_check check;
     enum life_policy restart;
     const char *folder;  /* or NULL */
     uint64_t disk_bytes; /* of /data; 0: not limited */

@@ -200,7 +200,10 @@ void dial_start(struct dial *dial, struct loop *loop, const struct inside *insid
     dial->port = port;
     dial->watch = (struct loop_watch){.fd = -1, .ready = on_ready};
     dial->timer.due = on_late;
-    loop_set(loop, &dial->timer, dial->outside ? DIAL_CALLER_LIMIT_MS : DIAL_LIMIT_MS);
+    loop_set(loop, &dial->timer,
+             dial->limit_ms != 0 ? dial->limit_ms
+             : dial->outside     ? DIAL_CALLER_LIMIT_MS
+                                 : DIAL_LIMIT_MS);
     try_next_family(dial);
 }
 

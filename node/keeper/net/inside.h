@@ -44,6 +44,7 @@ struct dial {
     struct loop_timer timer;
     /* Once: `fd` is the caller's, non-blocking; -1: `error` (errno) says why. */
     void (*done)(struct dial *dial, int fd, int error);
+    int limit_ms; /* optional; 0: DIAL_LIMIT_MS or DIAL_CALLER_LIMIT_MS */
     /* inside.c's: */
     const struct inside *inside;
     uint16_t port;

@@ -1,6 +1,7 @@
 /*
- * health - asks a VM again and again whether it is well: by a connection, or by an HTTP request.
- * Often until it is, so that a start is noticed at once; every 5 s then. Shell.
+ * health - runs a VM's health check: a connection or an HTTP request, and then a command if there
+ * is one. Checks are frequent until the first one passes, so that a start is noticed at once.
+ * Shell.
  */
 #ifndef FLY_KEEPER_HEALTH_H
 #define FLY_KEEPER_HEALTH_H
@@ -11,6 +12,7 @@
 
 #include "node/keeper/base/loop.h"
 #include "node/keeper/net/inside.h"
+#include "node/keeper/oci/health_command.h"
 
 enum {
     /* Until it is well, each pause is this part of the time since its start: that is how late a
@@ -20,7 +22,8 @@ enum {
     HEALTH_EVERY_MS = 5000,
     HEALTH_START_MS = 5000,  /* until then, that nobody answers yet is no news */
     HEALTH_OTHERS_MS = 2000, /* so long it may come to its own port */
-    HEALTH_FAILS = 3,        /* in a row, until one that was well is not */
+    HEALTH_COMMAND_TIMEOUT_MS = 30000,
+    HEALTH_COMMAND_PAUSE_MS = 250, /* the minimum while starting: a command is costly */
     HEALTH_WORDS_SIZE = 160,
     HEALTH_ANSWER_MAX = 1 << 20, /* enough is read then */
 };
@@ -32,15 +35,15 @@ struct health {
     /* "tcp", or a path for HTTP; "any": tcp, and while nothing answers there, another port that
      * speaks HTTP. Borrowed. */
     const char *how;
-    /* `words`: why it is not well. Only when there is something new to say. */
-    void (*told)(struct health *health, bool well, const char *words);
+    const struct vm_check *check;
+    /* `record.healthy` or `words` has changed, or the program must be restarted. */
+    void (*told)(struct health *health, bool restart);
 
-    bool well;
-    uint16_t answers; /* the port that did last; 0: none has */
-    uint16_t asked;   /* now */
-    uint32_t fails;
-    int64_t since_ms;
-    int64_t part;                  /* of the time since then */
+    struct health_record record;
+    struct health_command command;
+    uint16_t answers;              /* the port that did last; 0: none has */
+    uint16_t asked;                /* now */
+    int64_t part;                  /* of the time since the start */
     char words[HEALTH_WORDS_SIZE]; /* told last */
     size_t size;                   /* of the answer so far */
     char head[64];                 /* its beginning */
@@ -49,7 +52,10 @@ struct health {
     struct loop_timer timer;
 };
 
-/* The first five members are set. */
+void health_init(struct health *health, const struct run *run,
+                 void (*told)(struct health *health, bool restart));
+/* Whether the VM has a health check. */
+bool health_is_enabled(const struct health *health);
 void health_start(struct health *health);
 void health_stop(struct health *health);
 
