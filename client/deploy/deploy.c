@@ -121,6 +121,41 @@ static void doubt_failover(struct command *command)
     rpc_reply_fini(&reply);
 }
 
+struct link_target {
+    const char *name;
+    bool exists;
+};
+
+static bool match_link_target(void *user, const Fly__V1__Vm *vm)
+{
+    struct link_target *target = user;
+
+    target->exists = target->exists || strcmp(vm->name, target->name) == 0;
+    return true;
+}
+
+/* Only a warning, because the target may be deployed later. */
+static void warn_about_links(struct deploy *d)
+{
+    const struct vm_links *links = &d->plan.input.program.links;
+    const bool json = d->command.json;
+    char missing[DEPLOY_SLICE_SIZE];
+
+    d->command.json = false; /* a failed listing is not the result */
+    for (size_t i = 0; i < links->count && d->command.session.hello != NULL; i++) {
+        struct link_target target = {.name = links->list[i]->name};
+        if (strcmp(target.name, d->plan.input.name) != 0 &&
+            deploy_each_vm(&d->command, target.name, match_link_target, &target, missing) ==
+                EXIT_DONE &&
+            !target.exists && missing[0] == '\0') {
+            command_say(&d->command,
+                        "warning: no VM is named %s, so the link %s:%u does not work yet",
+                        target.name, target.name, links->list[i]->port);
+        }
+    }
+    d->command.json = json;
+}
+
 /* Completes the plan with what the app keeps. */
 static void inherit(struct deploy *d)
 {
@@ -128,6 +163,7 @@ static void inherit(struct deploy *d)
     deploy_plan_finish(&d->plan, &d->command, d->rollout.current == NULL);
     prefer_region(d);
     keep_size(d);
+    warn_about_links(d);
 }
 
 /* It works without a cluster too. */
@@ -163,6 +199,7 @@ static void hash_program(struct deploy *d)
     const struct fly_bytes bytes = program_bytes(&open);
     (void)crypto_generichash(d->program_hash, sizeof d->program_hash, bytes.data, bytes.size, NULL,
                              0);
+    deploy_release_mark_code(d->program_hash, &open.workload);
 }
 
 static int roll_out(struct deploy *d)

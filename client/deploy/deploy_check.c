@@ -7,6 +7,8 @@
 
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/deploy/deploy_conflict.h"
+#include "client/deploy/deploy_files.h"
 #include "client/deploy/deploy_start.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -31,17 +33,7 @@ bool deploy_regions_allow(const char *regions, const char *region)
 
 /* --- volumes --- */
 
-static bool is_replica(const struct deploy_copies *copies, const char *id)
-{
-    for (size_t i = 0; i < copies->count; i++) {
-        if (strcmp(copies->copies[i].id, id) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static int check_volume(const struct deploy_rollout *r, const Fly__V1__Volume *wanted,
+static int check_volume(struct deploy_rollout *r, const Fly__V1__Volume *wanted,
                         const Fly__V1__HostVolume *has, struct deploy_host *host)
 {
     char size[FLY_TIME_TEXT_SIZE];
@@ -64,7 +56,10 @@ static int check_volume(const struct deploy_rollout *r, const Fly__V1__Volume *w
             "volume '%s' is on machine %s, and another on %s: an app's volumes must be on one host",
             has->name, has->machine, host->machine);
     }
-    if (has->vm[0] != '\0' && !is_replica(&r->copies, has->vm)) {
+    if (has->vm[0] != '\0' && !deploy_copies_has(&r->copies, has->vm)) {
+        if (conflict_check_replica(r, "", 0) != EXIT_DONE) {
+            return EXIT_TRY_AGAIN;
+        }
         return deploy_refuse(
             r->command, FULL,
             "VM %s (%s) is using volume '%s': a volume can be attached to only one VM",
@@ -98,8 +93,9 @@ int deploy_check_volumes(struct deploy_rollout *r, struct deploy_host *host)
             const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
             const Fly__V1__HostVolume *has = NULL;
             for (size_t k = 0; k < told->n_volumes; k++) { /* two hosts may have one name */
-                has = has == NULL || is_replica(&r->copies, told->volumes[k]->vm) ? told->volumes[k]
-                                                                                  : has;
+                has = has == NULL || deploy_copies_has(&r->copies, told->volumes[k]->vm)
+                          ? told->volumes[k]
+                          : has;
             }
             host->exists[i] = has != NULL;
             if (has != NULL) {
@@ -248,6 +244,9 @@ int deploy_check_capacity(struct deploy_rollout *r, const struct deploy_host *ho
     if (code != EXIT_DONE || capacity >= count) {
         return code;
     }
+    if (conflict_check_replica(r, "", 0) != EXIT_DONE) {
+        return EXIT_TRY_AGAIN;
+    }
     command_size_text(r->input->cores, r->input->memory_bytes, size);
     return host->slice != 0
                ? deploy_refuse(r->command, FULL,
@@ -274,31 +273,6 @@ bool deploy_host_is_full(struct deploy_rollout *r, const struct deploy_host *hos
 }
 
 /* --- the host --- */
-
-/* Without a local copy of the image, the host fetches the layers from other hosts. */
-static bool fetch_layers(struct command *command, const Fly__V1__Image *image, uint32_t slice)
-{
-    enum { ANSWER_MS = 60000 }; /* the host answers late while it unpacks */
-    bool whole = true;
-
-    for (size_t i = 0; i < image->n_layers && whole; i++) {
-        Fly__V1__UploadRequest request = FLY__V1__UPLOAD_REQUEST__INIT;
-        request.slice = slice;
-        request.digest = image->layers[i]->digest;
-        request.size = image->layers[i]->size;
-        request.layer = true;
-        for (bool comes = true; comes;) {
-            struct rpc_reply reply = {0};
-            const bool ok = session_call_again(&command->session, &rpc_edge_upload, &request.base,
-                                               ANSWER_MS, &reply, NULL) == FLY_OK;
-            const Fly__V1__UploadReply *told = (const Fly__V1__UploadReply *)reply.message;
-            whole = ok && !told->comes && told->have >= request.size;
-            comes = ok && told->comes && session_pause(PAUSE_MS);
-            rpc_reply_fini(&reply);
-        }
-    }
-    return whole;
-}
 
 static enum fly_status stage_once(struct deploy_rollout *r, uint32_t home, const char *regions,
                                   struct fly_bytes workload, struct failure *failure)
@@ -344,7 +318,7 @@ enum fly_status deploy_stage(struct deploy_rollout *r, uint32_t home, const char
         failure_fini(failure);
         status = program_send(program, r->command, slice, failure);
     } else if (program->workload.image != NULL &&
-               fetch_layers(r->command, program->workload.image, slice)) {
+               deploy_files_pull_layers(r->command, program->workload.image, slice)) {
         status = FLY_OK;
     }
     return status == FLY_OK ? stage_once(r, home, regions, workload, failure) : status;

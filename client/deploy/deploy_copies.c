@@ -20,6 +20,9 @@ enum {
 
 enum rollout_state deploy_state(const Fly__V1__Vm *vm)
 {
+    if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
+        return ROLLOUT_DEAD; /* its state is only the last one that the host reported */
+    }
     switch ((int)vm->state) {
     case FLY__V1__VM_STATE__VM_STATE_STARTED:
         return vm->healthy ? ROLLOUT_WELL : ROLLOUT_UNHEALTHY;
@@ -56,6 +59,7 @@ static bool take_copy(void *user, const Fly__V1__Vm *vm)
     if (found->count == DEPLOY_COPIES_MAX) {
         return false;
     }
+    found->stopped += vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
     found->unobserved += vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST;
     struct rollout_copy *copy = &found->copies[found->count++];
     *copy = (struct rollout_copy){.release = release, .state = deploy_state(vm)};
@@ -157,7 +161,7 @@ int deploy_copies_find(struct deploy_copies *found, struct command *command, con
     found->app = app;
     (void)fly_copy_string(found->subject, sizeof found->subject,
                           owner != NULL ? owner : claims.subject);
-    found->count = found->unobserved = 0;
+    found->count = found->unobserved = found->stopped = 0;
     found->failover_s = 0;
     found->latest = (struct release){.number = 0};
     found->latest_count = 0;
@@ -166,6 +170,16 @@ int deploy_copies_find(struct deploy_copies *found, struct command *command, con
     const int code = deploy_each_vm(command, app, take_copy, found, found->missing);
     qsort(found->copies, found->count, sizeof found->copies[0], by_id);
     return code;
+}
+
+bool deploy_copies_has(const struct deploy_copies *copies, const char *id)
+{
+    for (size_t i = 0; i < copies->count; i++) {
+        if (strcmp(copies->copies[i].id, id) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply)

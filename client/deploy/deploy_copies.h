@@ -23,6 +23,7 @@ struct deploy_copies {
     bool other_deployed;            /* that VM is a replica of an app */
     bool several_others;            /* more than one other user has such an app */
     size_t unobserved;              /* replicas whose host is gone */
+    size_t stopped;                 /* replicas that were asked to stop */
     char missing[DEPLOY_SLICE_SIZE]; /* a slice that did not answer; "": none */
 };
 
@@ -45,6 +46,7 @@ int deploy_need_scope(const struct command *command, uint32_t scope, const char 
 /* All copies of an app; the same exit codes. `owner`: NULL for the token's subject. */
 int deploy_copies_find(struct deploy_copies *found, struct command *command, const char *app,
                        const char *owner);
+bool deploy_copies_has(const struct deploy_copies *copies, const char *id);
 /* Where a browser finds what runs in a copy: by name if it can; "": nowhere. */
 enum { DEPLOY_ADDRESS_SIZE = 256 };
 void deploy_address(struct command *command, const char *id, char out[static DEPLOY_ADDRESS_SIZE]);

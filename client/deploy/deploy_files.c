@@ -1,11 +1,14 @@
 #include "client/deploy/deploy_files.h"
 
+#include <string.h>
+
 #include "client/app/app.h"
 #include "client/deploy/deploy_side.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/start_script.h"
 
-enum { MEMORY_BYTES = 64000000 };
+enum { MEMORY_BYTES = 64000000, PAUSE_MS = 200 };
 
 /* Volumes below /app stay out of the archive. */
 #define ARCHIVE                                                                                    \
@@ -66,4 +69,50 @@ bool deploy_files_fetch(const struct deploy_rollout *r, bool with_packages,
         scratch_remove(path);
     }
     return done;
+}
+
+bool deploy_files_adopt(struct deploy_rollout *r)
+{
+    static char path[SCRATCH_PATH_SIZE];
+    struct program *program = &r->input->program;
+    const ProtobufCBinaryData wanted = program->workload.folder;
+    const ProtobufCBinaryData current = r->previous.workload.folder;
+    struct dir dir = {.path = path};
+    struct fly_error error = {0};
+
+    if (program->dir.archive != NULL || wanted.len == 0 || wanted.len != current.len ||
+        memcmp(wanted.data, current.data, wanted.len) != 0 || !deploy_files_fetch(r, true, path)) {
+        return false;
+    }
+    const bool packed = dir_pack(&dir, &error) == FLY_OK;
+    if (packed) {
+        program->dir = dir;
+        program->workload.folder = (ProtobufCBinaryData){sizeof dir.digest, program->dir.digest};
+    }
+    scratch_remove(path);
+    return packed;
+}
+
+bool deploy_files_pull_layers(struct command *command, const Fly__V1__Image *image, uint32_t slice)
+{
+    enum { ANSWER_MS = 60000 }; /* the host answers late while it unpacks */
+    bool whole = true;
+
+    for (size_t i = 0; i < image->n_layers && whole; i++) {
+        Fly__V1__UploadRequest request = FLY__V1__UPLOAD_REQUEST__INIT;
+        request.slice = slice;
+        request.digest = image->layers[i]->digest;
+        request.size = image->layers[i]->size;
+        request.layer = true;
+        for (bool comes = true; comes;) {
+            struct rpc_reply reply = {0};
+            const bool ok = session_call_again(&command->session, &rpc_edge_upload, &request.base,
+                                               ANSWER_MS, &reply, NULL) == FLY_OK;
+            const Fly__V1__UploadReply *told = (const Fly__V1__UploadReply *)reply.message;
+            whole = ok && !told->comes && told->have >= request.size;
+            comes = ok && told->comes && session_pause(PAUSE_MS);
+            rpc_reply_fini(&reply);
+        }
+    }
+    return whole;
 }

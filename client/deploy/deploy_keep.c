@@ -120,24 +120,6 @@ static bool store(struct keeping *k)
                                           !region_is_any(input->region) && store_in(k, "any"));
 }
 
-/* Hosts do not pass directories to each other, so this client does. */
-static void fetch_files(struct deploy_rollout *r)
-{
-    static char path[SCRATCH_PATH_SIZE];
-    struct program *program = &r->input->program;
-    struct dir dir = {.path = path};
-    struct fly_error error = {0};
-
-    if (program->dir.archive != NULL || !deploy_files_fetch(r, true, path)) {
-        return;
-    }
-    if (dir_pack(&dir, &error) == FLY_OK) {
-        program->dir = dir;
-        program->workload.folder = (ProtobufCBinaryData){sizeof dir.digest, program->dir.digest};
-    }
-    scratch_remove(path);
-}
-
 static const char no_answer[] = "no other host accepted the release";
 
 int deploy_keep_first(struct deploy_rollout *r, struct release *release,
@@ -151,7 +133,7 @@ int deploy_keep_first(struct deploy_rollout *r, struct release *release,
     }
     for (int round = 0; round < ROUNDS && !k.no_other; round++) {
         if (round == 1 && k.lacks_files) {
-            fetch_files(r);
+            (void)deploy_files_adopt(r);
         } else if (round > 0 && !session_pause(ROUND_PAUSE_MS)) {
             return EXIT_INTERRUPTED;
         }

@@ -133,6 +133,39 @@ static void fill(struct deploy_plan *plan)
     }
 }
 
+/* Both return an array of option values, which the caller frees. */
+static json_t *describe_mounts(const struct vm_volumes *volumes)
+{
+    json_t *lines = json_array();
+
+    for (size_t i = 0; i < volumes->count; i++) {
+        const Fly__V1__Volume *v = volumes->list[i];
+        (void)json_array_append_new(
+            lines, json_sprintf("%s:%s%s", v->name, v->path, v->read_only ? ":ro" : ""));
+    }
+    return lines;
+}
+
+static json_t *describe_links(const struct vm_links *links)
+{
+    json_t *lines = json_array();
+
+    for (size_t i = 0; i < links->count; i++) {
+        (void)json_array_append_new(
+            lines, json_sprintf("%s:%u", links->list[i]->name, links->list[i]->port));
+    }
+    return lines;
+}
+
+/* Frees `lines`. */
+static void put_lines(const char *label, json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        command_put_line(label, json_string_value(json_array_get(lines, i)));
+    }
+    json_decref(lines);
+}
+
 static void put_plan_json(const struct deploy_plan *plan)
 {
     const struct launch_input *input = &plan->input;
@@ -146,9 +179,9 @@ static void put_plan_json(const struct deploy_plan *plan)
         FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
     }
     command_put_json(json_pack(
-        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O}", "name",
-        input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL, "site",
-        app->kind == APP_SITE ? app->site : NULL, "image",
+        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o}",
+        "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
+        "site", app->kind == APP_SITE ? app->site : NULL, "image",
         app->kind == APP_IMAGE ? app->image : NULL, "build",
         app->kind == APP_BUILD ? app->build : NULL, "before",
         app->release[0] != '\0' ? app->release : NULL, "volumes", (int)input->program.volumes.count,
@@ -156,7 +189,8 @@ static void put_plan_json(const struct deploy_plan *plan)
         input->program.workload.health[0] != '\0' ? input->program.workload.health : NULL, "region",
         input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
-        "dropped_variables", plan->dropped));
+        "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
+        "links", describe_links(&input->program.links)));
 }
 
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command)
@@ -205,9 +239,9 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     if (plan->input.program.volumes.count > 0) {
         command_put_line("volumes", "the old replica stops before the new replica starts");
     }
-    for (size_t i = 0; i < json_array_size(plan->kept); i++) {
-        command_put_line("keeps", json_string_value(json_array_get(plan->kept, i)));
-    }
+    put_lines("mounts", describe_mounts(&plan->input.program.volumes));
+    put_lines("links", describe_links(&plan->input.program.links));
+    put_lines("keeps", json_incref(plan->kept));
     command_size_text(plan->input.cores, plan->input.memory_bytes, size);
     (void)snprintf(text, sizeof text, "%u with %s each, in region %.32s", plan->input.count, size,
                    plan->input.region);

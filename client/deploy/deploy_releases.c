@@ -8,6 +8,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
+#include "proto/model/retention.h"
 #include "proto/model/software.h"
 
 static void take(struct deploy_releases *out, const Fly__V1__HostRelease *host)
@@ -74,6 +75,21 @@ const struct deploy_release *deploy_releases_at(const struct deploy_releases *of
     return NULL;
 }
 
+void deploy_release_mark_code(uint8_t made_of[static FLY_WORKLOAD_SIZE], const Fly__V1__Workload *w)
+{
+    uint8_t hash[crypto_generichash_BYTES];
+    crypto_generichash_state state;
+
+    (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
+    (void)crypto_generichash_update(&state, w->folder.data, w->folder.len);
+    for (size_t i = 0; w->image != NULL && i < w->image->n_layers; i++) {
+        const ProtobufCBinaryData layer = w->image->layers[i]->digest;
+        (void)crypto_generichash_update(&state, layer.data, layer.len);
+    }
+    (void)crypto_generichash_final(&state, hash, sizeof hash);
+    memcpy(made_of, hash, RETENTION_CODE_SIZE);
+}
+
 void deploy_release_mix(struct deploy_release *release, const char *text)
 {
     uint8_t key[sizeof release->made_of];
@@ -81,6 +97,7 @@ void deploy_release_mix(struct deploy_release *release, const char *text)
     memcpy(key, release->made_of, sizeof key);
     (void)crypto_generichash(release->made_of, sizeof key, (const uint8_t *)text, strlen(text), key,
                              sizeof key);
+    memcpy(release->made_of, key, RETENTION_CODE_SIZE);
 }
 
 /* --- all of one --- */

@@ -10,7 +10,7 @@
 #include "client/spec/launch_options.h"
 #include "proto/model/workload.h"
 
-enum { DEPLOY_KEPT = 3, DEPLOY_RELEASES_MAX = 100 };
+enum { DEPLOY_RELEASES_MAX = 100 };
 
 struct deploy_release {
     uint32_t number;
@@ -38,6 +38,9 @@ struct deploy_releases {
 int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *app);
 /* NULL: there is none of this number. */
 const struct deploy_release *deploy_releases_at(const struct deploy_releases *of, uint32_t number);
+/* Writes the part of `made_of` that identifies the code: the directory and the image. */
+void deploy_release_mark_code(uint8_t made_of[static FLY_WORKLOAD_SIZE],
+                              const Fly__V1__Workload *w);
 /* Adds a text to `made_of`, so that a change of the text makes a new release. */
 void deploy_release_mix(struct deploy_release *release, const char *text);
 enum deploy_read {
@@ -50,7 +53,7 @@ enum deploy_read {
 int deploy_release_read(struct program *program, struct command *command, const char *app,
                         uint32_t number, enum deploy_read what);
 /* Hosts need not keep those before `below`, 0: any; or, if that is not 0, `number` alone. Those
- * that do not hear it keep three at most. */
+ * that do not hear it apply proto/model/retention.h to their own releases. */
 void deploy_releases_drop(struct command *command, const struct deploy_copies *app, uint32_t below,
                           uint32_t number);
 

@@ -5,17 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/hangup.h"
 #include "client/cli/print.h"
+#include "client/deploy/deploy_conflict.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_keep.h"
 #include "client/deploy/deploy_smoke.h"
 #include "client/deploy/deploy_start.h"
 #include "client/deploy/deploy_stop.h"
+#include "client/deploy/deploy_unfinished.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/retention.h"
 
 enum { HASH_MEMORY = 8 << 20 };
 
@@ -41,6 +45,7 @@ int deploy_rollout_look(struct deploy_rollout *r)
     if (releases->count > 0 && (r->current == NULL || copies->missing[0] != '\0')) {
         r->current = &releases->list[0]; /* its replicas are lost, or cannot be listed */
     }
+    unfinished_skip(r);
     return r->current == NULL ? EXIT_DONE
                               : deploy_release_read(&r->previous, r->command, name,
                                                     r->current->number, DEPLOY_READ_ALL);
@@ -107,7 +112,8 @@ int deploy_rollout_latest(struct deploy_rollout *r)
         return deploy_refuse(r->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                              "no such app was found, but %s does not answer", r->releases.missing);
     }
-    if (r->current == NULL || r->current->number < r->copies.latest.number) {
+    if (r->current == NULL ||
+        (r->current->number < r->copies.latest.number && r->unfinished == 0)) {
         return command_fail_text(
             r->command, r->copies.count == 0 ? "no such app is running: list apps with `flyrpc "
                                                "apps`, or start one with `flyrpc deploy`"
@@ -202,17 +208,22 @@ static int replace(struct deploy_rollout *r, struct release *release, const char
     old.ends = true;
     deploy_smoke_baseline(r);
     if (!deploy_stop(command, &old, 1, &r->previous.workload) || session_interrupted()) {
+        hangup_disarm();
+        r->restarted = true;
         const int code = session_resume() ? EXIT_INTERRUPTED : EXIT_TRY_AGAIN;
         deploy_stop_undo(command, &old, 1);
         return code;
     }
     int code = deploy_destroy(command, &old, 1);
+    unfinished_drop(r, release);
     code = code == EXIT_DONE && migrates ? r->migrate(r->user) : code;
     code = code == EXIT_DONE ? deploy_start(r, release, 1) : code;
-    if (code == EXIT_DONE) {
+    hangup_disarm();
+    if (code == EXIT_DONE || r->superseded) {
         return code;
     }
     struct rpc_reply reply = {0};
+    r->restarted = true;
     code = session_resume() ? EXIT_INTERRUPTED : code;
     command->json = false; /* the first failure is the result */
     const Fly__V1__Vm *vm = deploy_status(command, holder, &reply);
@@ -230,9 +241,13 @@ static void report_state(struct deploy_rollout *r)
 {
     struct deploy_copies *copies = &r->copies;
     struct command *command = r->command;
-    const struct release before = copies->latest;
+    struct release before = copies->latest;
     const char *name = r->input->name;
 
+    if (r->unfinished != 0) {
+        before.number = r->current->number;
+        (void)fly_copy_string(before.digest, sizeof before.digest, r->current->digest);
+    }
     command->json = false; /* the failure is the result */
     command->session.patient = false;
     const bool listed = deploy_copies_find(copies, command, name, NULL) == EXIT_DONE;
@@ -243,6 +258,11 @@ static void report_state(struct deploy_rollout *r)
             command,
             "the state of %s is unknown, because a node does not answer: see `flyrpc ps %s`", name,
             name);
+    } else if (healthy > 0 && r->restarted) {
+        command_say(command,
+                    "the app was stopped and restarted, and runs on the previous release again: "
+                    "release %u has 1 healthy replica",
+                    before.number);
     } else if (healthy > 0) {
         command_say(
             command,
@@ -257,22 +277,6 @@ static void report_state(struct deploy_rollout *r)
     } else {
         command_say(command, "nothing was deployed");
     }
-}
-
-/* A build may take minutes. Going on would undo what somebody changed meanwhile, such as a secret.
- */
-static int check_not_superseded(struct deploy_rollout *r, const struct release *release)
-{
-    static struct deploy_copies now;
-    const int code = deploy_copies_find(&now, r->command, r->input->name, NULL);
-
-    return code == EXIT_DONE && release_compare(&now.latest, &r->copies.latest) > 0 &&
-                   release_compare(&now.latest, release) != 0
-               ? deploy_refuse(
-                     r->command, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
-                     "another command created release %u in the meantime: run this command again",
-                     now.latest.number)
-               : code;
 }
 
 /* Everything that can refuse the release while the app is still untouched. */
@@ -296,7 +300,7 @@ static int prepare(struct deploy_rollout *r, struct release *release, size_t mis
     if (code == EXIT_DONE && r->build != NULL && uploads) {
         code = r->build(r->user);
     }
-    code = code == EXIT_DONE ? check_not_superseded(r, release) : code;
+    code = code == EXIT_DONE ? conflict_check_release(r, release) : code;
     /* in other cases the first launch is the check */
     if (code == EXIT_DONE && (host->holder[0] != '\0' || (r->migrate != NULL && missing > 1))) {
         code = deploy_check_capacity(r, host, missing);
@@ -323,21 +327,23 @@ static int bring_up(struct deploy_rollout *r, struct release *release, size_t mi
     } else if (migrates) {
         code = r->migrate(r->user);
     }
-    code = code == EXIT_DONE && r->migrate != NULL ? check_not_superseded(r, release) : code;
+    code = code == EXIT_DONE && r->migrate != NULL ? conflict_check_release(r, release) : code;
     if (code == EXIT_DONE && missing > 0) {
         code = host.holder[0] != '\0' ? replace(r, release, host.holder, stops_first)
                                       : deploy_start(r, release, missing);
         r->replaced = host.holder[0] != '\0';
     }
-    if (code == EXIT_DONE) {
-        return code;
+    hangup_disarm();
+    if (code == EXIT_DONE || r->superseded) {
+        return r->superseded ? EXIT_TRY_AGAIN : code;
     }
     code = session_resume() ? EXIT_INTERRUPTED : code;
     if (!r->is_worker) {
         report_state(r);
     }
     /* No rollback shall find it. A concurrent deploy may have taken the same number. */
-    if (deploy_releases_at(&r->releases, release->number) == NULL &&
+    if ((deploy_releases_at(&r->releases, release->number) == NULL ||
+         release->number == r->unfinished) &&
         r->copies.latest.number != release->number) {
         deploy_releases_drop(r->command, &r->copies, 0, release->number);
     }
@@ -377,11 +383,30 @@ static void put_done(struct deploy_rollout *r, const struct release *release, si
 static void drop_old(struct deploy_rollout *r, const struct release *release)
 {
     const struct deploy_releases *old = &r->releases;
-    const size_t others = old->count - (deploy_releases_at(old, release->number) != NULL);
+    struct retention retention = {0};
 
-    if (others >= DEPLOY_KEPT) {
-        const size_t last = DEPLOY_KEPT - 1 - (others == old->count);
-        deploy_releases_drop(r->command, &r->copies, old->list[last].number, 0);
+    unfinished_drop(r, release);
+    (void)retention_keeps(&retention, r->of.made_of);
+    for (size_t i = 0; i < old->count; i++) {
+        const struct deploy_release *one = &old->list[i];
+        if (one->number < release->number && one->number != r->unfinished &&
+            !retention_keeps(&retention, one->made_of)) {
+            deploy_releases_drop(r->command, &r->copies, 0, one->number);
+        }
+    }
+}
+
+/* Says why replicas start that the user may not expect. */
+static void announce(const struct deploy_rollout *r)
+{
+    const struct deploy_copies *copies = &r->copies;
+
+    if (copies->unobserved > 0) {
+        command_say(r->command,
+                    "%zu of %zu replicas cannot be observed, because their host is unreachable",
+                    copies->unobserved, copies->count);
+    } else if (copies->count > 0 && copies->stopped == copies->count) {
+        command_say(r->command, "%s is stopped, and this command starts it", r->input->name);
     }
 }
 
@@ -409,6 +434,8 @@ int deploy_rollout_run(struct deploy_rollout *r)
         rollout_release(copies->copies, copies->count, text,
                         r->releases.count > 0 ? r->releases.list[0].number : 0);
     const size_t missing = rollout_missing(copies->copies, copies->count, &release, wanted);
+    announce(r);
+    hangup_arm();
     code = bring_up(r, &release, missing);
     if (code != EXIT_DONE) {
         return code;

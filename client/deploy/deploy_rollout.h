@@ -35,6 +35,9 @@ struct deploy_rollout {
     struct variables failed_variables;    /* of a release that `previous` has replaced again */
     int previous_status;                  /* its answer to GET /; not positive: unknown */
     bool replaced;                        /* a replica ended before the new one started */
+    bool restarted;      /* `current` was stopped, and started again after a failure */
+    bool superseded;     /* another command changed the app meanwhile */
+    uint32_t unfinished; /* a release after `current` that never became healthy; 0: none */
 };
 
 /* The option that sets `allow_single_host`. */

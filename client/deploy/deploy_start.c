@@ -4,9 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/hangup.h"
 #include "client/command/vm/launch_wait.h"
+#include "client/deploy/deploy_conflict.h"
+#include "client/deploy/deploy_files.h"
 #include "client/deploy/deploy_smoke.h"
 #include "client/deploy/deploy_stop.h"
+#include "client/deploy/deploy_unfinished.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/failover.h"
@@ -14,6 +18,8 @@
 enum {
     INSTALL_MS = 600000, /* with packages from the internet */
     SETTLE_MS = 1000,    /* a program without a health check must run so long */
+    TAKEOVER_MS = 10000, /* for a command that stopped a replica to start its own */
+    TRANSFERS_MAX = 16,  /* of a release's files to hosts that lack them */
 };
 
 struct fly_bytes deploy_pack(struct deploy_rollout *r, struct release *release)
@@ -25,6 +31,11 @@ struct fly_bytes deploy_pack(struct deploy_rollout *r, struct release *release)
     release_label(release, label);
     (void)snprintf(input->labels, sizeof input->labels,
                    r->failover_s != 0 ? "%s," FAILOVER_LABEL "%u" : "%s", label, r->failover_s);
+    if (input->program.workload.n_volumes > 0 && r->current != NULL &&
+        r->current->number < release->number) {
+        (void)snprintf(input->labels, sizeof input->labels, "%s," UNFINISHED_LABEL "%u", label,
+                       r->current->number);
+    }
     fly__v1__release__init(&of);
     of.app = (char *)(uintptr_t)input->name;
     of.number = release->number;
@@ -93,11 +104,24 @@ static void add(struct launched *l, Fly__V1__Vm *const *vms, size_t count)
     }
 }
 
+/* True: the launch was refused for lack of the release's files, and can now succeed. */
+static bool supply_files(struct deploy_rollout *r, const struct failure *failure)
+{
+    const Fly__V1__Image *image = r->input->program.workload.image;
+
+    if (failure->reason != FLY__V1__REASON__REASON_FOLDER_MISSING || failure->refusal == NULL) {
+        return false;
+    }
+    return image != NULL ? deploy_files_pull_layers(r->command, image, failure->refusal->slice)
+                         : deploy_files_adopt(r);
+}
+
 /* Each on a machine of its own, as long as there are any with capacity. */
 static int launch(struct deploy_rollout *r, struct release *release, size_t missing,
                   struct launched *l)
 {
-    const struct fly_bytes workload = deploy_pack(r, release);
+    struct fly_bytes workload = deploy_pack(r, release);
+    size_t transfers = 0;
     bool apart =
         r->input->program.workload.n_volumes == 0 && (missing > 1 || r->copies.latest_count > 0);
     char label[RELEASE_LABEL_SIZE];
@@ -120,9 +144,11 @@ static int launch(struct deploy_rollout *r, struct release *release, size_t miss
             reword(r->command, &result.failure);
             code = command_fail_as(r->command, &result.failure, EXIT_TRY_AGAIN);
         } else if (apart) {
-            apart = false;
+            apart = transfers++ < TRANSFERS_MAX && supply_files(r, &result.failure);
+            workload = deploy_pack(r, release); /* a download packs another workload */
         } else {
-            code = deploy_fail(r->command, &result.failure);
+            code = conflict_check_replica(r, "", 0);
+            code = code == EXIT_DONE ? deploy_fail(r->command, &result.failure) : code;
         }
         launching_result_fini(&result);
     }
@@ -196,6 +222,18 @@ static int wait_for_all(struct deploy_rollout *r, const struct launched *l)
     return code;
 }
 
+/* Whether another command stopped or destroyed the replica. */
+static bool was_stopped(struct command *command, const char *id)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = deploy_status(command, id, &reply);
+    const bool stopped = vm != NULL && (vm->want == FLY__V1__VM_WANT__VM_WANT_STOP ||
+                                        vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED);
+
+    rpc_reply_fini(&reply);
+    return stopped;
+}
+
 int deploy_start(struct deploy_rollout *r, struct release *release, size_t count)
 {
     const Fly__V1__Workload *workload = &r->input->program.workload;
@@ -209,6 +247,7 @@ int deploy_start(struct deploy_rollout *r, struct release *release, size_t count
                release_compare(release, &r->copies.latest) != 0) {
         code = deploy_smoke_test(r, l.copies, l.count);
     }
+    hangup_disarm();
     if (code != EXIT_DONE) {
         if (session_resume()) {
             command_say(r->command, "interrupted: undoing the change; interrupt again to quit now");
@@ -217,8 +256,12 @@ int deploy_start(struct deploy_rollout *r, struct release *release, size_t count
         const bool json = r->command->json;
         r->command->json = false; /* the first failure is the result */
         settle_doubt(r->command, &l);
+        const bool stopped = l.count == 1 && was_stopped(r->command, l.copies[0].id);
         if (deploy_retire(r->command, l.copies, l.count, workload) != EXIT_DONE) {
             command_say(r->command, "a new replica may be left: the next deploy removes it");
+        }
+        if (stopped && conflict_check_replica(r, l.copies[0].id, TAKEOVER_MS) != EXIT_DONE) {
+            code = EXIT_TRY_AGAIN;
         }
         r->command->json = json;
     }

@@ -81,6 +81,29 @@ static const Fly__V1__Vm *wait_for(struct command *command, const char *id, Fly_
     }
 }
 
+static bool report_unreachable(const struct command *command, const Fly__V1__Vm *vm)
+{
+    if (vm == NULL || vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST ||
+        vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
+        return false;
+    }
+    command_say(command, "host %s is unreachable: replica %s may run until the host is back",
+                vm->node, vm->id);
+    return true;
+}
+
+/* False: there is no exit to wait for. An edge before 0.13.0 shows that a host is unreachable only
+ * until the stop request. */
+static bool ask_to_stop(struct command *command, const struct rollout_copy *copy)
+{
+    struct rpc_reply reply = {0};
+    const bool unreachable = copy->state == ROLLOUT_DEAD &&
+                             report_unreachable(command, deploy_status(command, copy->id, &reply));
+
+    rpc_reply_fini(&reply);
+    return ask(command, copy->id, FLY__V1__VM_WANT__VM_WANT_STOP) && !unreachable;
+}
+
 static bool wait_for_exit(struct command *command, const struct rollout_copy *copy,
                           int64_t until_ms, bool kill_wanted)
 {
@@ -89,7 +112,7 @@ static bool wait_for_exit(struct command *command, const struct rollout_copy *co
         wait_for(command, copy->id, FLY__V1__VM_WANT__VM_WANT_STOP, until_ms, &reply);
     const bool exited = vm != NULL ? has_exited(vm) : reply.status == FLY_NOT_FOUND;
 
-    if (!exited && !session_interrupted()) {
+    if (!exited && !session_interrupted() && !report_unreachable(command, vm)) {
         command_say(command, "the host of replica %s did not report that it stopped", copy->id);
     } else if (exited && vm != NULL && vm->signal == SIGKILL && !kill_wanted &&
                vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
@@ -114,7 +137,7 @@ bool deploy_stop(struct command *command, const struct rollout_copy *copies, siz
 
     FLY_CHECK(asked != NULL);
     for (size_t i = 0; i < count; i++) {
-        asked[i] = copies[i].ends && ask(command, copies[i].id, FLY__V1__VM_WANT__VM_WANT_STOP);
+        asked[i] = copies[i].ends && ask_to_stop(command, &copies[i]);
     }
     /* the timeout limits the requests in flight, and then the program */
     const int64_t until_ms = fly_clock_boot_ms() + 2 * timeout_ms + MARGIN_MS;

@@ -80,8 +80,9 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
         } else if (unmounted[i] || other < a->flag_volumes) {
             (void)json_array_append_new(
                 a->notes,
-                json_sprintf("the new release does not mount volume '%s' at %s; its data stays",
-                             old->name, old->path));
+                json_sprintf("the new release does not mount volume '%s' at %s; its data stays: to "
+                             "undo this, run `flyrpc rollback %s` or deploy with --volume %s:%s",
+                             old->name, old->path, a->app, old->name, old->path));
         } else if (other < given) {
             command_usage("[mounts] puts volume '%s' at %s, where the app has volume '%s': add "
                           "--unmount %s to replace it",
@@ -165,19 +166,31 @@ void attached_keep(const struct attached *a, struct program *program,
 }
 
 void attached_keep_in_rollback(struct program *program, const Fly__V1__Workload *current,
-                               json_t *kept)
+                               json_t *kept, json_t *notes)
 {
     Fly__V1__Workload *w = &program->workload;
+    Fly__V1__Volume *staying[WORKLOAD_VOLUMES_MAX];
+    Fly__V1__Workload rest = *current;
 
+    rest.volumes = staying;
+    rest.n_volumes = 0;
     for (size_t i = 0; i < w->n_volumes; i++) {
-        const size_t at = find_path(current->volumes, current->n_volumes, w->volumes[i]->path);
-        if (at == current->n_volumes ||
-            strcmp(current->volumes[at]->name, w->volumes[i]->name) == 0) {
-            add_volume(&program->volumes, w->volumes[i]);
+        add_volume(&program->volumes, w->volumes[i]);
+    }
+    for (size_t i = 0; i < current->n_volumes && i < WORKLOAD_VOLUMES_MAX; i++) {
+        Fly__V1__Volume *now = current->volumes[i];
+        const size_t at = find_path(w->volumes, w->n_volumes, now->path);
+        if (at == w->n_volumes || find_name(w->volumes, w->n_volumes, now->name) < w->n_volumes) {
+            staying[rest.n_volumes++] = now;
+        } else {
+            (void)json_array_append_new(
+                notes,
+                json_sprintf("volume '%s' returns to %s in place of volume '%s', whose data stays",
+                             w->volumes[at]->name, now->path, now->name));
         }
     }
     keep_links(&(struct attached){.app = ""}, &program->links, w);
-    attached_keep(&(struct attached){.app = "", .kept = kept}, program, current);
+    attached_keep(&(struct attached){.app = "", .kept = kept}, program, &rest);
     w->volumes = program->volumes.list;
     w->n_volumes = program->volumes.count;
     w->links = program->links.list;

@@ -23,8 +23,8 @@ struct attached {
 void attached_keep(const struct attached *a, struct program *program,
                    const Fly__V1__Workload *previous);
 /* For a rollback: adds those of `current` to program->workload, an earlier release. Where both have
- * a volume at one path, the current volume stays. */
+ * a volume at one path, the earlier volume returns, and `notes` says so. */
 void attached_keep_in_rollback(struct program *program, const Fly__V1__Workload *current,
-                               json_t *kept);
+                               json_t *kept, json_t *notes);
 
 #endif

@@ -18,11 +18,11 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/model/retention.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
-    KEPT = 3,       /* of an app */
     TOLD_MAX = 100, /* in one answer */
     DROPPED_S = 1,
 };
@@ -43,6 +43,7 @@ struct release {
     uint32_t cores;
     uint64_t memory_bytes;
     int64_t time_ms;
+    bool used; /* by a VM */
     bool kept;
 };
 
@@ -84,7 +85,9 @@ static int by_app(const void *a, const void *b)
     int order = strcmp(x->owner, y->owner);
 
     order = order != 0 ? order : strcmp(x->app, y->app);
-    return order != 0 ? order : (x->number < y->number) - (x->number > y->number);
+    order = order != 0 ? order : (x->number < y->number) - (x->number > y->number);
+    /* concurrent deploys may store two releases under one number: the one that runs counts */
+    return order != 0 ? order : y->used - x->used;
 }
 
 static bool same_app(const struct release *a, const struct release *b)
@@ -94,22 +97,29 @@ static bool same_app(const struct release *a, const struct release *b)
 
 bool releases_find(struct agent *a, struct releases *out)
 {
-    uint32_t kept = 0; /* numbers of the app so far */
+    struct retention retention = {0};
     const struct release *last = NULL;
 
     *out = (struct releases){.count = 0};
     const bool all = store_each(a, add, out);
+    for (size_t i = 0; i < out->count; i++) {
+        out->list[i].used = store_uses(a, &out->list[i].workload) > 0;
+    }
     if (out->count > 0) {
         qsort(out->list, out->count, sizeof out->list[0], by_app);
     }
     for (size_t i = 0; i < out->count; i++) {
         struct release *r = &out->list[i];
-        kept = last == NULL || !same_app(last, r) ? 0 : kept;
+        if (last != NULL && !same_app(last, r)) {
+            retention = (struct retention){0};
+            last = NULL;
+        }
         if (r->kept) {
-            kept += kept == 0 || last->number != r->number;
+            r->kept = last != NULL && last->number == r->number
+                          ? last->kept
+                          : retention_keeps(&retention, r->made_of);
             last = r;
         }
-        r->kept = r->kept && kept <= KEPT;
     }
     return all;
 }

@@ -88,7 +88,8 @@ void vm_message_locate(struct vm_message *m, const struct directory *d, const ch
     /* Nobody observes the VMs of a host that is dead, has left, or was forgotten. */
     const bool unobserved =
         host != NULL ? !host->self && host->state >= GOSSIP_DEAD : d->member_count > 1;
-    if (unobserved && (m->vm.state == VM_STARTED || m->vm.state == VM_CREATING)) {
+    if (unobserved &&
+        (m->vm.state == VM_STARTED || m->vm.state == VM_CREATING || m->vm.state == VM_STOPPING)) {
         m->pb.reason = FLY__V1__VM_REASON__VM_REASON_HOST;
     }
     m->pb.node = m->node;

@@ -79,7 +79,7 @@ expect_exit 0 flyrpc list --json
 
 step "back to an earlier release, with the secrets of today, while somebody asks"
 expect_exit 0 flyrpc releases shop --json
-expect_json 'length == 3 and .[0].release == 5 and .[0].copies >= 1'
+expect_json 'map(.release) == [5, 4, 3, 1] and .[0].copies >= 1'
 release third
 changes deploy "$app" "${changes_env[@]}"
 says "third"
@@ -90,8 +90,8 @@ for _ in 1 2 3 4; do
 done
 none_failed
 says "third"
-expect_exit 64 flyrpc rollback shop 1
-expect_text "$err" "available releases: 10, 9, 8"
+expect_exit 64 flyrpc rollback shop 2
+expect_text "$err" "available releases: 10, 9, 8, 1"
 release second # as it was
 changes rollback shop
 says "second"
@@ -161,7 +161,7 @@ wait_for 30 "the second start" starts 2
 expect_exit 64 flyrpc scale notes 2
 echo "web: false" >"$tmp/notes/Procfile"
 expect_exit 1 flyrpc deploy "$tmp/notes"
-expect_text "$err" "still runs on the previous release"
+expect_text "$err" "restarted, and runs on the previous release again"
 wait_for 30 "the third start" starts 3
 expect_exit 0 flyrpc releases notes --json
 expect_json 'map(.release) == [2, 1]'

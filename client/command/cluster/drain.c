@@ -10,7 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "client/app/rollout.h"
 #include "client/cli/again.h"
@@ -51,7 +53,7 @@ struct drain {
     int64_t renew_ms; /* slow stops can outlast a token */
     /* apps that were moved or could not be: "subject/name" */
     char apps[APPS_MAX][2 * TOKEN_SUBJECT_SIZE + 1];
-    bool app_moved[APPS_MAX];
+    char app_failure[APPS_MAX][RPC_TEXT_SIZE]; /* "": it has its new replicas */
     size_t app_count;
 };
 
@@ -92,6 +94,7 @@ static bool speak_for(struct drain *d, const char *subject)
 {
     struct command *command = d->command;
     struct token_claims claims;
+    const uint32_t copying = deploy_scopes(command) & TOKEN_SCOPE_EXEC; /* of an app's files */
 
     if (d->ready && strcmp(d->subject, subject) == 0 && fly_clock_boot_ms() < d->renew_ms) {
         return true;
@@ -101,10 +104,11 @@ static bool speak_for(struct drain *d, const char *subject)
     }
     (void)fly_copy_string(d->subject, sizeof d->subject, subject);
     d->renew_ms = fly_clock_boot_ms() + TOKEN_MS / 2;
-    d->ready = token_ask_edge(command, subject,
-                              TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
-                                  TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH,
-                              TOKEN_MS, d->token, &claims) == EXIT_DONE;
+    d->ready =
+        token_ask_edge(command, subject,
+                       TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
+                           TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH | copying,
+                       TOKEN_MS, d->token, &claims) == EXIT_DONE;
     if (d->ready) {
         session_init(&d->session, command->settings.addr, d->token);
         d->session.ca_pem = command->session.ca_pem;
@@ -188,7 +192,8 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
 
 /* --- an app --- */
 
-/* How many copies it has, and on top of that as many as are to go from here; 0: not known. */
+/* How many copies it has, and on top of that the healthy ones here: `scale` replaces the others
+ * anyway. 0: not known. */
 static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
@@ -205,7 +210,7 @@ static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
             const Fly__V1__Vm *copy = page->vms[i];
             count += strcmp(copy->name, vm->name) == 0 &&
                              copy->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED
-                         ? 1 + is_there(d, copy)
+                         ? 1U + (is_there(d, copy) && deploy_state(copy) == ROLLOUT_WELL)
                          : 0;
         }
     }
@@ -213,8 +218,31 @@ static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
     return count;
 }
 
-/* With as many new ones; the edge places none here. */
-static bool scale(struct drain *d, const Fly__V1__Vm *vm)
+static bool has_volume(struct drain *d, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
+{
+    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    bool found = false;
+
+    if (session_call_again(&d->session, &rpc_edge_volumes, &request.base, MOVE_MS, &reply, NULL) ==
+        FLY_OK) {
+        const Fly__V1__VolumesReply *all = (const Fly__V1__VolumesReply *)reply.message;
+        for (size_t i = 0; i < all->n_volumes && !found; i++) {
+            found = strcmp(all->volumes[i]->vm, vm->id) == 0;
+            if (found) {
+                (void)snprintf(
+                    why, RPC_TEXT_SIZE,
+                    "the app's volume '%s' is on this host, and a drain does not move volumes",
+                    all->volumes[i]->name);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+    return found;
+}
+
+/* With as many new ones; the edge places none here. Writes `why` if that fails. */
+static void scale(struct drain *d, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
 {
     char copies[16];
     const char *const argv[] = {"flyrpc", "scale", vm->name, copies, "--json", NULL};
@@ -224,15 +252,22 @@ static bool scale(struct drain *d, const Fly__V1__Vm *vm)
     (void)snprintf(copies, sizeof copies, "%u", copies_wanted(d, vm));
     (void)fly_copy_string(own, sizeof own, d->command->settings.token);
     (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, d->token);
-    FILE *nowhere = fopen("/dev/null", "we");
-    pid_t child = nowhere != NULL ? command_again(d->command, argv, fileno(nowhere)) : -1;
-    bool done = child > 0 && waitpid(child, &status, 0) == child && status == 0;
-    if (nowhere != NULL) {
-        (void)fclose(nowhere);
+    const int output = memfd_create("scale", MFD_CLOEXEC);
+    FLY_CHECK(output >= 0);
+    const pid_t child = command_again(d->command, argv, output);
+    if (child <= 0 || waitpid(child, &status, 0) != child || status != 0) {
+        json_t *result = lseek(output, 0, SEEK_SET) == 0 ? json_loadfd(output, 0, NULL) : NULL;
+        const char *message =
+            json_string_value(json_object_get(json_object_get(result, "error"), "message"));
+        (void)snprintf(why, RPC_TEXT_SIZE, "%s",
+                       message != NULL && message[0] != '\0'
+                           ? message
+                           : "starting a replacement failed: see the messages above");
+        json_decref(result);
     }
+    (void)close(output);
     (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, own);
     explicit_bzero(own, sizeof own);
-    return done;
 }
 
 /* Waits for the program to exit, since the operator may switch the host off after the drain. */
@@ -266,10 +301,14 @@ static void move_app(struct drain *d, const Fly__V1__Vm *vm)
     }
     if (i == d->app_count) {
         memcpy(d->apps[d->app_count++], app, sizeof app);
-        d->app_moved[i] = speak_for(d, vm->subject) && scale(d, vm);
+        if (!speak_for(d, vm->subject)) {
+            (void)fly_copy_string(d->app_failure[i], RPC_TEXT_SIZE, no_token);
+        } else if (!has_volume(d, vm, d->app_failure[i])) {
+            scale(d, vm, d->app_failure[i]);
+        }
     }
-    if (!d->app_moved[i]) {
-        put(d, vm, NULL, "'flyrpc scale' could not place another replica of the app");
+    if (d->app_failure[i][0] != '\0') {
+        put(d, vm, NULL, d->app_failure[i]);
     } else if (retire(d, vm)) {
         put(d, vm, NULL, NULL);
     }
@@ -328,7 +367,7 @@ static int move_all(struct drain *d)
 COMMAND_MAIN(command_drain)
 {
     static const struct table_column columns[] = {
-        {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"", false}};
+        {"VM", false}, {"NAME", false}, {"SUBJECT", false}, {"MACHINE", false}, {"RESULT", false}};
     const struct command_spec spec = {
         .name = "flyrpc drain",
         .args_doc = "NAME",

@@ -77,7 +77,18 @@ COMMAND_MAIN(command_releases)
     return command_end(&command, code);
 }
 
-/* The one that is told, or the one before that which runs. Ends the process without one. */
+/* Releases that `secrets` or `scale` made of the current deploy are skipped: a rollback keeps the
+ * current secrets and size, so it would change nothing. */
+static bool is_default_target(const struct deploy_rollout *r, const struct deploy_release *release)
+{
+    if (r->copies.unobserved == r->copies.count || r->unfinished != 0) {
+        return release == r->current; /* its host was lost, or its successor never was healthy */
+    }
+    return release->number < r->of.number &&
+           memcmp(release->made_of, r->of.made_of, sizeof release->made_of) != 0;
+}
+
+/* The release that `word` names, or the default. Ends the process without one. */
 static const struct deploy_release *choose(const struct deploy_rollout *r, const char *word)
 {
     const struct deploy_releases *of = &r->releases;
@@ -87,9 +98,8 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
 
     for (size_t i = 0; i < of->count && found == NULL; i++) {
         const uint32_t number = of->list[i].number;
-        const bool meant = word != NULL                   ? strtoul(word, NULL, 10) == number
-                           : r->copies.latest.number == 0 ? true /* its host was lost */
-                                                          : number < r->of.number;
+        const bool meant =
+            word != NULL ? strtoul(word, NULL, 10) == number : is_default_target(r, &of->list[i]);
         found = meant ? &of->list[i] : NULL;
         if (size < sizeof kept) {
             size += (size_t)snprintf(kept + size, sizeof kept - size, "%s%u", i > 0 ? ", " : "",
@@ -98,8 +108,8 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
     }
     if (found == NULL) {
         command_usage("there is no %s%.20s to roll back to; available releases: %s",
-                      word != NULL ? "release " : "earlier release", word != NULL ? word : "",
-                      kept);
+                      word != NULL ? "release " : "earlier release of another deploy",
+                      word != NULL ? word : "", kept);
     }
     return found;
 }
@@ -107,10 +117,16 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
 static void keep_attached(struct deploy_rollout *r)
 {
     json_t *kept = json_array();
+    json_t *notes = json_array();
     const json_t *line = NULL;
     size_t i = 0;
 
-    attached_keep_in_rollback(&r->input->program, &r->previous.workload, kept);
+    attached_keep_in_rollback(&r->input->program, &r->previous.workload, kept, notes);
+    json_array_foreach(notes, i, line)
+    {
+        command_say(r->command, "%s", json_string_value(line));
+    }
+    json_decref(notes);
     json_array_foreach(kept, i, line)
     {
         const char *text = json_string_value(line);
@@ -131,9 +147,10 @@ COMMAND_MAIN(command_rollback)
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP [RELEASE]",
-        .doc = "Rolls an app back to an earlier release (default: the previous release).\v"
+        .doc = "Rolls an app back to an earlier release (default: that of the previous deploy).\v"
                "The rollback creates a new release with the old files and settings. Secrets, "
-               "volumes, links, size and replica count keep their current values.",
+               "size and replica count keep their current values. Volumes and links that were "
+               "added later stay, but each path gets back the volume that it had.",
         .words_min = 1,
         .words_max = 2,
     };

@@ -1,4 +1,4 @@
-#include "client/deploy/run_job.h"
+#include "client/deploy/manage/run_job.h"
 
 #include <poll.h>
 #include <signal.h>

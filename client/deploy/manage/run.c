@@ -5,7 +5,7 @@
 #include "client/cli/dispatch.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
-#include "client/deploy/run_job.h"
+#include "client/deploy/manage/run_job.h"
 #include "proto/base/clock.h"
 
 static int run_as_job(struct command *command, const struct launch_input *input)

@@ -1,0 +1,48 @@
+#!/bin/bash
+# Replicas leave a drained host for hosts that lack their files, and leave a dead host whose slice a standby serves.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/run.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/etcd.sh"
+
+replicas() { flyrpc list --name "$1" --json --timeout 3s >"$out" 2>"$err" && jq -e "$2" "$out" >/dev/null; }
+deploy() { expect_exit 0 flyrpc deploy "$tmp/job" --memory 64MB --disk 20MB --json "$@"; }
+host() {
+    take_vm_ports
+    start_member "$1" --host --host-cores 8 --vm-ports "$vm_ports" --etcd "$etcd_urls"
+}
+machines() { flyrpc machines --json | jq -e "length == $1" >/dev/null; }
+
+etcd_make 1
+etcd_start 0
+cluster_init a --region SIN
+host a
+use_edges regions,launch,run,read,destroy,watch,exec,admin a
+mkdir "$tmp/job"
+echo 'worker: sleep 1000' >"$tmp/job/Procfile"
+deploy --name db --volume data:/data:10MB
+cluster_join b --region SIN
+host b
+wait_for 30 "two hosts" machines 2
+deploy --count 2
+cluster_join c --region SIN
+host c
+wait_for 30 "three hosts" machines 3
+
+step "a drain spreads replicas, and says why an app with a volume stays"
+expect_exit 2 flyrpc drain a
+expect_text "$out" "volume 'data' is on this host"
+refuse_text "$err" "limited to one replica"
+replicas job 'map(.node) | sort == ["b", "c"]' || fail "the replicas are not spread: $(cat "$out")"
+expect_exit 0 flyrpc uncordon a
+
+step "an identical deploy replaces the replica of a dead host, and does not wait for it to stop"
+kill -KILL "${node_pid[c]}"
+wait_for 90 "a standby to report the host" replicas job 'any(.reason == "host")'
+deploy
+expect_json '.started == 1 and .ended == 1'
+expect_text "$err" "host c is unreachable"
+refuse_text "$err" "waiting for replica"
+host c
+expect_exit 0 flyrpc apps destroy job
+expect_exit 0 flyrpc apps destroy db
+wait_for 60 "the old replica to be removed" nothing_left c
