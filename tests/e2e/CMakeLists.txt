@@ -53,7 +53,7 @@ if(TARGET flynode AND TARGET flyrpc)
     # the longest first: they would be waited for at the end
     foreach(name b_keeper c_halfclosed c_image_full d_alerts d_app_changes d_app_failover d_app_kills d_chaos
             d_chaos_members d_forget d_garbage d_kills d_limits d_lone_host
-            d_members d_replicas d_rescue d_revoke d_silent d_watch)
+            d_members d_real_software d_replicas d_rescue d_revoke d_silent d_watch)
         set_tests_properties(e2e.${name} PROPERTIES COST 50)
     endforeach()
     foreach(name e_web e_web_apps e_web_live e_web_restart e_web_run e_web_work) # dist_rebuild makes build/web
