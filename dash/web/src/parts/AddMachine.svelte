@@ -32,10 +32,6 @@
       <Command text="./deploy/install" />
     </li>
     <li>
-      <p>Allow VMs to run on the machine:</p>
-      <Command text={`sudo sed -zi '/"host"/!s/{/{ "host": true,/' /etc/flylight/flynode.json`} />
-    </li>
-    <li>
       <p>On your computer, create a join token. The token admits one machine and expires in an hour:</p>
       <Command text="flyrpc join-token create" />
       {#if !live.has('admin')}
@@ -46,7 +42,7 @@
     </li>
     <li>
       <p>On the new machine, run this command and paste the join token:</p>
-      <Command text="sudo flynode join --region {word(region)} -" />
+      <Command text="sudo flynode join --host --region {word(region)} -" />
     </li>
   </ol>
   <p class="muted">The machine appears here once it has joined.</p>
