@@ -18,12 +18,12 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum {
     SHOWN_MAX = 8,
     PAGE_SIZE = 1000,
     PAGES_MAX = 100, /* who has more VMs gives ids */
-    NAMES_MINOR = 6, /* edges before it do not look for names */
 };
 
 struct search {
@@ -146,8 +146,8 @@ static enum fly_status look(struct command *command, struct search *search, stru
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct failure ignored = {0};
-    bool finds =
-        session_need(&command->session, NAMES_MINOR, command->timeout_ms, &ignored) == FLY_OK;
+    bool finds = session_need(&command->session, SOFTWARE_LIST_FILTERS >> 8, command->timeout_ms,
+                              &ignored) == FLY_OK;
 
     failure_fini(&ignored);
     search->whole = true;

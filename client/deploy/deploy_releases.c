@@ -51,7 +51,7 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
 
     *out = (struct deploy_releases){.count = 0};
     request.app = (char *)(uintptr_t)app;
-    if (command_need(command, 8, &code) &&
+    if (command_need(command, SOFTWARE_RELEASES >> 8, &code) &&
         command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {

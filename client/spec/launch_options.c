@@ -249,14 +249,16 @@ static unsigned needed_minor(const struct launch_input *input)
     }
     return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
            : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8
-           : w->release != NULL                           ? 8
+           : w->release != NULL                           ? SOFTWARE_RELEASES >> 8
            : input->count > 1 || input->labels[0] != '\0' || input->not_with[0] != '\0' ||
                    strcmp(w->health, "any") == 0
-               ? 7
-           : several || input->packing != PACKING_NONE || (!program->given && w->ttl_s != 0) ? 6
-           : w->image != NULL || w->n_volumes > 0 || w->n_links > 0 || w->open               ? 5
-           : program->arch != NULL                                                           ? 4
-                                                                                             : 0;
+               ? SOFTWARE_TOGETHER >> 8
+           : several || input->packing != PACKING_NONE || (!program->given && w->ttl_s != 0)
+               ? SOFTWARE_PACKING >> 8
+           : w->image != NULL || w->n_volumes > 0 || w->n_links > 0 || w->open
+               ? SOFTWARE_IMAGES >> 8
+           : program->arch != NULL ? SOFTWARE_ARCH >> 8
+                                   : 0;
 }
 
 struct launching_spec launch_spec(const struct launch_input *input, const struct command *command,

@@ -6,11 +6,11 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
     USELESS_BYTES_MAX = 32,
-    FILTERS_MINOR = 6, /* older edges look at region and state alone */
 };
 
 static struct fly_bytes pack_useless(uint8_t out[static USELESS_BYTES_MAX])
@@ -69,8 +69,9 @@ static void run_call(struct task *task, struct session *session)
 {
     int64_t left_ms = task->until_ms - fly_clock_boot_ms();
 
-    task->status =
-        has_filters(task) ? session_need(session, FILTERS_MINOR, left_ms, &task->failure) : FLY_OK;
+    task->status = has_filters(task)
+                       ? session_need(session, SOFTWARE_LIST_FILTERS >> 8, left_ms, &task->failure)
+                       : FLY_OK;
     if (task->status == FLY_OK) {
         task->status = session_call_again(session, task->method, task->request, left_ms,
                                           &task->reply, &task->failure);

@@ -17,9 +17,12 @@ enum {
     SOFTWARE_TTL = 6 << 8,               /* allocations that expire */
     SOFTWARE_PACKING = 6 << 8,           /* spread and binpack placement */
     SOFTWARE_MEMORY = 6 << 8,            /* COMMAND_MEMORY in the log */
+    SOFTWARE_LIST_FILTERS = 6 << 8,      /* lists filtered by name, subject and machine */
+    SOFTWARE_HOST_FACTS = 6 << 8,        /* edges report which machines run programs */
     SOFTWARE_TOGETHER = 7 << 8,          /* several launches in one log entry */
     SOFTWARE_LABELS = 7 << 8,            /* labels in the log */
     SOFTWARE_RELEASES = 8 << 8,          /* releases of apps */
+    SOFTWARE_REMOTE_ADMIN = 8 << 8,      /* edges create tokens and invites, and cordon */
     SOFTWARE_NOTES = 8 << 8,             /* the replicated token registry */
     SOFTWARE_INVITES = 9 << 8,           /* owners report whether a key was already settled */
     SOFTWARE_SEATS = 9 << 8,             /* the etcd that nodes run themselves */
@@ -27,6 +30,7 @@ enum {
     SOFTWARE_WORK = 9 << 8,              /* queues in the log */
     SOFTWARE_SERIES = 10 << 8,           /* series of commands in the log */
     SOFTWARE_SETTINGS = 11 << 8,         /* cluster settings */
+    SOFTWARE_TRACE_VMS = 11 << 8,        /* traces found by VM */
     SOFTWARE_CRON = 11 << 8,             /* cron schedules */
     SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */

@@ -17,6 +17,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 
 enum { KEY_SCOPE = 1, KEY_LIFE, KEY_SESSION, KEY_NAME, LOGIN_MS = 10000 };
 
@@ -109,7 +110,7 @@ COMMAND_MAIN(command_invite)
         command_usage("invalid name '%.80s': must be 1 to 63 characters from a-z, 0-9 and -",
                       command.words[0]);
     }
-    if (!command_need(&command, 8, &code)) {
+    if (!command_need(&command, SOFTWARE_REMOTE_ADMIN >> 8, &code)) {
         return command_end(&command, code);
     }
     token_scopes_format(input.scopes != 0 ? input.scopes : own_scopes(command.settings.token), ' ',

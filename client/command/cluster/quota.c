@@ -11,8 +11,9 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 
-enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, CELL_SIZE = 80, RELEASE = 11 };
+enum { KEY_VMS = 1, KEY_CORES, KEY_MEMORY, CELL_SIZE = 80 };
 
 /* --- list --- */
 
@@ -100,7 +101,7 @@ static int list(int argc, char **argv)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    if (command_need(&command, RELEASE, &code) &&
+    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) &&
         command_call(&command, &rpc_edge_quotas, &request.base, false, &reply, &code) == FLY_OK) {
         code = show(&command, (const Fly__V1__QuotasReply *)reply.message);
     }
@@ -153,7 +154,7 @@ static int change(int argc, char **argv, struct command_spec spec)
     quota.subject = (char *)(uintptr_t)command.words[0];
     quota.max = &max;
     request.quota = &quota;
-    if (command_need(&command, RELEASE, &code) &&
+    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, "the quota of %s was %s", quota.subject, sets ? "set" : "removed");
         if (command.json) {

@@ -8,10 +8,11 @@
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 command_main command_regions;
 
-enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS, RELEASE = 11 };
+enum { KEY_COUNTRY = 1, KEY_AT, KEY_STATUS };
 
 static const struct argp_option options[] = {
     {"country", KEY_COUNTRY, "NAME", 0, "Country of the region", 0},
@@ -74,7 +75,7 @@ static int add(int argc, char **argv)
     region.code = code;
     region.city = (char *)(uintptr_t)command.words[1];
     request.region = &region;
-    if (command_need(&command, RELEASE, &exit_code) &&
+    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &exit_code) &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &exit_code) == FLY_OK) {
         command_did(&command, "region %s was added", code);
         if (command.json) {

@@ -11,6 +11,7 @@
 #include "client/lib/output/shape.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 enum {
     KEY_REGION = 1,
@@ -21,8 +22,6 @@ enum {
     KEY_LABEL,
     PAGE_SIZE = 1000,
     PAGES_MAX = 1000,
-    FILTERS_MINOR = 6, /* older edges look at region and state alone */
-    LABELS_MINOR = 7,
 };
 
 static const struct argp_option options[] = {
@@ -100,11 +99,11 @@ static int fetch(struct command *command, const struct input *input, struct show
     request.name_prefix = (char *)(uintptr_t)input->name;
     request.subject = (char *)(uintptr_t)input->subject;
     request.label = (char *)(uintptr_t)input->label;
-    if (input->label[0] != '\0' && !command_need(command, LABELS_MINOR, &code)) {
+    if (input->label[0] != '\0' && !command_need(command, SOFTWARE_LABELS >> 8, &code)) {
         return code;
     }
     if ((input->machine[0] != '\0' || input->name[0] != '\0' || input->subject[0] != '\0') &&
-        !command_need(command, FILTERS_MINOR, &code)) {
+        !command_need(command, SOFTWARE_LIST_FILTERS >> 8, &code)) {
         return code;
     }
     request.state = (Fly__V1__VmState)input->state;

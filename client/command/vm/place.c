@@ -17,11 +17,11 @@
 #include "client/spec/launch_options.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 enum {
-    NEEDED_MINOR = 6, /* older edges do not tell which machines run programs */
-    NAMED_MAX = 8,    /* machines in a sentence */
-    ROWS_MAX = 40,    /* machines that are listed one by one */
+    NAMED_MAX = 8, /* machines in a sentence */
+    ROWS_MAX = 40, /* machines that are listed one by one */
 };
 
 struct ask {
@@ -66,7 +66,7 @@ static int fetch(struct ask *ask, const char *regions)
     bool any = false;
     int code = EXIT_DONE;
 
-    if (!command_need(&ask->command, NEEDED_MINOR, &code)) {
+    if (!command_need(&ask->command, SOFTWARE_HOST_FACTS >> 8, &code)) {
         return code;
     }
     for (const char *at = regions; code == EXIT_DONE && word_list_next(&at, region);) {
