@@ -1,23 +1,20 @@
 #include "client/cli/hangup.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <unistd.h>
 
 #include "client/cli/command.h"
 
 static atomic_bool armed;
 
-/* A closed terminal sends several signals, and only the first may interrupt. Sockets raise SIGPIPE
- * too. */
+/* A closed terminal sends several signals, and only the first may interrupt. */
 static void on_hangup(int number)
 {
     const int saved = errno;
-    struct pollfd output = {.fd = STDERR_FILENO};
 
-    if ((number == SIGHUP || poll(&output, 1, 0) == 1) && atomic_exchange(&armed, false)) {
+    (void)number;
+    if (atomic_exchange(&armed, false)) {
         session_interrupt();
     }
     errno = saved;
@@ -31,7 +28,6 @@ void hangup_arm(void)
     if (sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN) {
         atomic_store(&armed, true);
         (void)sigaction(SIGHUP, &action, NULL);
-        (void)sigaction(SIGPIPE, &action, NULL);
     }
 }
 

@@ -57,17 +57,13 @@ expect_json 'map(.release) == [8, 7, 6, 5]'
 expect_exit 0 flyrpc rollback db 5
 inside 'grep good version && test -e /data/row'
 
-step "a hangup undoes the deploy, and so does a closed pipe"
+step "a hangup undoes the deploy"
 hang hangup
 kill -HUP "$client"
 wait_for 30 "the undo" grep -q undoing "$tmp/said"
 kill -HUP "$client" 2>/dev/null || true
 client_exits 130
 expect_text "$tmp/said" "stopped and restarted"
-expect_exit 130 env --default-signal=HUP python3 -c 'import os, sys
-reader, writer = os.pipe()
-os.dup2(writer, 2)
-os.execvp("flyrpc", sys.argv[1:])' flyrpc deploy "$app" --volume new:/new:10MB
 inside 'grep good version'
 
 step "a killed client's release is neither inherited nor restored"

@@ -152,7 +152,7 @@
     </section>
   {/if}
   <section class="sect" aria-labelledby="releases-title">
-    <div class="bar"><h2 id="releases-title">Releases</h2><span class="muted small">the last three are kept for rollback</span></div>
+    <div class="bar"><h2 id="releases-title">Releases</h2><span class="muted small">the last three deploys are kept for rollback</span></div>
     <Releases
       app={name}
       now={app.release}
