@@ -68,17 +68,21 @@ refused flylight "Flylight"
 admin=$FLYRPC_TOKEN
 FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/host/state" --sub ben --scope launch,run,read,destroy)
 refused shop admin
-# an edge without names does not ask; what this key has made is there, and the name is not its
-key=(--key ben-1 --name shop -- python3 -c "$program")
+# An edge without names admits the name of a VM that is still starting. The younger VM exists, but gets no requests.
+FLYRPC_TOKEN=$admin expect_exit 0 flyrpc launch --region SIN --memory 100MB --cores 1 --port 8080 --json \
+    --name race -- sleep 1000
+older=$(json_get .id)
+key=(--key ben-1 --name race -- python3 -c "$program")
 expect_exit 0 flyrpc launch "${small[@]}" --addr "127.0.0.1:${node_port[host]}" "${key[@]}"
 vm=$(json_get .id)
 expect_exit 0 flyrpc launch "${small[@]}" "${key[@]}"
 expect_json '.id == $vm and .replayed' --arg vm "$vm"
 expect_exit 0 env -u DISPLAY -u WAYLAND_DISPLAY flyrpc open "$vm"
-expect_text "$err" "the name shop belongs to admin"
-comes_to shop.localhost "$first" || fail "ben's VM answered"
+expect_text "$err" "the name race belongs to admin"
+! comes_to race.localhost "$vm" || fail "ben's VM answered"
 expect_exit 0 flyrpc destroy "$vm"
 FLYRPC_TOKEN=$admin
+expect_exit 0 flyrpc destroy "$older"
 
 step "copies come and go under load, and a long answer goes on"
 curl -sSN -H "Host: shop.localhost" "http://$at/slow" >"$tmp/slow" 2>/dev/null &
