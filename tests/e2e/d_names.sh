@@ -7,7 +7,7 @@
 
 step "an edge serves VMs of another node by name; a second one on this machine leaves it to the first"
 cluster_init host --region SIN --roles-for-join peer,edge
-start_member host --host --host-reserve 0/0 --names-hosts "127.0.0.1:$hosts" # two VMs at a time
+start_member host --host --host-cores 3 --names-hosts "127.0.0.1:$hosts"
 cluster_join edge --roles edge
 start_member edge --names "$at" --domain Example.LAN
 use_edges regions,launch,run,read,destroy edge
