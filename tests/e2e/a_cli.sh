@@ -14,7 +14,7 @@ helps() { # helps COMMAND... - it and all below it
     [ "$(wc -l <"$out")" -le 30 ] && [ "$(wc -L <"$out")" -le 80 ] || fail "the help of $* fits no screen"
     if [ "$1" = flyrpc ] && ! grep -q '^Usage: .* COMMAND ' "$out"; then
         word=$(sed -n '1{s/^Example: //; s/ <.*//; s/$FLYRPC_TOKEN/x/; p}' "$out")
-        (cd "$tmp" && FLYRPC_EDGE=127.0.0.1:$port eval "timeout 0.3 $word") >"$out" 2>"$err" </dev/null
+        (cd "$tmp" && FLYRPC_EDGE=127.0.0.1:$port eval "timeout -s KILL 0.3 $word") >"$out" 2>"$err" </dev/null
         ! grep -E 'unknown (option|command)|unexpected argument|needs a value' "$err" || fail "$word is no example"
         return
     fi
