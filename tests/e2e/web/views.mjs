@@ -49,7 +49,7 @@ try {
   await one.keyboard.press('Enter')
   await one.locator('dialog[open]', { hasText: 'flynode join' }).waitFor()
   await look()
-  await tabTo(one, 'dialog li:nth-child(3) button')
+  await tabTo(one, 'dialog li:nth-child(2) button')
   await one.keyboard.press('Enter')
   check((await one.evaluate(() => getSelection()?.toString())) === 'flyrpc join-token create', 'another command is selected')
   await one.keyboard.press('Escape')
