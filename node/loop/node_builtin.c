@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/app_nodes.rpc.h"
+#include "fly/v1/apps.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/health.rpc.h"
@@ -51,6 +53,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_council_serve(NULL, NULL));
     describe(b, rpc_join_serve(NULL, NULL));
     describe(b, rpc_work_serve(NULL, NULL));
+    describe(b, rpc_apps_serve(NULL, NULL));
+    describe(b, rpc_app_nodes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);

@@ -1,0 +1,28 @@
+/*
+ * release_fetch - a host copies one process of a release from the other hosts: its workload, its
+ * variables (sealed again for this host), its directory and its image layers.
+ */
+#ifndef FLY_NODE_FRONT_APPS_RELEASE_FETCH_H
+#define FLY_NODE_FRONT_APPS_RELEASE_FETCH_H
+
+#include "proto/base/status.h"
+
+struct front;
+
+struct release_key {
+    const char *owner;
+    const char *app;
+    uint32_t number;
+    const char *digest;
+};
+
+/* FLY_OK: this host stores the process and can launch it. Otherwise `error->text` completes
+ * "machine M …". FLY_UNAVAILABLE: a host that may have the release does not answer. */
+typedef void release_fetched(struct front *f, uint64_t context, const struct fly_error *error);
+
+/* Copies `key`. Calls `done` once, on a later turn of the loop, or when the node shuts down.
+ * A process that this host already stores completely needs no call to another host. */
+void release_fetch(struct front *f, const struct release_key *key, release_fetched *done,
+                   uint64_t context);
+
+#endif
