@@ -7,6 +7,7 @@
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/council.rpc.h"
+#include "fly/v1/deploys.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
@@ -55,6 +56,7 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_work_serve(NULL, NULL));
     describe(b, rpc_apps_serve(NULL, NULL));
     describe(b, rpc_app_nodes_serve(NULL, NULL));
+    describe(b, rpc_deploys_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);
