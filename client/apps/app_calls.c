@@ -1,0 +1,231 @@
+#include "client/apps/app_calls.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/spec/cluster_version.h"
+#include "fly/v1/apps.rpc.h"
+#include "proto/base/clock.h"
+#include "proto/model/software.h"
+
+enum {
+    RETRY_MS = 30000, /* long enough for another peer to become the coordinator */
+    RETRY_PAUSE_MS = 200,
+    POLL_FIRST_MS = 10,
+    POLL_MAX_MS = 100,
+};
+
+void app_view_fini(struct app_view *view)
+{
+    rpc_reply_fini(&view->reply);
+    *view = (struct app_view){0};
+}
+
+bool app_exists(const Fly__V1__App *app)
+{
+    return app->current != NULL || app->rollout != NULL;
+}
+
+bool app_is_busy(const struct failure *failure)
+{
+    return failure->status == FLY_ABORTED && failure->reason == FLY__V1__REASON__REASON_BUSY;
+}
+
+static bool outcome_is_unknown(const struct failure *failure)
+{
+    return failure->reason == FLY__V1__REASON__REASON_OUTCOME_UNKNOWN ||
+           (failure->sent && failure->reason == FLY__V1__REASON__REASON_NONE &&
+            (failure->status == FLY_UNAVAILABLE || failure->status == FLY_DEADLINE_EXCEEDED));
+}
+
+static bool may_pass(const struct session *session, const struct failure *failure)
+{
+    if (session_stopped(session) || app_is_busy(failure) || session->hello == NULL) {
+        return false;
+    }
+    return failure->status == FLY_UNAVAILABLE || outcome_is_unknown(failure) ||
+           session_worth_again(session, failure, true);
+}
+
+/* Repeats a call for `retry_ms`, unless --timeout sets another limit. */
+static enum fly_status call(struct command *command, const struct rpc_method *method,
+                            const ProtobufCMessage *request, int64_t retry_ms,
+                            struct rpc_reply *reply, struct failure *failure)
+{
+    struct session *session = &command->session;
+    const int64_t until_ms =
+        fly_clock_boot_ms() +
+        (command->timeout_given_ms != 0 ? command->timeout_given_ms : retry_ms);
+    bool sent = false;
+
+    /* Renews the limit on all calls together, which a rollout may outlast. */
+    session_limit(session, session->limits.time_ms, session->limits.bytes);
+    for (;;) {
+        const enum fly_status status =
+            session_call(session, method, request, command->timeout_ms, reply, failure);
+        if (status == FLY_OK) {
+            return status;
+        }
+        sent = sent || failure->sent;
+        failure->sent = sent;
+        if (!may_pass(session, failure) || fly_clock_boot_ms() + RETRY_PAUSE_MS >= until_ms ||
+            !session_pause(RETRY_PAUSE_MS)) {
+            return status;
+        }
+        rpc_reply_fini(reply);
+        failure_fini(failure);
+    }
+}
+
+static enum fly_status get(struct command *command, const char *owner, const char *name,
+                           int64_t retry_ms, struct app_view *view, struct failure *failure)
+{
+    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.owner = (char *)(uintptr_t)owner;
+    request.name = (char *)(uintptr_t)name;
+    enum fly_status status = call(command, &rpc_apps_get, &request.base, retry_ms, &reply, failure);
+    const Fly__V1__GetAppReply *got = (const Fly__V1__GetAppReply *)reply.message;
+    if (status == FLY_OK && (got->status == NULL || got->status->app == NULL)) {
+        status =
+            failure_set(failure, FLY_INTERNAL, "the edge reported success but returned no app");
+    }
+    if (status != FLY_OK) {
+        rpc_reply_fini(&reply);
+        return status;
+    }
+    app_view_fini(view);
+    *view = (struct app_view){reply, got, got->status, got->status->app};
+    return FLY_OK;
+}
+
+enum fly_status app_try_get(struct command *command, const char *owner, const char *name,
+                            struct app_view *view, struct failure *failure)
+{
+    return get(command, owner, name, command->timeout_ms, view, failure);
+}
+
+int app_get(struct command *command, const char *owner, const char *name, struct app_view *view)
+{
+    struct failure failure = {0};
+    const int code = get(command, owner, name, RETRY_MS, view, &failure) == FLY_OK
+                         ? EXIT_DONE
+                         : app_fail(command, &failure);
+
+    failure_fini(&failure);
+    return code;
+}
+
+enum fly_status app_try_change(struct command *command, Fly__V1__ChangeAppRequest *request,
+                               struct rpc_reply *reply, struct failure *failure)
+{
+    while (request->id == 0) {
+        request->id = fly_rng_next(&command->session.rng);
+    }
+    const enum fly_status status =
+        call(command, &rpc_apps_change, &request->base, RETRY_MS, reply, failure);
+    if (status == FLY_OK && ((const Fly__V1__ChangeAppReply *)reply->message)->app == NULL) {
+        return failure_set(failure, FLY_INTERNAL, "the edge reported success but returned no app");
+    }
+    return status;
+}
+
+static int wait_for_rollout(struct command *command, const Fly__V1__ChangeAppRequest *request)
+{
+    const struct app_wait wait = {app_has_no_rollout, .timeout_ms = command->timeout_given_ms};
+    struct app_view view = {0};
+
+    command_say(command, "waiting for the rollout of %s to end", request->name);
+    const int code = session_pause(RETRY_PAUSE_MS)
+                         ? app_wait(command, request->owner, request->name, &wait, &view)
+                         : EXIT_INTERRUPTED;
+    app_view_fini(&view);
+    return code;
+}
+
+int app_change(struct command *command, Fly__V1__ChangeAppRequest *request, struct rpc_reply *reply)
+{
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    while (code == EXIT_DONE && app_try_change(command, request, reply, &failure) != FLY_OK) {
+        const bool waits = request->any_revision && app_is_busy(&failure);
+        code = waits ? wait_for_rollout(command, request) : EXIT_DEADLINE;
+        if (code == EXIT_DEADLINE || code == EXIT_INTERRUPTED) {
+            code = app_fail(command, &failure);
+        }
+        rpc_reply_fini(reply);
+        failure_fini(&failure);
+    }
+    return code;
+}
+
+bool app_needs_upgrade(struct command *command, const struct failure *failure)
+{
+    return failure->status == FLY_UNIMPLEMENTED ||
+           (failure->status == FLY_FAILED_PRECONDITION &&
+            (strstr(failure->message, "0.13.0") != NULL ||
+             (failure->reason == FLY__V1__REASON__REASON_NONE &&
+              cluster_version_below(command, SOFTWARE_APPS))));
+}
+
+int app_fail(struct command *command, struct failure *failure)
+{
+    const Fly__V1__HelloReply *hello = command->session.hello;
+
+    if (failure->status == FLY_UNIMPLEMENTED && hello != NULL) {
+        (void)snprintf(failure->message, sizeof failure->message,
+                       "the node %.64s runs Flylight %.32s, and changing apps requires 0.13.0 on "
+                       "every node; nothing was changed",
+                       hello->node, hello->version);
+        (void)snprintf(failure->hint, sizeof failure->hint, "upgrade node %.64s", hello->node);
+    }
+    if (!session_interrupted() &&
+        (outcome_is_unknown(failure) || app_needs_upgrade(command, failure))) {
+        return command_fail_as(command, failure, EXIT_TRY_AGAIN);
+    }
+    return command_fail(command, failure);
+}
+
+int app_fail_missing(const struct command *command, const char *name)
+{
+    struct failure failure = {
+        .status = FLY_NOT_FOUND, .reason = FLY__V1__REASON__REASON_NOT_FOUND, .connected = true};
+
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "there is no app with this name (%.63s): see 'flyrpc apps'", name);
+    return command_fail(command, &failure);
+}
+
+bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status)
+{
+    (void)user;
+    return status->app->rollout == NULL;
+}
+
+bool app_is_settled(void *user, const Fly__V1__AppStatus *status)
+{
+    (void)user;
+    return status->app->rollout == NULL && status->settled;
+}
+
+int app_wait(struct command *command, const char *owner, const char *name,
+             const struct app_wait *wait, struct app_view *view)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + wait->timeout_ms;
+    int64_t pause_ms = POLL_FIRST_MS;
+    int code = app_get(command, owner, name, view);
+
+    while (code == EXIT_DONE && !wait->done(wait->user, view->status)) {
+        if (wait->timeout_ms != 0 && fly_clock_boot_ms() >= until_ms) {
+            return EXIT_DEADLINE;
+        }
+        if (!session_pause(pause_ms)) {
+            return EXIT_INTERRUPTED;
+        }
+        pause_ms = pause_ms * 2 < POLL_MAX_MS ? pause_ms * 2 : POLL_MAX_MS;
+        code = app_get(command, view->app->owner, view->app->name, view);
+    }
+    return code;
+}

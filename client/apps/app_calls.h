@@ -1,0 +1,66 @@
+/*
+ * app_calls - reads, changes and watches app records for the commands of flyrpc.
+ *
+ * Functions that return an int return an exit code, and have already shown any failure. An empty
+ * `owner` means the caller's app, or else another user's app of that name.
+ */
+#ifndef FLY_CLIENT_APPS_APP_CALLS_H
+#define FLY_CLIENT_APPS_APP_CALLS_H
+
+#include "client/cli/command.h"
+#include "fly/v1/apps.pb-c.h"
+
+/* One reply of Apps.Get. Start with {0}. Each read replaces the contents and frees the previous
+ * reply, but `owner` and `name` may point into it. A failed read keeps the previous contents. */
+struct app_view {
+    struct rpc_reply reply;
+    const Fly__V1__GetAppReply *got;
+    const Fly__V1__AppStatus *status;
+    const Fly__V1__App *app;
+};
+
+void app_view_fini(struct app_view *view);
+/* Whether the app has a live release or a rollout. */
+bool app_exists(const Fly__V1__App *app);
+
+/* An unknown name succeeds, with an app that does not exist. The caller finishes `failure`. */
+enum fly_status app_try_get(struct command *command, const char *owner, const char *name,
+                            struct app_view *view, struct failure *failure);
+int app_get(struct command *command, const char *owner, const char *name, struct app_view *view);
+
+/* Sends a change, with a random id if request->id is 0, and repeats it while its outcome is
+ * unknown. Reset the id before you reuse the request for another change. The reply is a
+ * ChangeAppReply. The caller finishes `reply` and `failure`. */
+enum fly_status app_try_change(struct command *command, Fly__V1__ChangeAppRequest *request,
+                               struct rpc_reply *reply, struct failure *failure);
+/* The same, but shows a failure. With `any_revision`, it waits for a rollout that is in the way. */
+int app_change(struct command *command, Fly__V1__ChangeAppRequest *request,
+               struct rpc_reply *reply);
+
+/* Whether a change met a rollout or another revision: read the app again and reapply the change. */
+bool app_is_busy(const struct failure *failure);
+/* Whether a call failed because the edge or another node is too old for app records. */
+bool app_needs_upgrade(struct command *command, const struct failure *failure);
+/* Shows the failure of an Apps call. The code is 75 if a node needs an upgrade. */
+int app_fail(struct command *command, struct failure *failure);
+/* Says that there is no such app. */
+int app_fail_missing(const struct command *command, const char *name);
+
+struct app_wait {
+    /* Called with each status that is read. It may print progress. */
+    bool (*done)(void *user, const Fly__V1__AppStatus *status);
+    void *user;
+    int64_t timeout_ms; /* 0: no limit */
+};
+
+/* Conditions for `done`, which ignore `user`. */
+bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status);
+bool app_is_settled(void *user, const Fly__V1__AppStatus *status);
+
+/* Reads the app until `done` is true, and tolerates an edge or a coordinator that restarts. `view`
+ * then has the last status. EXIT_DEADLINE (the timeout passed) and EXIT_INTERRUPTED are returned
+ * without a message. */
+int app_wait(struct command *command, const char *owner, const char *name,
+             const struct app_wait *wait, struct app_view *view);
+
+#endif

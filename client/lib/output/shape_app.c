@@ -1,0 +1,274 @@
+#include "client/lib/output/shape_app.h"
+
+#include <string.h>
+
+#include "client/lib/output/shape.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+#define NAME_OF(names, value)                                                                      \
+    ((size_t)(value) < FLY_ARRAY_COUNT(names) ? (names)[value] : "unknown")
+
+static json_t *number(uint64_t value)
+{
+    return json_integer(value <= INT64_MAX ? (json_int_t)value : INT64_MAX);
+}
+
+static json_t *text_or_null(const char *text)
+{
+    return text[0] != '\0' ? shape_text(text) : json_null();
+}
+
+/* Takes the value over. A failure makes the array NULL. */
+static void append(json_t **array, json_t *value)
+{
+    if (json_array_append_new(*array, value) != 0) {
+        json_decref(*array);
+        *array = NULL;
+    }
+}
+
+/* Takes both objects over. */
+static json_t *merge(json_t *object, json_t *more)
+{
+    if (json_object_update_new(object, more) != 0) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
+static json_t *texts(char *const *list, size_t count)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        append(&array, shape_text(list[i]));
+    }
+    return array;
+}
+
+const Fly__V1__AppRelease *shape_app_release(const Fly__V1__App *app)
+{
+    return app->current != NULL || app->rollout == NULL ? app->current : app->rollout->release;
+}
+
+const Fly__V1__Vm *shape_app_web_replica(const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__Vm *best = NULL;
+
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->port != 0 && (best == NULL || (vm->healthy && !best->healthy))) {
+            best = vm;
+        }
+    }
+    return best;
+}
+
+const char *shape_app_phase(Fly__V1__AppPhase phase)
+{
+    static const char *const phases[] = {"prepare", "command", "start"};
+
+    return NAME_OF(phases, phase);
+}
+
+json_t *shape_app_event(const Fly__V1__AppEvent *event)
+{
+    static const char *const types[] = {
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_NONE] = "unknown",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_ACCEPTED] = "app_accepted",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED] = "app_deployed",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED] = "app_failed",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_SCALED] = "app_scaled",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED] = "app_stopped",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_STARTED] = "app_started",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED] = "app_destroyed",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_ADOPTED] = "app_adopted",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_UNMANAGED] = "app_unmanaged",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED] = "app_moved",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS] = "app_settings",
+        [FLY__V1__APP_EVENT_KIND__APP_EVENT_SUPERSEDED] = "app_superseded",
+    };
+    static const char *const failures[] = {NULL,      "timeout",   "crash", "http",
+                                           "command", "placement", "host",  "cancelled"};
+    char time[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(event->time_ms, time);
+    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:s?,s:o,s:o}", "type", NAME_OF(types, event->kind),
+                     "time", time, "by", text_or_null(event->by), "text", shape_text(event->text),
+                     "release", event->release != 0 ? number(event->release) : json_null(),
+                     "failure", NAME_OF(failures, event->failure), "replica",
+                     text_or_null(event->vm), "warning", text_or_null(event->warning));
+}
+
+static json_t *events(Fly__V1__AppEvent *const *list, size_t count)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        append(&array, shape_app_event(list[i]));
+    }
+    return array;
+}
+
+json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
+{
+    const Fly__V1__Vm *vm = replica->vm;
+    char state[SHAPE_VM_WORDS_SIZE];
+
+    if (vm == NULL) {
+        return NULL;
+    }
+    const struct running running = running_of_vm(vm);
+    const bool healthy = vm->healthy && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED &&
+                         vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
+    shape_vm_words(&running, state);
+    return json_pack("{s:o,s:o,s:s,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(vm->id), "release",
+                     number(replica->release), "state", state, "region", shape_text(vm->region),
+                     "machine", shape_text(vm->machine), "process", text_or_null(replica->process),
+                     "healthy", healthy, "restarts", number(vm->restarts));
+}
+
+static json_t *process_of(const Fly__V1__AppProcess *process)
+{
+    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "count",
+                     number(process->count), "cores", number(process->cores), "memory_bytes",
+                     number(process->memory_bytes), "web", process->web, "volumes",
+                     texts(process->volumes, process->n_volumes));
+}
+
+/* `status` may be NULL. */
+static json_t *processes_of(const Fly__V1__AppRelease *release, const Fly__V1__AppStatus *status)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        json_t *process = process_of(release->processes[i]);
+        for (size_t k = 0; status != NULL && k < status->n_processes; k++) {
+            const Fly__V1__AppProcessStatus *seen = status->processes[k];
+            if (strcmp(seen->name, release->processes[i]->name) == 0) {
+                process = merge(
+                    process, json_pack("{s:o,s:o,s:o}", "desired", number(seen->desired), "healthy",
+                                       number(seen->healthy), "cause", text_or_null(seen->cause)));
+            }
+        }
+        append(&array, process);
+    }
+    return array;
+}
+
+static json_t *schedules_of(const Fly__V1__AppRelease *release)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < release->n_schedules; i++) {
+        append(&array, json_pack("{s:o,s:o}", "name", shape_text(release->schedules[i]->name),
+                                 "times", shape_text(release->schedules[i]->times)));
+    }
+    return array;
+}
+
+static json_t *rollout_of(const Fly__V1__AppRollout *rollout)
+{
+    if (rollout == NULL || rollout->release == NULL) {
+        return json_null();
+    }
+    return json_pack("{s:o,s:s,s:o,s:o}", "release", number(rollout->release->number), "phase",
+                     shape_app_phase(rollout->phase), "by", text_or_null(rollout->by), "source",
+                     text_or_null(rollout->release->source));
+}
+
+static json_t *follow_of(const Fly__V1__AppFollow *follow)
+{
+    if (follow == NULL) {
+        return json_null();
+    }
+    return json_pack("{s:o,s:o,s:o,s:o,s:o}", "url", shape_text(follow->url), "branch",
+                     text_or_null(follow->branch), "by", text_or_null(follow->by), "commit",
+                     text_or_null(follow->commit), "failure", text_or_null(follow->failure));
+}
+
+/* `status` may be NULL. */
+static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *status)
+{
+    static const Fly__V1__AppRelease none = FLY__V1__APP_RELEASE__INIT;
+    static const char *const failovers[] = {"default", "off", "lease"};
+
+    if (app == NULL) {
+        return NULL;
+    }
+    const Fly__V1__AppRelease *release =
+        shape_app_release(app) != NULL ? shape_app_release(app) : &none;
+    return json_pack(
+        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(app->name),
+        "owner", shape_text(app->owner), "release", number(release->number), "revision",
+        number(app->revision), "stopped", app->stopped, "source", text_or_null(release->source),
+        "region", text_or_null(release->region), "failover", NAME_OF(failovers, release->failover),
+        "failover_s", release->failover_s != 0 ? number(release->failover_s) : json_null(),
+        "processes", processes_of(release, status), "schedules", schedules_of(release), "rollout",
+        rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
+        "follow", follow_of(app->follow));
+}
+
+static json_t *url_of(const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__Vm *vm = shape_app_web_replica(status);
+    char url[RUNNING_URL_SIZE];
+
+    if (vm != NULL && vm->url[0] != '\0') {
+        return shape_text(vm->url);
+    }
+    return vm != NULL && running_url(vm, url) ? json_string(url) : json_null();
+}
+
+json_t *shape_app_summary(const Fly__V1__AppStatus *status)
+{
+    return merge(record_of(status->app, status),
+                 json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "state",
+                           shape_text(status->state), "desired", number(status->desired), "healthy",
+                           number(status->healthy), "cause", text_or_null(status->cause), "copies",
+                           number(status->n_replicas), "well", number(status->healthy), "url",
+                           url_of(status), "settled", status->settled, "unreachable",
+                           texts(status->unreachable, status->n_unreachable)));
+}
+
+json_t *shape_app_status(const Fly__V1__AppStatus *status)
+{
+    if (status == NULL || status->app == NULL) {
+        return NULL;
+    }
+    const Fly__V1__App *app = status->app;
+    json_t *replicas = json_array();
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        append(&replicas, shape_app_replica(status->replicas[i]));
+    }
+    return merge(shape_app_summary(status),
+                 json_pack("{s:o,s:o,s:o}", "replicas", replicas, "history",
+                           events(app->history, app->n_history), "superseded",
+                           events(app->superseded, app->n_superseded)));
+}
+
+json_t *shape_app(const ProtobufCMessage *message)
+{
+    const Fly__V1__GetAppReply *reply = (const Fly__V1__GetAppReply *)message;
+
+    return merge(shape_app_status(reply->status),
+                 json_pack("{s:b}", "may_change", reply->may_change));
+}
+
+json_t *shape_apps(const ProtobufCMessage *message)
+{
+    const Fly__V1__ListAppsReply *page = (const Fly__V1__ListAppsReply *)message;
+    json_t *apps = json_array();
+
+    for (size_t i = 0; i < page->n_apps; i++) {
+        append(&apps, shape_app_summary(page->apps[i]));
+    }
+    return json_pack("{s:o,s:o}", "apps", apps, "next", text_or_null(page->next));
+}
+
+json_t *shape_app_change(const ProtobufCMessage *message)
+{
+    return record_of(((const Fly__V1__ChangeAppReply *)message)->app, NULL);
+}

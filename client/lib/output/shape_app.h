@@ -1,0 +1,32 @@
+/*
+ * shape_app - apps as JSON, for both `flyrpc --json` and the HTTP API. docs/reference/JSON.md
+ * publishes the field names: add fields, never rename them.
+ *
+ * The caller owns each result. NULL: out of memory, or the message has no app.
+ */
+#ifndef FLY_CLIENT_SHAPE_APP_H
+#define FLY_CLIENT_SHAPE_APP_H
+
+#include "client/lib/output/shape_reply.h"
+#include "fly/v1/apps.pb-c.h"
+
+/* An element of `flyrpc apps --json`. */
+json_t *shape_app_summary(const Fly__V1__AppStatus *status);
+/* The summary with `replicas`, `history` and `superseded`. */
+json_t *shape_app_status(const Fly__V1__AppStatus *status);
+/* An element of `flyrpc ps --json`. */
+json_t *shape_app_replica(const Fly__V1__AppReplica *replica);
+json_t *shape_app_event(const Fly__V1__AppEvent *event);
+
+shape_reply shape_app;        /* GetAppReply: the status with `may_change` */
+shape_reply shape_apps;       /* ListAppsReply: {"apps": [summaries], "next"} */
+shape_reply shape_app_change; /* ChangeAppReply: the summary's fields that come from the record */
+
+/* The live release, or else the one that is being deployed. NULL: the app does not exist. */
+const Fly__V1__AppRelease *shape_app_release(const Fly__V1__App *app);
+/* The replica that best tells the app's address. NULL: no replica has a port. */
+const Fly__V1__Vm *shape_app_web_replica(const Fly__V1__AppStatus *status);
+/* "prepare", "command" or "start". */
+const char *shape_app_phase(Fly__V1__AppPhase phase);
+
+#endif
