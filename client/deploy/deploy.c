@@ -351,8 +351,7 @@ COMMAND_MAIN(command_deploy)
     d.rollout.since_ms = fly_clock_boot_ms();
     if (d.follows) {
         return command_end(&d.command,
-                           deploy_follow(&d.command, d.plan.branch,
-                                         argc < ARGUMENTS_MAX ? argc : ARGUMENTS_MAX, given));
+                           deploy_follow(&d, argc < ARGUMENTS_MAX ? argc : ARGUMENTS_MAX, given));
     }
     deploy_plan_make(&d.plan, &d.command);
     if (d.inherit.only_plan) {

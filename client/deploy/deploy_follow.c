@@ -33,8 +33,10 @@ static int deploy_once(const struct command *command, int argc, char **argv)
     return child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_ERROR;
 }
 
-int deploy_follow(struct command *command, const char *branch, int argc, char **argv)
+int deploy_follow(struct deploy *d, int argc, char **argv)
 {
+    struct command *command = &d->command;
+    const char *branch = d->plan.branch;
     char seen[HASH_SIZE] = "";
     char now[HASH_SIZE];
 

@@ -1,13 +1,14 @@
 /*
- * deploy_follow - deploys a branch of a git repository, and again whenever it has changed.
+ * deploy_follow - `flyrpc deploy --follow`: deploys a git branch whenever it changes.
+ *
+ * The cluster takes over if it can. Otherwise this process keeps polling the branch.
  */
 #ifndef FLY_CLIENT_DEPLOY_FOLLOW_H
 #define FLY_CLIENT_DEPLOY_FOLLOW_H
 
-#include "client/cli/command.h"
+#include "client/deploy/deploy_options.h"
 
-/* `argv`: of `flyrpc deploy --follow BRANCH REPOSITORY …`, each time as one of --branch. Goes on
- * until it is interrupted; the exit code. */
-int deploy_follow(struct command *command, const char *branch, int argc, char **argv);
+/* `argv` is the unchanged command line, which each deploy repeats. Returns the exit code. */
+int deploy_follow(struct deploy *d, int argc, char **argv);
 
 #endif

@@ -14,6 +14,7 @@ enum {
     KEY_BRANCH,
     KEY_FOLLOW,
     KEY_ISOLATED,
+    KEY_ISOLATED_SOURCE,
     KEY_DETACH,
     KEY_FAILOVER,
     KEY_WORKER,
@@ -109,8 +110,9 @@ static void take(int key, const char *value, void *user)
     } else if (key == KEY_FAILOVER) {
         d->failover_given = true;
         d->rollout.failover_s = failover_of(value);
-    } else if (key == KEY_ISOLATED) {
+    } else if (key == KEY_ISOLATED || key == KEY_ISOLATED_SOURCE) {
         d->plan.isolated = true;
+        d->plan.source_kind = value;
     } else if (key == KEY_BRANCH || key == KEY_FOLLOW) {
         d->plan.branch = command_plain(value);
         d->follows = d->follows || key == KEY_FOLLOW;
@@ -145,6 +147,7 @@ static const struct argp_option *options(void)
          "Keep running, and redeploy whenever this branch changes", 0},
         {"isolated", KEY_ISOLATED, NULL, 0,
          "Clone in a VM and build nothing locally; use for untrusted URLs", 0},
+        {"untrusted-source", KEY_ISOLATED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},
         {0},
     };
     static struct argp_option list[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];

@@ -382,7 +382,10 @@ void deploy_plan_make(struct deploy_plan *plan, struct command *command)
 {
     const char *word = command->word_count > 0 ? command->words[0] : ".";
 
-    if (plan->isolated) {
+    if (plan->source_kind != NULL) {
+        deploy_source_given(&plan->source, word,
+                            strcmp(plan->source_kind, "image") == 0 ? DEPLOY_IMAGE : DEPLOY_FOLDER);
+    } else if (plan->isolated) {
         deploy_source_isolated(&plan->source, command, word, plan->branch);
     } else {
         deploy_source_find(&plan->source, word, plan->branch);
@@ -394,7 +397,10 @@ void deploy_plan_make(struct deploy_plan *plan, struct command *command)
     struct launch_input *input = &plan->input;
     const char *name = plan->app.name[0] != '\0' ? plan->app.name : plan->source.name;
     plan->named = input->name != NULL || plan->app.name[0] != '\0';
-    plan->renamed = input->name != NULL && strcmp(input->name, name) != 0;
+    plan->renamed = input->name != NULL && name[0] != '\0' && strcmp(input->name, name) != 0;
+    if (input->name == NULL && name[0] == '\0') {
+        command_usage("the app needs a name: give one in the request, or in flylight.toml");
+    }
     if (input->name == NULL) {
         (void)fly_copy_string(input->name_text, sizeof input->name_text, name);
         input->name = input->name_text;

@@ -13,6 +13,7 @@ struct deploy_plan {
     struct launch_input input; /* begins with what the command line says */
     const char *branch;        /* of the repository; NULL: not told */
     bool isolated;             /* somebody else wrote what it is made of */
+    const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
     json_t *options;           /* given explicitly, now or earlier (client/redeploy/record.h) */
     json_t *kept;              /* array: what the previous release contributes, for people */
     json_t *dropped; /* array: the names of environment variables that the new release lacks */

@@ -15,6 +15,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/deploy/deploy_side.h"
+#include "client/image/image.h"
 #include "client/lib/scratch.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -25,6 +26,7 @@
 enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, NO_PROGRAM = 127, CLONE_MEMORY = 512000000 };
 
 static char scratch[SCRATCH_PATH_SIZE]; /* "": none yet */
+static bool untrusted;                  /* a stranger wrote the source */
 
 static void remove_scratch(void)
 {
@@ -209,12 +211,22 @@ static void find_repository(struct deploy_source *source)
     origin_of_path(text, source->repository);
 }
 
+/* nginx:1.27 is called nginx */
+static void make_image_name(const char *word, char out[static FLY_NAME_SIZE])
+{
+    const char *slash = strrchr(word, '/');
+    const char *last = slash != NULL ? slash + 1 : word;
+    char image[SCRATCH_PATH_SIZE];
+
+    (void)snprintf(image, sizeof image, "%.*s", (int)strcspn(last, ":@"), last);
+    make_name(image, out);
+}
+
 void deploy_source_find(struct deploy_source *source, const char *word, const char *branch)
 {
     struct stat info;
     const bool here = stat(word, &info) == 0;
     char *real = here ? realpath(word, NULL) : NULL;
-    char image[SCRATCH_PATH_SIZE];
 
     *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = word};
     make_name(real != NULL ? real : word, source->name);
@@ -244,11 +256,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
         command_usage("%.200s: %s", word, strerror(errno));
     }
     source->kind = DEPLOY_IMAGE;
-    /* nginx:1.27 is called nginx */
-    const char *slash = strrchr(word, '/');
-    const char *last = slash != NULL ? slash + 1 : word;
-    (void)snprintf(image, sizeof image, "%.*s", (int)strcspn(last, ":@"), last);
-    make_name(image, source->name);
+    make_image_name(word, source->name);
 }
 
 /* --- what others gave --- */
@@ -260,6 +268,25 @@ bool deploy_source_is_open(const char *word)
 
     return strncmp(word, scheme, sizeof scheme - 1) == 0 &&
            strcspn(host, "@") >= strcspn(host, "/") && strchr("-/", host[0]) == NULL;
+}
+
+static void distrust(void)
+{
+    untrusted = true;
+    image_forbid_files();
+}
+
+void deploy_source_given(struct deploy_source *source, const char *word, enum deploy_kind kind)
+{
+    distrust();
+    *source = (struct deploy_source){.kind = kind, .path = word};
+    if (kind == DEPLOY_IMAGE) {
+        origin_of_image(word, source->origin);
+        make_image_name(word, source->name);
+    } else { /* with a commit, git never runs in the directory */
+        (void)fly_copy_string(source->origin, sizeof source->origin, "an archive");
+        (void)fly_copy_string(source->commit, sizeof source->commit, "archive");
+    }
 }
 
 void deploy_source_isolated(struct deploy_source *source, struct command *command, const char *word,
@@ -286,6 +313,7 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     struct fly_error ignored;
 
     FLY_CHECK(commit != NULL);
+    distrust();
     if (!deploy_source_is_open(word)) {
         command_usage("'%.200s' must be an https URL without a password: deploy other repositories "
                       "from a machine that can clone them",
@@ -306,10 +334,10 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     int ended = 0;
     const int code = deploy_side_unpack(command, &input, words, to, &ended, NULL);
     if (code != EXIT_DONE || ended != 0) {
-        if (code == EXIT_DONE) {
-            command_say(command, "git cannot clone %.200s", word);
+        if (code == EXIT_DONE && ended != EXIT_INTERRUPTED) {
+            command_usage("git cannot clone %.200s", word);
         }
-        exit(command_end(command, code != EXIT_DONE ? code : EXIT_USAGE));
+        exit(command_end(command, code != EXIT_DONE ? code : ended));
     }
     /* told there: git here would obey what stands in the folder */
     (void)fly_copy_string(source->commit, sizeof source->commit, source->name);
@@ -369,6 +397,11 @@ const char *deploy_source_build(const char *folder, const char *dockerfile, cons
                                   tag,      last[0], last[1],  NULL};
     const char *const save[] = {"docker", "save", "--output", image, tag, NULL};
 
+    if (untrusted) {
+        command_usage(
+            "the app's %.64s must be built locally: run flyrpc deploy on your own machine",
+            dockerfile);
+    }
     (void)snprintf(file, sizeof file, "%s/%s", folder, dockerfile);
     (void)snprintf(platform, sizeof platform, "--platform=linux/%s", arch != NULL ? arch : "");
     (void)snprintf(archive, sizeof archive, "docker-archive:%s", image);

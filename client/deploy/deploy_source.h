@@ -28,6 +28,9 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
  * and nothing is read here but what came. A failure ends the process. */
 void deploy_source_isolated(struct deploy_source *source, struct command *command, const char *word,
                             const char *branch);
+/* A stranger's unpacked archive, or the name of a registry image. An archive gives the app no name.
+ */
+void deploy_source_given(struct deploy_source *source, const char *word, enum deploy_kind kind);
 /* The last commit of a branch there, in hexadecimal. False: it cannot be told. */
 bool deploy_source_head(const char *repository, const char *branch, char *out, size_t max);
 /* What was cloned is another process's now. */

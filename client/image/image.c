@@ -13,6 +13,13 @@
 
 enum { PATH_SIZE = 4096 };
 
+static bool files_forbidden;
+
+void image_forbid_files(void)
+{
+    files_forbidden = true;
+}
+
 /* As images and hosts call it. */
 static const char *own_arch(void)
 {
@@ -67,6 +74,9 @@ enum fly_status image_read(struct image *image, const char *from, const char *ar
     }
     if (!is_file(from, path, &wish.tag)) {
         return registry_read(image, from, &wish, error);
+    }
+    if (files_forbidden) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "is not a registry image");
     }
     image->name = slash != NULL && slash[1] != '\0' ? slash + 1 : from;
     return layout_read(image, path, &wish, error);

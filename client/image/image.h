@@ -53,6 +53,8 @@ struct image {
  * ...", "has ...". Finish it in every case. */
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error);
+/* From now on, image_read refuses images on this machine. For names that strangers chose. */
+void image_forbid_files(void);
 void image_fini(struct image *image);
 
 /* Bytes of a layer's archive, which has so many there. Fetches the layers if need be. Errors as
