@@ -16,6 +16,7 @@
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/dev_null.h"
 #include "proto/base/check.h"
+#include "proto/base/start_script.h"
 
 enum { EXIT_SIGNAL = 128, LOST_MS = 1000 };
 
@@ -210,6 +211,21 @@ static void withhold_devices(struct ctl_client *client)
     }
 }
 
+/* In a deployed directory, a command gets the working directory and the environment that the start
+ * script gives the app. Returns a new reference. */
+static json_t *like_the_app(const struct vm *vm, const json_t *command)
+{
+    size_t size = 0;
+    const char *script = json_string_value(json_array_get(vm->command, 2));
+    const char *steps = vm->layers == NULL ? start_script_environment(script, &size) : NULL;
+    json_t *all = steps == NULL ? json_array()
+                                : json_pack("[s, s, s+%, s]", "/bin/sh", "-c", START_SCRIPT_PREFIX,
+                                            steps, size, "sh");
+
+    FLY_CHECK(all != NULL && json_array_extend(all, (json_t *)command) == 0);
+    return all;
+}
+
 void ctl_exec(struct ctl_client *client, const json_t *request)
 {
     const json_t *command = json_object_get(request, "command");
@@ -227,7 +243,10 @@ void ctl_exec(struct ctl_client *client, const json_t *request)
         ctl_refuse(client, "%s", fault);
         return;
     }
-    char *text = bundle_process(client->ctl->vm, command, terminal);
+    /* a cron command, whose output goes to the log, sets the environment itself */
+    json_t *wrapped = log == NULL ? like_the_app(client->ctl->vm, command) : NULL;
+    char *text = bundle_process(client->ctl->vm, wrapped != NULL ? wrapped : command, terminal);
+    json_decref(wrapped);
     int process = memfd_create("process", MFD_CLOEXEC);
     bool ok = process >= 0 && write(process, text, strlen(text)) == (ssize_t)strlen(text) &&
               socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;

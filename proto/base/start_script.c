@@ -35,6 +35,21 @@ const char *start_script_after_old_copy(const char *text)
                                       "chmod -R u+w $d/app && cd $d/app");
 }
 
+const char *start_script_environment(const char *text, size_t *size)
+{
+    static const char before[] = ">$d/vm || exit 1; fi; ";
+    static const char last[] = "exec \"$@\"; ";
+    const char *begin = start_script_is(text) ? strstr(text, before) : NULL;
+    const char *end = begin != NULL ? strstr(begin, last) : NULL;
+
+    if (end == NULL) {
+        return NULL;
+    }
+    begin += strlen(before);
+    *size = (size_t)(end - begin) + strlen(last);
+    return begin;
+}
+
 bool start_script_path_below(const char *path, const char *directory)
 {
     const char *rest = after(path, directory);

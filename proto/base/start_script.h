@@ -9,6 +9,7 @@
 #define FLY_PROTO_BASE_START_SCRIPT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #define START_SCRIPT_HOME "/data/flylight" /* the working directory is `app` in it */
 #define START_SCRIPT_SOURCE_VIEW "/run/flysource"
@@ -24,6 +25,10 @@ bool start_script_is(const char *text);
 /* Clients before 0.13.0 wrote a copy step that erases volumes. Returns the text after that step,
  * to be appended to start_script_copy; NULL for any other script. */
 const char *start_script_after_old_copy(const char *text);
+
+/* The part of a start script that enters the working directory, sets the app's environment, and
+ * then runs the script's arguments. It needs START_SCRIPT_PREFIX before it. NULL: there is none. */
+const char *start_script_environment(const char *text, size_t *size);
 
 /* Ignores a trailing slash of `path`. */
 bool start_script_path_is(const char *path, const char *directory);
