@@ -84,6 +84,7 @@ static void on_sweep(struct loop_timer *timer)
         layers_sweep(a);
         images_sweep(a);
     }
+    retained_logs_expire(&a->logs);
     loop_set(&a->loop, timer, AGENT_UNUSED_S * 1000);
 }
 
@@ -91,6 +92,8 @@ static void answer(struct agent *a, const struct job *job)
 {
     if (job->question <= AGENT_LAYER_GET) {
         layers_answer(a, job->question, &job->upload, job->ticket);
+    } else if (job->question == AGENT_LOGS) {
+        retained_logs_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_VOLUMES) {
         volumes_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_RELEASES) {
@@ -224,6 +227,7 @@ static enum fly_status open_folders(struct agent *a, const char *dir, struct fly
     status = status == FLY_OK ? layers_open(a, &parent, error) : status;
     status = status == FLY_OK ? store_open(&a->volumes.dir, &parent, "volumes", error) : status;
     status = status == FLY_OK ? variables_open(a, &parent, error) : status;
+    status = status == FLY_OK ? retained_logs_open(&a->logs, &parent, error) : status;
     folder_close(&parent);
     return status;
 }
@@ -264,6 +268,7 @@ static void release(struct agent *a)
     folders_close(a);
     layers_close(a);
     volumes_close(a);
+    retained_logs_close(&a->logs);
     loop_close(&a->loop, &a->wake);
     loop_close(&a->loop, &a->links);
     if (a->loop.epoll >= 0) {
@@ -307,6 +312,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     folders_init(a);
     layers_init(a);
     volumes_init(a);
+    retained_logs_init(&a->logs);
     state_read_boot_id(a->boot_id);
     enum fly_status status = find_programs(a, config, error);
     status = status == FLY_OK ? open_folders(a, config->dir, error) : status;

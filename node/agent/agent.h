@@ -11,6 +11,7 @@
  *   workloads/HEX.env   the variables of each, sealed for …
  *   env.key         … this agent (variables.c)
  *   vms/ID/         a VM's folder (keeper.h); it goes with its VM
+ *   logs/ID/        the log of a destroyed replica (retained_logs.c)
  *   folders/HEX/    what workloads name as their folder, and who may (folders.c)
  *   images/         layers of images (layers.c)
  *   volumes/        disks that outlive VMs (volumes.c)
@@ -64,8 +65,9 @@ enum agent_question {
     AGENT_IMAGES_PRUNE,  /* and those that nobody uses are to go */
     AGENT_VOLUMES,       /* `bytes`: a packed fly.v1.ChangeVolumeRequest */
     AGENT_RELEASES,      /* `bytes`: a packed fly.v1.SliceReleasesRequest */
+    AGENT_LOGS,          /* `bytes`: a packed fly.v1.AgentLogRequest */
 };
-enum { AGENT_QUESTION_LAST = AGENT_RELEASES };
+enum { AGENT_QUESTION_LAST = AGENT_LOGS };
 
 struct agent_told {
     struct fly_error error;

@@ -277,7 +277,8 @@ static bool find_action(const struct agent_core *c, const struct slot *slot, int
     const struct agent_vm *vm = &slot->vm;
     bool current = folder->turn == vm->turn;
 
-    *out = (struct agent_step){.vm.id = slot->id};
+    *out = (struct agent_step){.vm.id = slot->id, .vm.workload = vm->workload};
+    memcpy(out->vm.name, vm->name, sizeof out->vm.name);
     if (slot->logged && vm->cached && !may_resume(slot, now_ms)) {
         return false;
     }

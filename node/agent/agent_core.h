@@ -94,7 +94,7 @@ enum agent_action {
 
 struct agent_step {
     enum agent_action action;
-    struct agent_vm vm; /* END, REMOVE: only the id */
+    struct agent_vm vm; /* END, REMOVE: only the id, and the name and workload if they are known */
     enum vm_state state;
     struct vm_seen seen;
     char text[AGENT_TEXT_SIZE];

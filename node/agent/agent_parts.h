@@ -13,6 +13,7 @@
 #include "fly/v1/common.pb-c.h"
 #include "node/agent/agent.h"
 #include "node/agent/remote.h"
+#include "node/agent/retained_logs.h"
 #include "node/folder/folder.h"
 #include "node/keeper/base/loop.h"
 #include "node/keeper/base/state.h"
@@ -131,6 +132,7 @@ struct agent {
     struct folders folders;
     struct layers layers;
     struct volumes volumes;
+    struct retained_logs logs;
     struct loop loop;
     struct loop_watch wake;
     struct loop_watch links; /* keepers come there */

@@ -339,6 +339,7 @@ static void start(struct local *l, const struct agent_step *step)
     if (status == FLY_OK) {
         status = write_file(l, &dir, step, &volumes, &error);
         folder_close(&dir);
+        retained_logs_note(a, &step->vm);
     }
     l->doing = AGENT_START;
     if (status == FLY_OK && !run_keeper(l, volumes)) {
@@ -468,6 +469,7 @@ void local_obey(struct agent *a, const struct agent_step *step)
         start(l, step);
         return;
     case AGENT_STOP:
+        retained_logs_note(a, &step->vm); /* an older agent may have started the VM */
         command(l, "stop", "turn", step->vm.turn);
         return;
     case AGENT_RESTART:
@@ -479,8 +481,12 @@ void local_obey(struct agent *a, const struct agent_step *step)
     case AGENT_LEASE:
         command(l, "lease", "until_ms", step->vm.lease_ms);
         return;
-    case AGENT_CLEAN:
     case AGENT_REMOVE:
+        retained_logs_note(a, &step->vm);
+        retained_logs_keep(a, l->id);
+        clean(l, step->action);
+        return;
+    case AGENT_CLEAN:
         clean(l, step->action);
         return;
     case AGENT_REPORT:

@@ -107,7 +107,7 @@ static void on_vm_found(struct front *f, const struct front_request *in, const s
 {
     const struct front_method *row = front_method_of(f, in->call);
 
-    if (!front_may_use(in, vm)) {
+    if (!(row->destroyed_too && vm->state == VM_DESTROYED) && !front_may_use(in, vm)) {
         return;
     }
     if (row->route == ROUTE_VM || front_is_here(f, vm->id)) {
@@ -138,7 +138,8 @@ static void serve_local(struct front *f, const struct front_method *row, struct 
         const void *const *wrapped = message_field(in->message, "request", PROTOBUF_C_TYPE_MESSAGE);
         in->vm = *(const uint64_t *)field(in, "vm", PROTOBUF_C_TYPE_FIXED64);
         in->message = wrapped != NULL ? *wrapped : in->message;
-        if (!front_owns_vm(in->call, host_owner(f->host), in->user, in->vm)) {
+        if (!(row->destroyed_too && front_vm_is_gone(f, in->vm)) &&
+            !front_owns_vm(in->call, host_owner(f->host), in->user, in->vm)) {
             return;
         }
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/app_logs.rpc.h"
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/council.rpc.h"
@@ -56,6 +57,7 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_work_serve(NULL, NULL));
     describe(b, rpc_apps_serve(NULL, NULL));
     describe(b, rpc_app_nodes_serve(NULL, NULL));
+    describe(b, rpc_app_logs_serve(NULL, NULL));
     describe(b, rpc_deploys_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());

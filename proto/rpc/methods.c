@@ -4,6 +4,7 @@
  */
 #include "proto/rpc/methods.h"
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/app_logs.rpc.h"
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/council.rpc.h"
@@ -19,16 +20,17 @@
 
 /* Health/Watch is not among them: only proto/rpc/builtin.h answers it. */
 const struct rpc_method *const rpc_methods[] = {
-    RPC_EDGE_METHODS,  &rpc_health_check,     &rpc_health_echo,    RPC_SLICE_METHODS,
-    RPC_ADMIN_METHODS, RPC_JOIN_METHODS,      RPC_COUNCIL_METHODS, RPC_WORK_METHODS,
-    RPC_APPS_METHODS,  RPC_APP_NODES_METHODS, RPC_DEPLOYS_METHODS,
+    RPC_EDGE_METHODS,  &rpc_health_check,     &rpc_health_echo,     RPC_SLICE_METHODS,
+    RPC_ADMIN_METHODS, RPC_JOIN_METHODS,      RPC_COUNCIL_METHODS,  RPC_WORK_METHODS,
+    RPC_APPS_METHODS,  RPC_APP_NODES_METHODS, RPC_APP_LOGS_METHODS, RPC_DEPLOYS_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
 static const struct rpc_method *const known[] = {
-    RPC_EDGE_METHODS,   RPC_SLICE_METHODS,      RPC_ADMIN_METHODS,     RPC_JOIN_METHODS,
-    RPC_HEALTH_METHODS, RPC_REFLECTION_METHODS, RPC_METRICS_METHODS,   RPC_COUNCIL_METHODS,
-    RPC_WORK_METHODS,   RPC_APPS_METHODS,       RPC_APP_NODES_METHODS, RPC_DEPLOYS_METHODS,
+    RPC_EDGE_METHODS,    RPC_SLICE_METHODS,      RPC_ADMIN_METHODS,     RPC_JOIN_METHODS,
+    RPC_HEALTH_METHODS,  RPC_REFLECTION_METHODS, RPC_METRICS_METHODS,   RPC_COUNCIL_METHODS,
+    RPC_WORK_METHODS,    RPC_APPS_METHODS,       RPC_APP_NODES_METHODS, RPC_APP_LOGS_METHODS,
+    RPC_DEPLOYS_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

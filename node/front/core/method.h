@@ -59,11 +59,12 @@ struct front_method {
                    struct owner_now now);
     front_handler *cancel;   /* streams: the caller has left */
     front_handler *writable; /* streams: the caller can receive again */
-    bool open;               /* anybody may call */
-    bool known;              /* every authenticated user or node may call */
-    bool early;              /* an edge serves the method before it knows the cluster */
-    bool unmetered;          /* exempt from a user's rate limit */
-    bool while_stopping;     /* served during shutdown */
+    bool destroyed_too; /* VM routes: the handler also gets destroyed VMs, and checks their owner */
+    bool open;          /* anybody may call */
+    bool known;         /* every authenticated user or node may call */
+    bool early;         /* an edge serves the method before it knows the cluster */
+    bool unmetered;     /* exempt from a user's rate limit */
+    bool while_stopping; /* served during shutdown */
 };
 
 /* Checks whether `peer` (NULL: anonymous) may call the method. On UNAUTHENTICATED or

@@ -88,14 +88,14 @@ static void stats(struct front *f, const struct front_request *in)
 {
     const struct log_question question = {.vm = in->vm, .stats = true};
 
-    front_ask_keeper(f, in->call, &question, on_told);
+    front_ask_keeper(f, in, &question, on_told);
 }
 
 static void delete_log(struct front *f, const struct front_request *in)
 {
     const struct log_question question = {.vm = in->vm, .deletes = true};
 
-    front_ask_keeper(f, in->call, &question, on_deleted);
+    front_ask_keeper(f, in, &question, on_deleted);
 }
 
 const struct front_method keeper_methods[] = {
@@ -104,8 +104,8 @@ const struct front_method keeper_methods[] = {
     {&rpc_slice_stats, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
      .user_scope = TOKEN_SCOPE_READ, .handle = stats},
     {&rpc_edge_delete_log, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM_HOST,
-     .remote = &rpc_slice_delete_log, .handle = delete_log},
+     .remote = &rpc_slice_delete_log, .destroyed_too = true, .handle = delete_log},
     {&rpc_slice_delete_log, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
-     .user_scope = TOKEN_SCOPE_RUN, .handle = delete_log},
+     .user_scope = TOKEN_SCOPE_RUN, .destroyed_too = true, .handle = delete_log},
     {.method = NULL},
 };

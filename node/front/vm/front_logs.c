@@ -57,7 +57,7 @@ static void on_page(void *user, uint64_t context, const struct fly_error *error,
     struct front *f = user;
     struct log_reader *r = find(f, context);
     Fly__V1__LogsReply reply = FLY__V1__LOGS_REPLY__INIT;
-    struct fly_error over;
+    struct fly_error over = {.status = FLY_OK};
     struct gate_refusal why;
 
     if (r == NULL) {
@@ -71,7 +71,7 @@ static void on_page(void *user, uint64_t context, const struct fly_error *error,
         error = &over;
     }
     if (error->status != FLY_OK) {
-        finish(f, r, error);
+        finish(f, r, error->status == FLY_OUT_OF_RANGE ? &over : error); /* a complete log */
         return;
     }
     bool found = r->next.last_lines != 0; /* only where to begin */
@@ -124,20 +124,26 @@ static bool ask_away(struct front *f, const struct log_reader *r)
     return front_send(f, &remote, on_reply, f, r->id);
 }
 
-bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error)
+bool front_vm_is_gone(const struct front *f, uint64_t vm)
 {
     const struct slice_state *s = owner_state(host_owner(f->host));
-    uint32_t slot = slice_vm_find(s, vm);
+    const uint32_t slot = slice_vm_find(s, vm);
 
-    if (slot != SLICE_NONE && slice_record_at(s, slot)->state != VM_DESTROYED) {
+    return slot == SLICE_NONE || slice_record_at(s, slot)->state == VM_DESTROYED;
+}
+
+bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *error)
+{
+    if (!front_vm_is_gone(f, vm)) {
+        const struct slice_state *s = owner_state(host_owner(f->host));
+        const uint32_t slot = slice_vm_find(s, vm);
         if (workload_given(&slice_record_at(s, slot)->workload) && f->config.logs != NULL) {
             return true;
         }
         (void)fly_error_set(error, FLY_FAILED_PRECONDITION, "nothing runs in this VM");
         return false;
     }
-    (void)fly_error_set(error, FLY_NOT_FOUND,
-                        "the VM was destroyed, along with its logs and files");
+    (void)fly_error_set(error, FLY_NOT_FOUND, "the VM was destroyed");
     return false;
 }
 
@@ -147,7 +153,9 @@ static void ask(struct front *f, struct log_reader *r)
     bool here = front_is_here(f, r->next.vm);
 
     r->next.wait = r->follow;
-    if (here && front_runs_program(f, r->next.vm, &error)) {
+    if (here && front_vm_is_gone(f, r->next.vm)) {
+        front_retained_read(f, front_user(r->call), &r->next, on_page, r->id);
+    } else if (here && front_runs_program(f, r->next.vm, &error)) {
         log_pages_ask(f->config.logs, &r->next, on_page, f, r->id);
     } else if (here) {
         finish(f, r, &error);
@@ -245,21 +253,25 @@ static void on_served(void *user, uint64_t context, const struct fly_error *erro
     rpc_call_reply(call, &reply.base);
 }
 
-void front_ask_keeper(struct front *f, struct rpc_call *call, const struct log_question *question,
-                      log_page_done *done)
+void front_ask_keeper(struct front *f, const struct front_request *in,
+                      const struct log_question *question, log_page_done *done)
 {
+    const bool retained = !question->stats && front_vm_is_gone(f, question->vm);
+    struct rpc_call *call = in->call;
     struct fly_error error;
 
-    if (!front_runs_program(f, question->vm, &error)) {
+    if (!retained && !front_runs_program(f, question->vm, &error)) {
         rpc_call_fail(call, error.status, error.text, (struct fly_bytes){.size = 0});
         return;
     }
     uint64_t ticket = front_slot_take(&f->served, call);
     if (ticket == 0) {
         front_refuse_overloaded(call, "calls");
-        return;
+    } else if (retained) {
+        front_retained_read(f, in->user, question, done, ticket);
+    } else {
+        log_pages_ask(f->config.logs, question, done, f, ticket);
     }
-    log_pages_ask(f->config.logs, question, done, f, ticket);
 }
 
 static void front_logs_serve(struct front *f, const struct front_request *in)
@@ -268,13 +280,13 @@ static void front_logs_serve(struct front *f, const struct front_request *in)
     const struct log_question question = {
         .vm = q->vm, .since = q->since, .last_lines = q->last_lines, .wait = q->wait};
 
-    front_ask_keeper(f, in->call, &question, on_served);
+    front_ask_keeper(f, in, &question, on_served);
 }
 
 const struct front_method log_methods[] = {
     {&rpc_edge_logs, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .cancel = front_logs_cancel,
-     .writable = front_logs_writable, .handle = front_logs_begin},
+     .writable = front_logs_writable, .destroyed_too = true, .handle = front_logs_begin},
     {&rpc_slice_logs, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
-     .user_scope = TOKEN_SCOPE_RUN, .handle = front_logs_serve},
+     .user_scope = TOKEN_SCOPE_RUN, .destroyed_too = true, .handle = front_logs_serve},
     {.method = NULL},
 };

@@ -121,8 +121,19 @@ static void refuse_vm(const struct query *q)
     refusal_turn_away(q->call, &r);
 }
 
+/* The slice forgets a destroyed VM long before its host deletes the log. */
+static bool may_be_forgotten(struct front *f, const struct query *q)
+{
+    return q->found != NULL && q->count == 0 && q->unreachable_count == 0 && q->tag_count == 1 &&
+           q->what.prefix_digits == VMID_DIGITS && front_method_of(f, q->call)->destroyed_too &&
+           directory_host(f->config.directory, q->tags[0]) != NULL;
+}
+
 static void query_finish(struct front *f, struct query *q, struct owner_now now)
 {
+    if (may_be_forgotten(f, q)) {
+        q->vms[q->count++] = (struct vm){.id = q->what.prefix, .state = VM_DESTROYED};
+    }
     /* a prefix means one VM only if every slice said so */
     bool one = q->count == 1 && (q->unreachable_count == 0 || q->what.prefix_digits == VMID_DIGITS);
 

@@ -87,6 +87,30 @@ bool ring_open(struct ring *ring)
     return true;
 }
 
+bool ring_open_reader(struct ring *ring, int dir)
+{
+    *ring = (struct ring){.files = {openat(dir, "log.0", O_RDONLY | O_CLOEXEC | O_NOFOLLOW),
+                                    openat(dir, "log.1", O_RDONLY | O_CLOEXEC | O_NOFOLLOW)}};
+    const bool known[2] = {read_head(ring, 0), read_head(ring, 1)};
+
+    if (!known[0] && !known[1]) {
+        ring_close_reader(ring);
+        return false;
+    }
+    ring->active = known[1] && (!known[0] || ring->begin[1] > ring->begin[0]);
+    ring->end = ring->begin[ring->active] + size_of(ring, ring->active);
+    return true;
+}
+
+void ring_close_reader(struct ring *ring)
+{
+    for (int i = 0; i < 2; i++) {
+        if (ring->files[i] >= 0) {
+            (void)close(ring->files[i]);
+        }
+    }
+}
+
 /* All or nothing of `size` bytes. */
 static bool put(struct ring *ring, const char *text, size_t size)
 {
@@ -199,4 +223,25 @@ uint64_t ring_tail(const struct ring *ring, uint64_t back)
     }
     const char *end = memchr(text, '\n', size);
     return end != NULL ? before + (uint64_t)(end - text) + 1 : ring->end;
+}
+
+uint64_t ring_last_lines(const struct ring *ring, uint32_t count)
+{
+    char text[RING_HELD_MAX];
+    const uint64_t active = ring->begin[ring->active];
+    uint64_t first = 0;
+    uint64_t line_ends = 0;
+
+    (void)ring_read(ring, &first, text, 0);
+    for (uint64_t end = ring->end; end > first;) {
+        const uint64_t file = end > active ? active : first; /* a read stays within one file */
+        uint64_t begin = end - file > sizeof text ? end - sizeof text : file;
+        for (size_t i = ring_read(ring, &begin, text, (size_t)(end - begin)); i > 0; i--) {
+            if (text[i - 1] == '\n' && line_ends++ == count) {
+                return begin + i;
+            }
+        }
+        end = begin < end ? begin : first;
+    }
+    return first;
 }

@@ -37,6 +37,10 @@ struct ring {
 
 /* Opens or makes them in the current folder, and goes on after what is there. False: errno. */
 bool ring_open(struct ring *ring);
+/* Opens the files in the directory `dir` only for ring_read and ring_last_lines. False: there is no
+ * log, and nothing to close. */
+bool ring_open_reader(struct ring *ring, int dir);
+void ring_close_reader(struct ring *ring);
 /* `kind`: "out", "err" or "fly". `text` is one line without its end, at most RING_LINE_MAX bytes.
  */
 void ring_line(struct ring *ring, const char *kind, const char *text, size_t size);
@@ -48,5 +52,7 @@ bool ring_delete(struct ring *ring);
 size_t ring_read(const struct ring *ring, uint64_t *offset, char *out, size_t max);
 /* The beginning of a line, at most `back` bytes before the end. */
 uint64_t ring_tail(const struct ring *ring, uint64_t back);
+/* The offset at which the last `count` lines begin. */
+uint64_t ring_last_lines(const struct ring *ring, uint32_t count);
 
 #endif
