@@ -28,8 +28,8 @@ COMMAND("cancel", command_cancel, "Cancel a launch whose outcome is unknown", "o
 
 HEADING("Inside VMs:")
 COMMAND("open", command_open, "Show and open the URL of a VM", "web")
-COMMAND("logs", command_logs, "Show the output of a VM", "web --follow")
-COMMAND("exec", command_exec, "Run a program or a shell in a running VM",
+COMMAND("logs", command_logs, "Show the output of an app or a VM", "web --follow")
+COMMAND("exec", command_exec, "Run a program or a shell in an app or a VM",
         "web -- tar x -C /data <files.tar")
 COMMAND("stats", command_stats, "Show the CPU, memory, process and disk usage of VMs", NULL)
 COMMAND("volume", command_volume, "Manage persistent volumes and their snapshots", NULL)

@@ -73,6 +73,13 @@ static bool is_whole_id(struct command *command, char *id)
     return known || is_there(command, id);
 }
 
+bool command_word_is_id(struct command *command, int index)
+{
+    char id[VMID_TEXT_SIZE];
+
+    return keytext_vm(command->words[index], id) && is_whole_id(command, id);
+}
+
 static void add_copy(struct search *search, const Fly__V1__Vm *vm)
 {
     struct release release;

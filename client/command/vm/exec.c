@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -18,17 +19,24 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
+#include "client/command/vm/app_word.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 #include "proto/wire/validate.h"
 
-enum { INPUT_SIZE = 16384, PAUSE_MS = 200 };
+enum { INPUT_SIZE = 16384, PAUSE_MS = 200, KEY_PROCESS = 1 };
+
+static const struct argp_option exec_options[] = {
+    {"process", KEY_PROCESS, "NAME", 0, "Use a replica of this process (default: the main one)", 0},
+    {0},
+};
 
 struct talk {
     struct command command;
-    const char *vm;
+    const char *process; /* NULL: not given */
+    char vm[VMID_TEXT_SIZE];
     char **program;
     size_t program_count;
     bool terminal;
@@ -242,7 +250,7 @@ static enum fly_status begin(struct talk *t, struct failure *failure)
         return status;
     }
     const struct rpc_call_options options = session_options(session, t->command.timeout_given_ms);
-    start.vm = (char *)(uintptr_t)t->vm;
+    start.vm = t->vm;
     start.n_command = t->program_count;
     start.command = t->program;
     if (t->terminal) {
@@ -314,28 +322,85 @@ static void run(struct talk *t, struct failure *failure)
     }
 }
 
+static void take_process(int key, const char *value, void *user)
+{
+    struct talk *t = user;
+
+    (void)key;
+    t->process = value;
+}
+
+static int choose_replica(struct talk *t, const struct app_view *view)
+{
+    const char *name = view->app->name;
+
+    if (!app_exists(view->app)) {
+        return app_fail_missing(&t->command, name);
+    }
+    if (t->process != NULL) {
+        app_word_need_process(view->app, t->process);
+    }
+    const Fly__V1__Vm *vm = app_word_best_replica(view->status, t->process);
+    if (vm == NULL) {
+        struct failure failure = {.connected = true, .status = FLY_FAILED_PRECONDITION};
+        (void)snprintf(failure.message, sizeof failure.message,
+                       "%s has no running replica of the process %s", name,
+                       t->process != NULL ? t->process : app_word_main_process(view->app));
+        (void)snprintf(failure.hint, sizeof failure.hint,
+                       "'flyrpc run %s -- PROGRAM' starts a VM for one command", name);
+        return command_fail(&t->command, &failure);
+    }
+    (void)fly_copy_string(t->vm, sizeof t->vm, vm->id);
+    return EXIT_DONE;
+}
+
+/* Sets t->vm, and returns an exit code. */
+static int choose_vm(struct talk *t)
+{
+    struct app_view view = {0};
+
+    if (app_word_read(&t->command, &view)) {
+        const int code = choose_replica(t, &view);
+        app_view_fini(&view);
+        return code;
+    }
+    t->command.takes_copies = true;
+    (void)command_vm_word(&t->command, 0, t->vm);
+    if (t->process != NULL) {
+        command_usage("--process needs the name of an app, and nodes of 0.13.0 or later");
+    }
+    return EXIT_DONE;
+}
+
 COMMAND_MAIN(command_exec)
 {
     static char *shell[] = {"sh", "-c", "exec \"$(command -v bash || echo sh)\"", NULL};
     static struct talk t;
     const struct command_spec spec = {
         .name = "flyrpc exec",
-        .args_doc = "VM [-- PROGRAM [ARGUMENT...]]",
+        .args_doc = "APP|VM [-- PROGRAM [ARGUMENT...]]",
         .doc =
-            "Runs a program in a running VM. The default program is a shell.\v"
+            "Runs a program in a replica of an app, or in a VM. The default program is a shell.\v"
+            "For an app, a healthy replica is preferred. The program gets the app's environment "
+            "variables, working directory and user.\n\n"
             "Input, output and exit code are passed through unchanged. If you use a terminal, the "
             "program gets a terminal too. The program is terminated if the connection breaks. With "
             "--json, the exit code is also printed on stderr. Needs a token with scope exec.",
         .words_min = 1,
         .words_max = 1,
         .program = true,
+        .options = exec_options,
+        .take = take_process,
+        .user = &t,
     };
     struct failure failure = {0};
-    char vm[16];
     int code = EXIT_INTERRUPTED;
 
     command_begin(&t.command, &spec, argc, argv);
-    t.vm = command_vm_word(&t.command, 0, vm);
+    const int chosen = choose_vm(&t);
+    if (chosen != EXIT_DONE) {
+        return command_end(&t.command, chosen);
+    }
     t.program = t.command.program_count > 0 ? t.command.program : shell;
     t.program_count = t.command.program_count > 0 ? t.command.program_count : 3;
     for (size_t i = 0; i < t.program_count; i++) {

@@ -1,5 +1,5 @@
 /*
- * flyrpc logs - what a VM's program prints.
+ * flyrpc logs - what an app's replicas or a VM's program print.
  *
  * It belongs to whoever launched the program, not to us: a terminal is shown its control characters
  * instead of obeying them, a file or a pipe gets every byte as it was.
@@ -16,20 +16,32 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/command/vm/logs_copies.h"
+#include "client/command/vm/app_word.h"
+#include "client/command/vm/logs_app.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 #include "proto/base/program.h"
 #include "proto/base/time.h"
 
-enum { KEY_SINCE = 1, KEY_LINES, KEY_DELETE, LINES_MAX = 1000000, READ_MS = 60000 };
+enum {
+    KEY_SINCE = 1,
+    KEY_LINES,
+    KEY_DELETE,
+    KEY_RELEASE,
+    KEY_PROCESS,
+    LINES_MAX = 1000000,
+    READ_MS = 60000
+};
 
 static const struct argp_option options[] = {
     {"follow", 'f', NULL, 0, "Follow new output", 0},
     {"since", KEY_SINCE, "T|BYTE", 0,
      "Start at a time (10m ago, or 2026-11-21T09:30) or at a byte offset from --json", 0},
-    {"lines", KEY_LINES, "N", 0, "Start with the last N lines", 0},
+    {"lines", KEY_LINES, "N", 0, "Start with the last N lines of each log", 0},
+    {"release", KEY_RELEASE, "N", 0,
+     "Show only this release of an app, even if it failed or was replaced", 0},
+    {"process", KEY_PROCESS, "NAME", 0, "Show only this process of an app", 0},
     {"delete", KEY_DELETE, NULL, 0, "Delete the existing log instead of showing it", 0},
     {0},
 };
@@ -38,6 +50,9 @@ struct input {
     struct command command;
     struct logs logs;
     bool deletes;
+    struct log_choice choice;
+    struct log_merge *merge;       /* for an app */
+    int code;                      /* of deleting an app's logs */
     char time[FLY_TIME_TEXT_SIZE]; /* lines before are left out; "": none are */
 };
 
@@ -96,6 +111,13 @@ static void take(int key, const char *value, void *user)
         input->deletes = true;
     } else if (key == KEY_SINCE) {
         take_since(input, value);
+    } else if (key == KEY_PROCESS) {
+        input->choice.process = value;
+    } else if (key == KEY_RELEASE) {
+        input->choice.release = command_number(value, 9);
+        if (input->choice.release == 0) {
+            command_usage("--release: '%.40s' is not a release number", value);
+        }
     } else {
         const uint32_t lines = command_number(value, 7);
         if (lines == 0 || lines > LINES_MAX) {
@@ -153,6 +175,36 @@ static void put(void *user, const char *line, size_t size)
     }
 }
 
+/* Lines name their replica once there is more than one log. */
+static void put_merged(void *user, const struct log_origin *origin, const char *line, size_t size,
+                       uint64_t next)
+{
+    const struct input *input = user;
+
+    if (strncmp(line, input->time, strlen(input->time)) < 0) {
+        return;
+    }
+    if (input->command.json) {
+        json_t *object = line_json(line, size, next);
+        (void)json_object_set_new(object, "vm", json_string(origin->vm));
+        (void)json_object_set_new(
+            object, "release", origin->release != 0 ? json_integer(origin->release) : json_null());
+        (void)json_object_set_new(object, "process",
+                                  origin->process[0] != '\0' ? json_string(origin->process)
+                                                             : json_null());
+        command_put_json(object);
+        return;
+    }
+    if (log_merge_count(input->merge) > 1) {
+        char prefix[sizeof origin->vm + sizeof origin->process];
+        size_t length =
+            (size_t)snprintf(prefix, sizeof prefix, "%s%s%s", origin->vm, origin->main ? "" : "/",
+                             origin->main ? "" : origin->process);
+        (void)printf("%s ", shown(prefix, &length));
+    }
+    command_put_log_line(stdout, line, size);
+}
+
 static bool more(void *user)
 {
     (void)user;
@@ -179,15 +231,74 @@ static int delete_log(struct command *command, const char *vm)
     return code;
 }
 
+static void delete_found(void *user, const struct log_origin *origin)
+{
+    struct input *input = user;
+    const int code = delete_log(&input->command, origin->vm);
+
+    input->code = code != EXIT_DONE ? code : input->code;
+}
+
+/* `view` as for logs_app_each. */
+static int run_for_app(struct input *input, const struct app_view *view)
+{
+    const struct log_merge_config config = {.since = input->logs.since,
+                                            .last_lines = input->logs.last_lines,
+                                            .follow = input->logs.follow,
+                                            .put = put_merged,
+                                            .user = input};
+    struct log_choice *choice = &input->choice;
+
+    if (input->deletes) {
+        choice->since = "";
+        const int code = logs_app_each(&input->command, view, choice, delete_found, input);
+        return code != EXIT_DONE ? code : input->code;
+    }
+    choice->since = input->time[0] != '\0' ? input->time : NULL;
+    input->merge = log_merge_create(&input->command, &config);
+    const int code = logs_app_read(&input->command, view, choice, input->merge, config.follow);
+    log_merge_destroy(input->merge);
+    return code;
+}
+
+static int run_for_vm(struct input *input, const char *vm)
+{
+    struct command *command = &input->command;
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    if (input->deletes) {
+        return delete_log(command, vm);
+    }
+    input->logs.session = &command->session;
+    input->logs.vm = vm;
+    input->logs.user = input;
+    input->logs.timeout_ms = command->timeout_given_ms != 0 ? command->timeout_given_ms
+                             : input->logs.follow           ? 0
+                                                            : READ_MS;
+    input->logs.first_ms = input->logs.follow ? 0 : command->timeout_ms;
+    if (logs_read(&input->logs, &failure) != FLY_OK) {
+        code = session_interrupted() ? EXIT_INTERRUPTED : command_fail_vm(command, &failure, false);
+    }
+    if (code == EXIT_INTERRUPTED && input->logs.since > 0) {
+        command_say(command, "to resume: --since %llu", (unsigned long long)input->logs.since);
+    }
+    failure_fini(&failure);
+    return code;
+}
+
 COMMAND_MAIN(command_logs)
 {
     struct input input = {.logs = {.put = put, .more = more}};
     const struct command_spec spec = {
         .name = "flyrpc logs",
-        .args_doc = "VM",
-        .doc = "Shows the output of the program in a VM.\v"
+        .args_doc = "APP|VM",
+        .doc = "Shows the output of an app's replicas, or of the program in a VM.\v"
                "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
-               "the text. The host keeps the last 4 to 8 MB.\n\n"
+               "the text. The host keeps the last 4 to 8 MB of each VM.\n\n"
+               "For an app, --follow continues across deploys and scaling. The log of a destroyed "
+               "replica is kept for up to 24 hours: read it with --release, with --since and a "
+               "time, or by its VM id.\n\n"
                "On a terminal, control characters are escaped (^[). Output to a file or pipe is "
                "unchanged.",
         .words_min = 1,
@@ -196,36 +307,29 @@ COMMAND_MAIN(command_logs)
         .take = take,
         .user = &input,
     };
-    struct failure failure = {0};
-    char vm[16];
-    int code = EXIT_DONE;
+    struct command *command = &input.command;
+    struct app_view view = {0};
+    char vm[VMID_TEXT_SIZE];
 
-    command_begin(&input.command, &spec, argc, argv);
+    command_begin(command, &spec, argc, argv);
     if (input.deletes && input.logs.follow) {
         command_usage("--delete cannot be combined with --follow");
     }
-    input.command.takes_copies = true;
-    input.logs.session = &input.command.session;
-    input.logs.vm = command_vm_word(&input.command, 0, vm);
-    if (input.command.copies != NULL) {
-        return command_end(&input.command, logs_copies(&input.command, argc, argv));
+    if (app_word_read(command, &view)) {
+        /* earlier releases may have had other processes */
+        if (input.choice.process != NULL && input.choice.release == 0) {
+            app_word_need_process(view.app, input.choice.process);
+        }
+        const int code = run_for_app(&input, &view);
+        app_view_fini(&view);
+        return command_end(command, code);
     }
-    if (input.deletes) {
-        return command_end(&input.command, delete_log(&input.command, vm));
+    command->takes_copies = true;
+    (void)command_vm_word(command, 0, vm);
+    if (input.choice.release != 0 || input.choice.process != NULL) {
+        command_usage(
+            "--release and --process need the name of an app, and nodes of 0.13.0 or later");
     }
-    input.logs.user = &input;
-    input.logs.timeout_ms = input.command.timeout_given_ms != 0 ? input.command.timeout_given_ms
-                            : input.logs.follow                 ? 0
-                                                                : READ_MS;
-    input.logs.first_ms = input.logs.follow ? 0 : input.command.timeout_ms;
-    if (logs_read(&input.logs, &failure) != FLY_OK) {
-        code = session_interrupted() ? EXIT_INTERRUPTED
-                                     : command_fail_vm(&input.command, &failure, false);
-    }
-    if (code == EXIT_INTERRUPTED && input.logs.since > 0) {
-        command_say(&input.command, "to resume: --since %llu",
-                    (unsigned long long)input.logs.since);
-    }
-    failure_fini(&failure);
-    return command_end(&input.command, code);
+    return command_end(command, command->copies != NULL ? run_for_app(&input, NULL)
+                                                        : run_for_vm(&input, vm));
 }

@@ -1,0 +1,67 @@
+#!/bin/bash
+# `logs APP` and `exec APP` with two processes, through an edge that is not the host. A follower prints every line
+# once, across deploys, scaling to zero and a restart of the edge. The logs of destroyed replicas stay readable.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/run.sh"
+
+app=$tmp/shop
+# release WORD - each replica counts ten times a second, and prints one more line when it is stopped
+release() {
+    cat >"$app/count.sh" <<SH
+trap 'echo "last words of $1"; exit' TERM
+echo "\$1 begins $1"
+i=0; while :; do echo "count \$FLY_VM \$((i += 1))"; sleep 0.1; done
+SH
+}
+as() { FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/host/state" --subject "$1" --scope read,run) flyrpc "${@:2}"; }
+followed() { [ "$(grep -c "$1" "$tmp/followed")" -ge "$2" ]; }
+retained() { [ "$(find "$tmp/host/state/logs" -name replica | wc -l)" -eq "$1" ]; }
+
+step "an app with one replica"
+cluster_init host --region SIN
+start_member host --host --host-cores 12
+cluster_join edge --roles edge
+start_member edge --roles edge
+use_edges regions,launch,run,read,destroy,exec edge
+wait_for 30 "the host" sh -c 'flyrpc machines --json | jq -e "length == 1" >/dev/null'
+mkdir "$app"
+echo 'worker: sh count.sh worker' >"$app/Procfile"
+release one
+expect_exit 0 flyrpc deploy "$app" --memory 64MB --disk 20MB --env WORD=hush
+expect_exit 0 flyrpc ps shop --json
+first=$(json_get '.[0].id')
+
+step "exec has the app's directory, variables and PATH, also by VM id"
+# shellcheck disable=SC2016
+show='echo "$PWD $HOME $WORD $PATH $1"'
+expect_exit 0 flyrpc run shop -- sh -c "$show" sh 'a  "b"'
+like_run=$(cat "$out")
+for target in shop "$first"; do
+    expect_exit 0 flyrpc exec "$target" -- sh -c "$show" sh 'a  "b"'
+    expect_equal "$(cat "$out")" "$like_run" "the environment of exec"
+done
+expect_exit 127 flyrpc exec shop -- no-such-program
+
+step "the log of a replaced replica is readable by its id, with its last lines"
+flyrpc logs "$first" -f >"$tmp/followed" 2>"$tmp/follower.err" </dev/null &
+follower=$!
+wait_for 30 "the follower" followed 'begins one' 1
+release two
+expect_exit 0 flyrpc deploy "$app"
+wait "$follower" || fail "logs -f ended with $?: $(cat "$tmp/follower.err")"
+expect_text "$tmp/followed" "last words of one"
+wait_for 30 "the log to be retained" retained 1
+expect_exit 0 flyrpc logs "$first"
+cmp "$out" "$tmp/followed" || fail "the follower printed other lines"
+expect_exit 0 flyrpc logs "$first" --lines 2
+expect_equal "$(cat "$out")" "$(tail -n 2 "$tmp/followed")" "the last lines"
+
+step "another user can neither read, list nor delete it"
+expect_exit 77 as eve logs "$first"
+expect_exit 77 as eve logs "$first" --delete
+expect_exit 77 as eve rpc call fly.v1.AppLogs/Retained '{"app":"shop","owner":"admin"}'
+expect_exit 0 flyrpc rpc call --json fly.v1.AppLogs/Retained '{"app":"shop"}'
+expect_json "(.logs | length) == 1 and .logs[0].vm == \"$first\" and .logs[0].release == 1"
+expect_exit 0 flyrpc logs "$first" --delete
+expect_exit 1 flyrpc logs "$first"
+wait_for 30 "the log to be deleted" retained 0
