@@ -10,8 +10,10 @@
 
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/remote/worker.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
+#include "proto/model/edge_worker.h"
 
 const char *argp_program_version = "flyrpc " FLY_VERSION;
 
@@ -56,6 +58,9 @@ int main(int argc, char **argv)
     struct sigaction action = {.sa_handler = on_signal};
 
     fly_program_begin("flyrpc");
+    if (argc == 2 && strcmp(argv[1], EDGE_WORKER_OPTION) == 0) {
+        worker_enter(&argc, &argv);
+    }
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     if (argc >= 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0)) {

@@ -25,6 +25,7 @@
     X(archive_entry_hardlink)                                                                      \
     X(archive_entry_symlink)                                                                       \
     X(archive_entry_filetype)                                                                      \
+    X(archive_entry_perm)                                                                          \
     X(archive_entry_size)
 
 #define LIBARCHIVE_MEMBER(name) __typeof__(name) *(name);

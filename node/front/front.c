@@ -12,6 +12,7 @@
 #include "node/front/auth/auth.h"
 #include "node/front/auth/key_holder.h"
 #include "node/front/core/steps.h"
+#include "node/front/deploys/jobs.h"
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/launch.h"
 #include "node/front/monitor/monitor.h"
@@ -123,6 +124,7 @@ struct front *front_create(const struct front_config *config)
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
     f->work = front_work_create(f);
     front_issuer_load(f);
+    f->deploys = deploy_jobs_create();
     front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
@@ -147,6 +149,7 @@ void front_destroy(struct front *f)
     free(f->launches);
     front_tokens_destroy(f);
     key_holder_destroy(f);
+    deploy_jobs_destroy(f->deploys);
     front_cordons_destroy(f);
     steps_destroy(f->steps);
     free(f->directs.slots);
@@ -191,6 +194,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = f->execs_due_ms < due_ms ? f->execs_due_ms : due_ms;
     due_ms = front_tokens_deadline(f) < due_ms ? front_tokens_deadline(f) : due_ms;
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
+    due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
     due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
@@ -205,6 +209,7 @@ void front_turn(struct front *f, struct owner_now now)
     }
     front_tokens_turn(f, now);
     key_holder_turn(f, now.boot_ms);
+    deploy_jobs_turn(f, now.boot_ms);
     front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);
@@ -218,6 +223,11 @@ void front_turn(struct front *f, struct owner_now now)
     }
     int64_t left_ms = execs_expire(f->config.execs, front_wall_ms(f, now));
     f->execs_due_ms = left_ms != INT64_MAX ? now.boot_ms + left_ms : INT64_MAX;
+}
+
+void front_listens(struct front *f, const char *url)
+{
+    f->own_url = url;
 }
 
 void front_open(struct front *f)

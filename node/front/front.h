@@ -23,6 +23,8 @@ int64_t front_deadline(const struct front *f);
 /* The cluster is known here, as far as it can be: until then users are told to try again, or what
  * this node does not know of yet would be told not to be there. */
 void front_open(struct front *f);
+/* The URL of the RPC server, which is borrowed until the front stops. */
+void front_listens(struct front *f, const char *url);
 /* Refuses new calls and ends the watchers; launches under way may go on. */
 void front_stop(struct front *f);
 /* Answers everything that is left: launches UNKNOWN or NOT_DONE as they stand. */

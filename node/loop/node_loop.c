@@ -13,6 +13,7 @@
 static void serving(struct node *n)
 {
     n->phase = SERVING;
+    front_listens(n->front, rpc_server_url(n->server, 0));
     fly_log_info("node.serving", F_STR("rpc", rpc_server_url(n->server, 0)),
                  F_STR("http", n->dash != NULL ? node_dash_url(n) : "off"), F_STR("node", n->name),
                  F_STR("cluster", n->identity.record.id));

@@ -64,6 +64,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/RevokeJoinToken]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
+    [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
@@ -129,7 +130,13 @@ for role in edge peer dash; do
             answers "$role" 7 ROLE "$method"
         fi
     done
-    answers "$role" 7 ROLE "${!scope_of[@]}"
+    for method in "${!scope_of[@]}"; do
+        if [[ $role = edge && $method =~ ^Deploys/(Upload|Get|Cancel)$ ]]; then
+            answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge forwards these with the user's token
+        else
+            answers "$role" 7 ROLE "$method"
+        fi
+    done
     answers "$role" '*' '*' "${known[@]}"
 done
 

@@ -81,6 +81,8 @@ struct front {
     uint32_t reader_count;
     uint64_t reader_next_id;
     struct front_work *work; /* queues */
+    struct deploy_jobs *deploys;
+    const char *own_url; /* of this node's RPC server; NULL: it does not listen yet */
     struct sweep sweep;
     struct fly_list successions; /* front_failover.c */
     uint32_t succession_count;

@@ -1,0 +1,30 @@
+/*
+ * edge_worker - how a node starts `flyrpc` on a user's behalf (client/remote/worker.h). Pure.
+ *
+ * The only argument is EDGE_WORKER_OPTION. The real arguments may contain secrets, so they are in a
+ * file. stdin is a pipe: when the node closes it or dies, the command is interrupted.
+ */
+#ifndef FLY_MODEL_EDGE_WORKER_H
+#define FLY_MODEL_EDGE_WORKER_H
+
+#include "proto/auth/token_claims.h"
+
+#define EDGE_WORKER_OPTION "--edge-worker"
+/* Where the command finds the unpacked archive. */
+#define EDGE_WORKER_SOURCE "../source"
+/* The node passes on these environment variables, and the sandbox can read what they name. */
+#define EDGE_WORKER_TRUST_VARIABLES "SSL_CERT_FILE", "SSL_CERT_DIR", "GIT_SSL_CAINFO"
+
+enum {
+    EDGE_WORKER_CA_FD = 3,        /* the cluster's CA certificate */
+    EDGE_WORKER_ARGUMENTS_FD = 4, /* each argument ends with a NUL */
+    EDGE_WORKER_ARCHIVE_FD = 5,   /* empty: there is no archive */
+    EDGE_WORKER_ARGUMENTS_MAX = 600,
+    EDGE_WORKER_ARGUMENT_BYTES_MAX = 256 << 10,
+    EDGE_WORKER_LANDLOCK_MIN = 2, /* older versions forbid moving files between directories */
+    /* What a deploy from a git URL needs, because a VM clones the repository. */
+    EDGE_WORKER_GIT_SCOPES = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ |
+                             TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_EXEC,
+};
+
+#endif

@@ -1,0 +1,33 @@
+#include "proto/model/git_source.h"
+
+#include <string.h>
+
+enum { URL_MAX = 1000, BRANCH_MAX = 255, DELETE = 0x7f };
+
+static bool is_one_word(const char *text)
+{
+    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+        if (*at <= ' ' || *at == DELETE) {
+            return false;
+        }
+    }
+    return text[0] != '\0';
+}
+
+bool git_url_is_public(const char *url)
+{
+    static const char scheme[] = "https://";
+
+    if (strncmp(url, scheme, sizeof scheme - 1) != 0) {
+        return false;
+    }
+    const char *host = url + sizeof scheme - 1;
+    return is_one_word(host) && strlen(url) <= URL_MAX && strchr("-/", host[0]) == NULL &&
+           strcspn(host, "@") >= strcspn(host, "/");
+}
+
+bool git_branch_ok(const char *branch)
+{
+    return is_one_word(branch) && strlen(branch) <= BRANCH_MAX && branch[0] != '-' &&
+           strpbrk(branch, "~^:?*[\\") == NULL && strstr(branch, "..") == NULL;
+}

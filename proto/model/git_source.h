@@ -1,0 +1,14 @@
+/*
+ * git_source - the git URLs and branches that a cluster accepts from its users. Pure.
+ */
+#ifndef FLY_MODEL_GIT_SOURCE_H
+#define FLY_MODEL_GIT_SOURCE_H
+
+#include <stdbool.h>
+
+/* An https URL without credentials, spaces or control characters, of at most 1,000 bytes. */
+bool git_url_is_public(const char *url);
+/* A name of at most 255 bytes that git reads neither as an option nor as a pattern. */
+bool git_branch_ok(const char *branch);
+
+#endif
