@@ -5,7 +5,7 @@
 
 HEADING("Apps:")
 COMMAND("deploy", command_deploy, "Deploy a directory, git repository or image as an app", "./shop")
-COMMAND("apps", command_apps, "List or destroy apps", NULL)
+COMMAND("apps", command_apps, "List, show, share or destroy apps", NULL)
 COMMAND("ps", command_ps, "List the replicas of an app", "shop")
 COMMAND("releases", command_releases, "List the releases of an app", "shop")
 COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", "shop")
@@ -20,9 +20,9 @@ COMMAND("launch", command_launch, "Launch a VM (a container) and run a program i
 COMMAND("list", command_list, "List VMs", "--region SIN")
 COMMAND("ls", command_list, NULL, NULL)
 COMMAND("status", command_status, "Show a VM", "web")
-COMMAND("stop", command_stop, "Stop the program in a VM", "web")
-COMMAND("start", command_start, "Start the program in a VM", "web")
-COMMAND("restart", command_restart, "Restart the program in a VM", "web")
+COMMAND("stop", command_stop, "Stop an app, or the program in a VM", "web")
+COMMAND("start", command_start, "Start an app, or the program in a VM", "web")
+COMMAND("restart", command_restart, "Restart an app, or the program in a VM", "web")
 COMMAND("destroy", command_destroy, "Permanently destroy a VM", "web")
 COMMAND("cancel", command_cancel, "Cancel a launch whose outcome is unknown", "order-17")
 

@@ -13,6 +13,9 @@ enum {
     RETRY_PAUSE_MS = 200,
     POLL_FIRST_MS = 10,
     POLL_MAX_MS = 100,
+    START_MS = 60000,
+    FIRST_PROGRESS_MS = 3000,
+    PROGRESS_MS = 10000,
 };
 
 void app_view_fini(struct app_view *view)
@@ -164,6 +167,7 @@ int app_change(struct command *command, Fly__V1__ChangeAppRequest *request, stru
 bool app_needs_upgrade(struct command *command, const struct failure *failure)
 {
     return failure->status == FLY_UNIMPLEMENTED ||
+           failure->reason == FLY__V1__REASON__REASON_ROLE ||
            (failure->status == FLY_FAILED_PRECONDITION &&
             (strstr(failure->message, "0.13.0") != NULL ||
              (failure->reason == FLY__V1__REASON__REASON_NONE &&
@@ -196,6 +200,51 @@ int app_fail_missing(const struct command *command, const char *name)
     (void)snprintf(failure.message, sizeof failure.message,
                    "there is no app with this name (%.63s): see 'flyrpc apps'", name);
     return command_fail(command, &failure);
+}
+
+int app_fail_without_record(struct command *command, const char *name)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.name = (char *)(uintptr_t)name;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_START;
+    request.any_revision = true;
+    request.dry_run = true; /* only its refusal names the old node */
+    const bool old = cluster_version_below(command, SOFTWARE_APPS) &&
+                     app_try_change(command, &request, &reply, &failure) != FLY_OK;
+    const int code = old ? app_fail(command, &failure) : app_fail_missing(command, name);
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+    return code;
+}
+
+int64_t app_start_limit_ms(const Fly__V1__App *app)
+{
+    uint32_t period_ms = 0;
+
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        const uint32_t its_ms = app->current->processes[i]->start_period_ms;
+        period_ms = its_ms > period_ms ? its_ms : period_ms;
+    }
+    return START_MS + (int64_t)period_ms;
+}
+
+void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *status)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    if (progress->next_ms == 0) {
+        progress->next_ms = now_ms + FIRST_PROGRESS_MS;
+    }
+    for (size_t i = 0; i < status->n_replicas && now_ms >= progress->next_ms; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPING) {
+            command_say(progress->command, "waiting for replica %s to stop", vm->id);
+            progress->next_ms = now_ms + PROGRESS_MS;
+        }
+    }
 }
 
 bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status)

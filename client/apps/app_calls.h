@@ -45,6 +45,8 @@ bool app_needs_upgrade(struct command *command, const struct failure *failure);
 int app_fail(struct command *command, struct failure *failure);
 /* Says that there is no such app. */
 int app_fail_missing(const struct command *command, const char *name);
+/* The same for an app without a record, unless a node is too old for records: then it says that. */
+int app_fail_without_record(struct command *command, const char *name);
 
 struct app_wait {
     /* Called with each status that is read. It may print progress. */
@@ -56,6 +58,17 @@ struct app_wait {
 /* Conditions for `done`, which ignore `user`. */
 bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status);
 bool app_is_settled(void *user, const Fly__V1__AppStatus *status);
+
+/* How long to wait for new replicas of the current release to become healthy. */
+int64_t app_start_limit_ms(const Fly__V1__App *app);
+
+struct app_progress {
+    const struct command *command;
+    int64_t next_ms; /* start with 0 */
+};
+
+/* For a `done` condition: names a replica that is still stopping, every few seconds. */
+void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *status);
 
 /* Reads the app until `done` is true, and tolerates an edge or a coordinator that restarts. `view`
  * then has the last status. EXIT_DEADLINE (the timeout passed) and EXIT_INTERRUPTED are returned

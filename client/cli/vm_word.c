@@ -10,9 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/app/rollout.h"
 #include "client/cli/command.h"
 #include "client/cli/vm_word.h"
+#include "client/lib/app_groups.h"
 #include "client/lib/input/keytext.h"
 #include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
@@ -82,9 +82,7 @@ bool command_word_is_id(struct command *command, int index)
 
 static void add_copy(struct search *search, const Fly__V1__Vm *vm)
 {
-    struct release release;
-
-    if (release_of(vm->labels, &release)) {
+    if (app_groups_release(vm) != 0) {
         const size_t last = search->copy_count++;
         const bool well = vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED;
         search->copies = reallocarray(search->copies, last + 1, sizeof search->copies[0]);
@@ -101,10 +99,9 @@ static void look_at(struct search *search, const Fly__V1__Vm *vm)
     bool begins = search->id[0] != '\0' && strncmp(vm->id, search->id, strlen(search->id)) == 0;
     bool again =
         search->names_known && strncasecmp(vm->name, search->name, strlen(search->name)) == 0;
-    struct release release;
 
     if (again || (!begins && strcasecmp(vm->name, search->name) != 0) ||
-        (search->no_app && release_of(vm->labels, &release))) {
+        (search->no_app && app_groups_release(vm) != 0)) {
         return;
     }
     if (!begins) {
@@ -180,8 +177,11 @@ static _Noreturn void refuse(struct command *command, struct search *search)
     failure->reason = FLY__V1__REASON__REASON_NOT_FOUND;
     if (search->count > 1) {
         failure->status = FLY_INVALID_ARGUMENT;
-        (void)snprintf(failure->message, sizeof failure->message, "'%.63s' matches %u VMs",
-                       search->name, search->count);
+        (void)snprintf(failure->message, sizeof failure->message, "'%.63s' matches %u VMs%s",
+                       search->name, search->count,
+                       search->copy_count == search->count
+                           ? ", the replicas of an app: see 'flyrpc apps --help'"
+                           : "");
     } else if (!search->whole) {
         failure->status = FLY_UNAVAILABLE;
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "client/apps/app_findings.h"
+#include "client/apps/app_list.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
-#include "client/deploy/deploy_copies.h"
-#include "client/health/app_state.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -251,33 +251,29 @@ static void look_at_runtimes(struct doctor *d)
     }
 }
 
-static bool look_at_replica(void *user, const Fly__V1__Vm *vm)
+static void put_app_finding(void *user, const char *problem, const char *fix)
 {
-    struct doctor *d = user;
-    const enum replica_state state = app_state_of_replica(vm);
-    const struct running running = running_of_vm(vm);
-    struct release release;
-    char cause[SHAPE_VM_WORDS_SIZE];
-    char mend[WORDS_SIZE];
-
-    if (release_of(vm->labels, &release) &&
-        (state == REPLICA_UNKNOWN || state == REPLICA_UNHEALTHY || state == REPLICA_FAILED)) {
-        shape_vm_words(&running, cause);
-        (void)snprintf(mend, sizeof mend,
-                       state == REPLICA_UNKNOWN ? "start the host's node; if the host is lost: "
-                                                  "flyrpc destroy %.12s, and deploy the app again"
-                                                : "flyrpc logs %.12s",
-                       vm->id);
-        put(d, "apps", words(d, "replica %.12s of %.64s: %s", vm->id, vm->name, cause), mend);
-    }
-    return true;
+    put(user, "apps", problem, fix);
 }
 
 static void look_at_apps(struct doctor *d)
 {
-    char missing[DEPLOY_SLICE_SIZE]; /* its node is reported as unreachable */
+    struct app_list list = {0};
+    struct failure failure = {0};
+    const size_t before = d->wrong;
 
-    (void)deploy_each_vm(d->command, "", look_at_replica, d, missing);
+    if (app_list_all(d->command, &list, &failure) != FLY_OK) {
+        put(d, "apps", words(d, "cannot list the apps: %s", failure.message),
+            "fix any unreachable nodes, then run flyrpc apps");
+    }
+    for (size_t i = 0; i < list.count; i++) {
+        app_findings(list.apps[i], put_app_finding, d);
+    }
+    if (d->wrong == before && list.missing[0] == '\0') {
+        put(d, "apps", words(d, "no app is degraded or has failed: %zu checked", list.count), NULL);
+    }
+    failure_fini(&failure);
+    app_list_fini(&list);
 }
 
 static void look_at_disk(struct doctor *d)

@@ -1,8 +1,8 @@
 /*
  * flyrpc drain - cordons a node or a machine, and moves away what can move.
  *
- * An allocation is launched anew elsewhere and then destroyed here. An app first gets as many more
- * copies by `flyrpc scale` as it has here. Of other programs only their host knows what runs: they
+ * An allocation is launched anew elsewhere and then destroyed here. The cluster moves the replicas
+ * of an app (client/apps/app_move.h). Of other programs only their host knows what runs: they
  * stay, and are listed. Each VM keeps its owner: what is done for one is done with a token of
  * that person, which lives for minutes. A drain that broke off is typed again: the key of each
  * launch is made of the old VM's id, so none is made twice.
@@ -10,17 +10,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "client/app/rollout.h"
-#include "client/cli/again.h"
+#include "client/apps/app_move.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/auth/token_edge.h"
 #include "client/command/cluster/cordon.h"
-#include "client/deploy/deploy_stop.h"
+#include "client/lib/app_groups.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
@@ -33,7 +29,6 @@ enum {
     TOKEN_MS = 15 * 60 * 1000,
     SLICE_SIZE = 8,
     MOVE_MS = 30000,
-    APPS_MAX = 256
 };
 
 static const char no_token[] = "cannot create a token for the VM's owner";
@@ -51,10 +46,6 @@ struct drain {
     struct session session;
     bool ready;
     int64_t renew_ms; /* slow stops can outlast a token */
-    /* apps that were moved or could not be: "subject/name" */
-    char apps[APPS_MAX][2 * TOKEN_SUBJECT_SIZE + 1];
-    char app_failure[APPS_MAX][RPC_TEXT_SIZE]; /* "": it has its new replicas */
-    size_t app_count;
 };
 
 /* --- what is there --- */
@@ -94,7 +85,6 @@ static bool speak_for(struct drain *d, const char *subject)
 {
     struct command *command = d->command;
     struct token_claims claims;
-    const uint32_t copying = deploy_scopes(command) & TOKEN_SCOPE_EXEC; /* of an app's files */
 
     if (d->ready && strcmp(d->subject, subject) == 0 && fly_clock_boot_ms() < d->renew_ms) {
         return true;
@@ -104,11 +94,10 @@ static bool speak_for(struct drain *d, const char *subject)
     }
     (void)fly_copy_string(d->subject, sizeof d->subject, subject);
     d->renew_ms = fly_clock_boot_ms() + TOKEN_MS / 2;
-    d->ready =
-        token_ask_edge(command, subject,
-                       TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
-                           TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH | copying,
-                       TOKEN_MS, d->token, &claims) == EXIT_DONE;
+    d->ready = token_ask_edge(command, subject,
+                              TOKEN_SCOPE_REGIONS | TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN |
+                                  TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY | TOKEN_SCOPE_WATCH,
+                              TOKEN_MS, d->token, &claims) == EXIT_DONE;
     if (d->ready) {
         session_init(&d->session, command->settings.addr, d->token);
         d->session.ca_pem = command->session.ca_pem;
@@ -190,143 +179,23 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
     launching_result_fini(&result);
 }
 
-/* --- an app --- */
-
-/* How many copies it has, and on top of that the healthy ones here: `scale` replaces the others
- * anyway. 0: not known. */
-static unsigned copies_wanted(struct drain *d, const Fly__V1__Vm *vm)
+/* Returns an exit code, which is an error only if the drain cannot go on. */
+static int move(struct drain *d, const Fly__V1__Vm *vm)
 {
-    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    unsigned count = 0;
-
-    request.name_prefix = vm->name;
-    request.subject = vm->subject;
-    request.limit = PAGE_SIZE;
-    if (session_call_again(&d->session, &rpc_edge_list, &request.base, MOVE_MS, &reply, NULL) ==
-        FLY_OK) {
-        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
-        for (size_t i = 0; i < page->n_vms; i++) {
-            const Fly__V1__Vm *copy = page->vms[i];
-            count += strcmp(copy->name, vm->name) == 0 &&
-                             copy->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED
-                         ? 1U + (is_there(d, copy) && deploy_state(copy) == ROLLOUT_WELL)
-                         : 0;
-        }
-    }
-    rpc_reply_fini(&reply);
-    return count;
-}
-
-static bool has_volume(struct drain *d, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
-{
-    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    bool found = false;
-
-    if (session_call_again(&d->session, &rpc_edge_volumes, &request.base, MOVE_MS, &reply, NULL) ==
-        FLY_OK) {
-        const Fly__V1__VolumesReply *all = (const Fly__V1__VolumesReply *)reply.message;
-        for (size_t i = 0; i < all->n_volumes && !found; i++) {
-            found = strcmp(all->volumes[i]->vm, vm->id) == 0;
-            if (found) {
-                (void)snprintf(
-                    why, RPC_TEXT_SIZE,
-                    "the app's volume '%s' is on this host, and a drain does not move volumes",
-                    all->volumes[i]->name);
-            }
-        }
-    }
-    rpc_reply_fini(&reply);
-    return found;
-}
-
-/* With as many new ones; the edge places none here. Writes `why` if that fails. */
-static void scale(struct drain *d, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
-{
-    char copies[16];
-    const char *const argv[] = {"flyrpc", "scale", vm->name, copies, "--json", NULL};
-    char own[SETTINGS_TOKEN_SIZE];
-    int status = -1;
-
-    (void)snprintf(copies, sizeof copies, "%u", copies_wanted(d, vm));
-    (void)fly_copy_string(own, sizeof own, d->command->settings.token);
-    (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, d->token);
-    const int output = memfd_create("scale", MFD_CLOEXEC);
-    FLY_CHECK(output >= 0);
-    const pid_t child = command_again(d->command, argv, output);
-    if (child <= 0 || waitpid(child, &status, 0) != child || status != 0) {
-        json_t *result = lseek(output, 0, SEEK_SET) == 0 ? json_loadfd(output, 0, NULL) : NULL;
-        const char *message =
-            json_string_value(json_object_get(json_object_get(result, "error"), "message"));
-        (void)snprintf(why, RPC_TEXT_SIZE, "%s",
-                       message != NULL && message[0] != '\0'
-                           ? message
-                           : "starting a replacement failed: see the messages above");
-        json_decref(result);
-    }
-    (void)close(output);
-    (void)fly_copy_string(d->command->settings.token, sizeof d->command->settings.token, own);
-    explicit_bzero(own, sizeof own);
-}
-
-/* Waits for the program to exit, since the operator may switch the host off after the drain. */
-static bool retire(struct drain *d, const Fly__V1__Vm *vm)
-{
-    struct rollout_copy replica = {.state = deploy_state(vm), .ends = true};
-
-    (void)fly_copy_string(replica.id, sizeof replica.id, vm->id);
-    deploy_be_patient(d->command);
-    (void)deploy_stop(d->command, &replica, 1, NULL);
-    if (!speak_for(d, vm->subject)) {
-        put(d, vm, NULL, no_token);
-        return false;
-    }
-    return destroy(d, vm);
-}
-
-/* The first of its copies brings all their successors. */
-static void move_app(struct drain *d, const Fly__V1__Vm *vm)
-{
-    char app[sizeof d->apps[0]];
-    size_t i = 0;
-
-    (void)snprintf(app, sizeof app, "%.63s/%.63s", vm->subject, vm->name);
-    while (i < d->app_count && strcmp(d->apps[i], app) != 0) {
-        i++;
-    }
-    if (i == APPS_MAX) {
-        put(d, vm, NULL, "too many apps for one drain: run the command again");
-        return;
-    }
-    if (i == d->app_count) {
-        memcpy(d->apps[d->app_count++], app, sizeof app);
-        if (!speak_for(d, vm->subject)) {
-            (void)fly_copy_string(d->app_failure[i], RPC_TEXT_SIZE, no_token);
-        } else if (!has_volume(d, vm, d->app_failure[i])) {
-            scale(d, vm, d->app_failure[i]);
-        }
-    }
-    if (d->app_failure[i][0] != '\0') {
-        put(d, vm, NULL, d->app_failure[i]);
-    } else if (retire(d, vm)) {
-        put(d, vm, NULL, NULL);
-    }
-}
-
-static void move(struct drain *d, const Fly__V1__Vm *vm)
-{
-    struct release release;
+    char why[RPC_TEXT_SIZE];
+    int code = EXIT_DONE;
 
     if (vm->workload.len == 0) {
         move_allocation(d, vm);
-    } else if (release_of(vm->labels, &release)) {
-        move_app(d, vm);
+    } else if (app_groups_release(vm) != 0) {
+        code = app_move(d->command, vm, why);
+        put(d, vm, NULL, why[0] != '\0' ? why : NULL);
     } else {
         put(d, vm, NULL,
             "only this host has the VM's program: launch a replacement elsewhere, then destroy "
             "this VM");
     }
+    return code;
 }
 
 /* --- the command --- */
@@ -354,9 +223,9 @@ static int move_all(struct drain *d)
     } while (((const Fly__V1__ListReply *)pages[count - 1].message)->next != 0);
     for (size_t i = 0; i < count && code == EXIT_DONE; i++) {
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)pages[i].message;
-        for (size_t j = 0; j < page->n_vms && !session_interrupted(); j++) {
+        for (size_t j = 0; j < page->n_vms && code == EXIT_DONE && !session_interrupted(); j++) {
             if (is_there(d, page->vms[j])) {
-                move(d, page->vms[j]);
+                code = move(d, page->vms[j]);
             }
         }
     }

@@ -1,6 +1,7 @@
 /* flyrpc destroy - a VM's end; doing it twice is no error. */
 #include <stdio.h>
 
+#include "client/apps/app_lifecycle.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -14,6 +15,8 @@ COMMAND_MAIN(command_destroy)
         .name = "flyrpc destroy",
         .args_doc = "VM",
         .doc = "Permanently destroys a VM, given its name, id or id prefix.\v"
+               "The cluster replaces a destroyed replica of an app: use 'flyrpc apps destroy' to "
+               "remove the app. "
                "Destroying a VM twice is not an error. Exit code 75 means that the response was "
                "lost: run the command again.",
         .words_min = 1,
@@ -36,6 +39,8 @@ COMMAND_MAIN(command_destroy)
         code = command_show_vm(&command, message->vm);
         if (message->already) {
             command_say(&command, "the VM was already destroyed");
+        } else if (message->vm != NULL) {
+            app_say_replaced(&command, message->vm);
         }
     }
     rpc_reply_fini(&reply);

@@ -1,13 +1,16 @@
 /* flyrpc history - what happened, and who asked for it, the newest first. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "client/apps/app_events.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -16,10 +19,13 @@
 
 enum { KEY_REGION = 1, KEY_TYPE, KEY_BY, KEY_SINCE, KEY_LIMIT = 'n' };
 enum { TYPES_MAX = 16, PAGE_SIZE = 500, LIMIT_DEFAULT = 50, LIMIT_MAX = 1000000 };
+/* Edges cannot filter by name, so the search for the events of an app's replicas is limited. */
+enum { APP_PAGES_MAX = 40 };
 
 static const struct argp_option options[] = {
     {"region", KEY_REGION, "CODE", 0, "Filter by region", 0},
-    {"type", KEY_TYPE, "TYPE", 0, "Filter by event type, such as vm_destroyed (repeatable)", 0},
+    {"type", KEY_TYPE, "TYPE", 0,
+     "Filter by event type, such as vm_destroyed or app_deployed (repeatable)", 0},
     {"subject", KEY_BY, "NAME", 0, "Filter by the user who made the request", 0},
     {"by", KEY_BY, NULL, OPTION_ALIAS, NULL, 0},
     {"since", KEY_SINCE, "TIME", 0, "Show only events newer than this, such as 10m, 24h or 7d", 0},
@@ -32,6 +38,7 @@ struct input {
     char region[16];
     Fly__V1__EventType types[TYPES_MAX];
     size_t type_count;
+    uint32_t app_kinds; /* the bit 1 << kind for each app event type that was given */
     const char *by;
     int64_t since_ms;
     size_t limit;
@@ -43,9 +50,16 @@ static void take_type(struct input *input, const char *value)
     char all[SHAPE_EVENT_TYPES_TEXT];
     uint32_t type = 0;
 
+    for (unsigned kind = 1; kind < fly__v1__app_event_kind__descriptor.n_values; kind++) {
+        if (strcasecmp(value, shape_app_event_type((Fly__V1__AppEventKind)kind)) == 0) {
+            input->app_kinds |= 1U << kind;
+            return;
+        }
+    }
     if (!shape_event_type_find(value, &type, &near) || input->type_count == TYPES_MAX) {
         shape_event_types(all);
-        command_usage("--type: '%.40s' is not one of %s", value, all);
+        command_usage("--type: '%.40s' is not one of %s, or an app event such as app_deployed",
+                      value, all);
     }
     input->types[input->type_count++] = (Fly__V1__EventType)type;
 }
@@ -80,33 +94,157 @@ static void take(int key, const char *value, void *user)
     }
 }
 
-static void add(struct table *table, json_t *array, const Fly__V1__Event *event)
+/* The events of VMs and machines arrive in pages, and those of apps are merged in by time. */
+struct history {
+    struct command *command;
+    const struct input *input;
+    struct app_events apps;
+    size_t apps_taken;
+    int64_t from_ms;
+    struct table *table;
+    json_t *array;
+    bool incomplete;
+};
+
+static bool is_full(const struct history *h)
+{
+    return json_array_size(h->array) >= h->input->limit;
+}
+
+static bool wants_app_event(const struct history *h, const Fly__V1__AppEvent *event)
+{
+    const struct input *input = h->input;
+    const bool any_type = input->type_count == 0 && input->app_kinds == 0;
+    const unsigned kind = (unsigned)event->kind;
+
+    return event->time_ms >= h->from_ms && input->region[0] == '\0' &&
+           (input->by == NULL || strcmp(event->by, input->by) == 0) &&
+           (any_type || (kind < 32 && (input->app_kinds & 1U << kind) != 0));
+}
+
+static void add_app_events_after(struct history *h, int64_t time_ms)
+{
+    char time[FLY_TIME_TEXT_SIZE];
+
+    while (h->apps_taken < h->apps.count && !is_full(h) &&
+           h->apps.events[h->apps_taken].event->time_ms > time_ms) {
+        const struct app_event *next = &h->apps.events[h->apps_taken++];
+        const Fly__V1__AppEvent *event = next->event;
+        if (!wants_app_event(h, event)) {
+            continue;
+        }
+        fly_time_format(event->time_ms, time);
+        FLY_CHECK(table_add(h->table, (const char *const[]){time, event->by, event->text, event->vm,
+                                                            next->app->name, "", ""}));
+        json_t *object = shape_app_event(event);
+        FLY_CHECK(json_object_set_new(object, "name", shape_text(next->app->name)) == 0 &&
+                  json_object_set_new(object, "app", shape_text(next->app->name)) == 0 &&
+                  json_array_append_new(h->array, object) == 0);
+    }
+}
+
+static void describe_replica(const Fly__V1__Event *event, char *out, size_t max)
+{
+    const struct running running = running_of_event(event);
+    char words[SHAPE_VM_WORDS_SIZE];
+
+    shape_vm_words(&running, words);
+    (void)snprintf(out, max, "replica %s",
+                   event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED     ? "created"
+                   : event->type == FLY__V1__EVENT_TYPE__EVENT_VM_DESTROYED ? "removed"
+                                                                            : words);
+}
+
+static void add_event(struct history *h, const Fly__V1__Event *event)
 {
     char time[FLY_TIME_TEXT_SIZE];
     char size[COMMAND_SIZE_TEXT];
+    char what[SHAPE_VM_WORDS_SIZE + 16];
+    json_t *object = shape_event(event, NULL);
 
     fly_time_format(event->time_ms, time);
     command_size_text(event->cores, event->memory_bytes, size);
-    FLY_CHECK(
-        table_add(table, (const char *const[]){time, event->by, shape_event_type(event->type),
-                                               event->vm, event->name, event->machine, size}));
-    FLY_CHECK(json_array_append_new(array, shape_event(event, NULL)) == 0);
+    (void)snprintf(what, sizeof what, "%s", shape_event_type(event->type));
+    if (event->vm[0] != '\0' && app_events_covers(&h->apps, event->name)) {
+        describe_replica(event, what, sizeof what);
+        FLY_CHECK(json_object_set_new(object, "app", shape_text(event->name)) == 0);
+    }
+    FLY_CHECK(table_add(h->table, (const char *const[]){time, event->by, what, event->vm,
+                                                        event->name, event->machine, size}));
+    FLY_CHECK(json_array_append_new(h->array, object) == 0);
 }
 
 /* One page; false: it was the last, or enough. */
-static bool take_page(const struct input *input, const Fly__V1__HistoryReply *page, int64_t from_ms,
-                      struct table *table, json_t *array)
+static bool take_page(struct history *h, const Fly__V1__HistoryReply *page)
 {
+    for (size_t i = 0; i < page->n_unreachable; i++) {
+        command_say(h->command,
+                    "the node of slice %s does not answer: the slice's older events are missing",
+                    page->unreachable[i]);
+        h->incomplete = true;
+    }
     for (size_t i = 0; i < page->n_events; i++) {
         const Fly__V1__Event *event = page->events[i];
-        if (event->time_ms < from_ms || json_array_size(array) == input->limit) {
+        add_app_events_after(h, event->time_ms);
+        if (event->time_ms < h->from_ms || is_full(h)) {
             return false;
         }
-        if (input->by == NULL || strcmp(event->by, input->by) == 0) {
-            add(table, array, event);
+        if ((h->input->by == NULL || strcmp(event->by, h->input->by) == 0) &&
+            (h->apps.name == NULL || strcmp(event->name, h->apps.name) == 0)) {
+            add_event(h, event);
         }
     }
     return page->next[0] != '\0';
+}
+
+static int read_pages(struct history *h, Fly__V1__HistoryRequest *request)
+{
+    static char next[CURSORS_TEXT_SIZE];
+    int code = EXIT_DONE;
+    bool more = true;
+
+    request->before = next;
+    for (size_t pages = 0; more && code == EXIT_DONE; pages++) {
+        struct rpc_reply reply = {0};
+        if (h->apps.name != NULL && pages == APP_PAGES_MAX) {
+            command_say(h->command, "older events of replicas are not shown: give a replica's id");
+            break;
+        }
+        if (command_call(h->command, &rpc_edge_history, &request->base, false, &reply, &code) ==
+            FLY_OK) {
+            const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)reply.message;
+            more = take_page(h, page) && fly_copy_string(next, sizeof next, page->next);
+        }
+        rpc_reply_fini(&reply);
+    }
+    return code;
+}
+
+static int read_history(struct history *h, struct input *input)
+{
+    Fly__V1__HistoryRequest request = FLY__V1__HISTORY_REQUEST__INIT;
+    struct command *command = h->command;
+    char vm[VMID_TEXT_SIZE] = "";
+    int code = app_events_read(command, &h->apps);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (command->word_count > 0 && h->apps.name == NULL) {
+        (void)command_vm_word(command, 0, vm);
+    }
+    h->from_ms =
+        input->since_ms != 0 ? session_wall_ms(&command->session) - input->since_ms : INT64_MIN;
+    request.vm = vm;
+    request.region = input->region;
+    request.types = input->types;
+    request.n_types = input->type_count;
+    request.limit = PAGE_SIZE;
+    if (input->app_kinds == 0 || input->type_count > 0) {
+        code = read_pages(h, &request);
+    }
+    add_app_events_after(h, INT64_MIN);
+    return code;
 }
 
 COMMAND_MAIN(command_history)
@@ -117,61 +255,33 @@ COMMAND_MAIN(command_history)
     struct input input = {.by = NULL};
     const struct command_spec spec = {
         .name = "flyrpc history",
-        .args_doc = "[VM]",
-        .doc = "Lists past VM and machine events and who caused them, newest first.\v"
-               "History survives restarts and is kept for 90 days, up to 1 GB per slice. Needs a "
-               "token with scope watch.",
+        .args_doc = "[VM|APP]",
+        .doc = "Lists past events of apps, VMs and machines and who caused them, newest first.\v"
+               "History survives restarts. Events of VMs and machines are kept for 90 days, up to "
+               "1 GB per slice, and an app keeps its latest events. Needs a token with scope "
+               "watch, and scope read for the events of apps.",
         .words_max = 1,
         .options = options,
         .take = take,
         .user = &input,
     };
-    Fly__V1__HistoryRequest request = FLY__V1__HISTORY_REQUEST__INIT;
-    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
-    json_t *array = json_array();
-    static char next[CURSORS_TEXT_SIZE];
-    char vm[VMID_TEXT_SIZE] = "";
     struct command command;
-    bool more = true;
-    bool whole = true;
-    int code = EXIT_DONE;
+    struct history h = {.command = &command,
+                        .input = &input,
+                        .table = table_create(columns, FLY_ARRAY_COUNT(columns)),
+                        .array = json_array()};
 
-    FLY_CHECK(array != NULL);
+    FLY_CHECK(h.array != NULL);
     command_begin(&command, &spec, argc, argv);
     input.limit = input.limit != 0 ? input.limit : input.since_ms != 0 ? LIMIT_MAX : LIMIT_DEFAULT;
-    request.vm =
-        (char *)(uintptr_t)(command.word_count > 0 ? command_vm_word(&command, 0, vm) : "");
-    request.region = input.region;
-    request.types = input.types;
-    request.n_types = input.type_count;
-    request.limit = PAGE_SIZE;
-    while (more && code == EXIT_DONE) {
-        struct rpc_reply reply = {0};
-        request.before = next;
-        if (command_call(&command, &rpc_edge_history, &request.base, false, &reply, &code) ==
-            FLY_OK) {
-            const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)reply.message;
-            int64_t from_ms = input.since_ms != 0
-                                  ? session_wall_ms(&command.session) - input.since_ms
-                                  : INT64_MIN;
-            for (size_t i = 0; i < page->n_unreachable; i++) {
-                command_say(
-                    &command,
-                    "the node of slice %s does not answer: the slice's older events are missing",
-                    page->unreachable[i]);
-                whole = false;
-            }
-            more = take_page(&input, page, from_ms, table, array) &&
-                   fly_copy_string(next, sizeof next, page->next);
-        }
-        rpc_reply_fini(&reply);
-    }
+    const int code = read_history(&h, &input);
     if (code == EXIT_DONE && command.json) {
-        command_put_json_lines(json_incref(array));
+        command_put_json_lines(json_incref(h.array));
     } else if (code == EXIT_DONE) {
-        table_print(table, stdout);
+        table_print(h.table, stdout);
     }
-    table_destroy(table);
-    json_decref(array);
-    return command_end(&command, code == EXIT_DONE && !whole ? EXIT_TRY_AGAIN : code);
+    table_destroy(h.table);
+    json_decref(h.array);
+    app_events_fini(&h.apps);
+    return command_end(&command, code == EXIT_DONE && h.incomplete ? EXIT_TRY_AGAIN : code);
 }

@@ -1,9 +1,11 @@
 /*
  * flyrpc status, stop, start, restart - one VM, by id or the beginning of one: how it is, and what
- * is wanted of the program in it.
+ * is wanted of the program in it. Stop, start and restart also take the name of an app.
  */
 #include <string.h>
 
+#include "client/apps/app_lifecycle.h"
+#include "client/apps/app_word.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -114,6 +116,25 @@ static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant wa
     return code;
 }
 
+/* True: the argument names an app, and the command ends with *code. For a restart of an app, it
+ * fills command->copies instead. */
+static bool change_app(struct command *command, Fly__V1__VmWant want, bool waits, int *code)
+{
+    struct app_view view = {0};
+
+    *code = app_word(command, &view);
+    bool done = *code != EXIT_DONE;
+    if (!done && view.app != NULL && app_exists(view.app)) {
+        const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !view.app->stopped;
+        *code = restarts ? app_choose_restarts(command, &view)
+                         : app_set_running(command, view.app,
+                                           want != FLY__V1__VM_WANT__VM_WANT_STOP, waits);
+        done = !restarts || *code != EXIT_DONE;
+    }
+    app_view_fini(&view);
+    return done;
+}
+
 int command_about_vm(int argc, char **argv, const struct command_about *about)
 {
     static const struct argp_option options[] = {
@@ -122,7 +143,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     bool waits = false;
     const struct command_spec spec = {
         .name = about->name,
-        .args_doc = "VM",
+        .args_doc = asks ? "VM" : "VM|APP",
         .doc = about->doc,
         .options = asks ? NULL : options,
         .take = asks ? NULL : command_take_flag,
@@ -139,10 +160,15 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
+    if (!asks && change_app(&command, about->want, waits, &code)) {
+        return command_end(&command, code);
+    }
     command.takes_copies = about->copies != NULL || about->show != NULL;
-    status.vm = want.vm = (char *)(uintptr_t)command_vm_word(&command, 0, vm);
+    status.vm = want.vm = command.copies != NULL
+                              ? command.copies[0]
+                              : (char *)(uintptr_t)command_vm_word(&command, 0, vm);
     want.want = about->want;
-    if (command.copies != NULL && about->copies != NULL) {
+    if (command.copy_count > 1 && about->copies != NULL) {
         return command_end(&command, about->copies(&command));
     }
     if (waits) {
@@ -183,7 +209,9 @@ COMMAND_MAIN(command_stop)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc stop",
-            .doc = "Stops the program in a VM. The VM keeps its cores and memory.\v"
+            .doc = "Stops the program in a VM, or all replicas of an app.\v"
+                   "A stopped VM keeps its cores and memory. A stopped app stays stopped until you "
+                   "start or deploy it. "
                    "Requests in flight finish first. The program then gets its stop signal, and "
                    "SIGKILL after its stop timeout (default 10s). Exit code 75 means that the "
                    "response was lost: run the command again.",
@@ -197,9 +225,11 @@ COMMAND_MAIN(command_start)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc start",
-            .doc = "Starts the program in a VM after it was stopped or has exited.\v"
-                   "A running program is not affected. Exit code 75 means that the response was "
-                   "lost: run the command again.",
+            .doc =
+                "Starts a stopped app, or the program in a VM that was stopped or has exited.\v"
+                "A running program is not affected. For an app, this also restarts broken replicas "
+                "and replaces those on unreachable hosts. Exit code 75 means that the response was "
+                "lost: run the command again.",
             .want = FLY__V1__VM_WANT__VM_WANT_RUN,
         });
 }
@@ -221,7 +251,7 @@ COMMAND_MAIN(command_restart)
         argc, argv,
         &(struct command_about){
             .name = "flyrpc restart",
-            .doc = "Restarts the program in a VM.\v"
+            .doc = "Restarts the program in a VM, or the replicas of an app.\v"
                    "The replicas of an app restart one at a time. Exit code 75 means that the "
                    "response was lost and the program may have restarted: check 'flyrpc status'.",
             .want = FLY__V1__VM_WANT__VM_WANT_RESTART,

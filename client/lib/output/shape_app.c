@@ -73,7 +73,7 @@ const char *shape_app_phase(Fly__V1__AppPhase phase)
     return NAME_OF(phases, phase);
 }
 
-json_t *shape_app_event(const Fly__V1__AppEvent *event)
+const char *shape_app_event_type(Fly__V1__AppEventKind kind)
 {
     static const char *const types[] = {
         [FLY__V1__APP_EVENT_KIND__APP_EVENT_NONE] = "unknown",
@@ -90,16 +90,23 @@ json_t *shape_app_event(const Fly__V1__AppEvent *event)
         [FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS] = "app_settings",
         [FLY__V1__APP_EVENT_KIND__APP_EVENT_SUPERSEDED] = "app_superseded",
     };
+
+    return NAME_OF(types, kind);
+}
+
+json_t *shape_app_event(const Fly__V1__AppEvent *event)
+{
     static const char *const failures[] = {NULL,      "timeout",   "crash", "http",
                                            "command", "placement", "host",  "cancelled"};
     char time[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(event->time_ms, time);
-    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:s?,s:o,s:o}", "type", NAME_OF(types, event->kind),
-                     "time", time, "by", text_or_null(event->by), "text", shape_text(event->text),
-                     "release", event->release != 0 ? number(event->release) : json_null(),
-                     "failure", NAME_OF(failures, event->failure), "replica",
-                     text_or_null(event->vm), "warning", text_or_null(event->warning));
+    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:s?,s:o,s:o}", "type",
+                     shape_app_event_type(event->kind), "time", time, "by", text_or_null(event->by),
+                     "text", shape_text(event->text), "release",
+                     event->release != 0 ? number(event->release) : json_null(), "failure",
+                     NAME_OF(failures, event->failure), "replica", text_or_null(event->vm),
+                     "warning", text_or_null(event->warning));
 }
 
 static json_t *events(Fly__V1__AppEvent *const *list, size_t count)

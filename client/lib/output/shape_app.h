@@ -26,6 +26,8 @@ shape_reply shape_app_change; /* ChangeAppReply: the summary's fields that come 
 const Fly__V1__AppRelease *shape_app_release(const Fly__V1__App *app);
 /* The replica that best tells the app's address. NULL: no replica has a port. */
 const Fly__V1__Vm *shape_app_web_replica(const Fly__V1__AppStatus *status);
+/* "app_deployed"; "unknown" for the kinds of a newer server. */
+const char *shape_app_event_type(Fly__V1__AppEventKind kind);
 /* "prepare", "command" or "start". */
 const char *shape_app_phase(Fly__V1__AppPhase phase);
 

@@ -1,6 +1,6 @@
 /* app_state - sums up the observed states of an app's replicas in one word. Pure. */
-#ifndef FLY_CLIENT_HEALTH_APP_STATE_H
-#define FLY_CLIENT_HEALTH_APP_STATE_H
+#ifndef FLY_CLIENT_APP_STATE_H
+#define FLY_CLIENT_APP_STATE_H
 
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-#include "client/health/app_state.h"
+#include "client/lib/output/app_state.h"
 
 enum { CRASH_LOOP_RESTARTS = 3 };
 

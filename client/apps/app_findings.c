@@ -1,0 +1,83 @@
+#include "client/apps/app_findings.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/app_print.h"
+#include "client/lib/output/app_state.h"
+#include "client/lib/output/shape.h"
+
+enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
+
+/* Replicas that are still starting, and those of a rollout, are not a problem yet. */
+static bool lacks_replicas(const Fly__V1__AppStatus *status)
+{
+    if (status->healthy >= status->desired || strcmp(status->state, "updating") == 0) {
+        return false;
+    }
+    return strcmp(status->state, "starting") != 0 || status->n_unreachable > 0 ||
+           status->n_replicas < status->desired;
+}
+
+static void report_replicas(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+{
+    char words[SHAPE_VM_WORDS_SIZE];
+    char problem[TEXT_SIZE];
+    char fix[TEXT_SIZE];
+
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        const enum replica_state state = vm != NULL ? app_state_of_replica(vm) : REPLICA_UNKNOWN;
+        if (state == REPLICA_UNHEALTHY || state == REPLICA_FAILED) {
+            const struct running running = running_of_vm(vm);
+            shape_vm_words(&running, words);
+            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: %s", vm->id, vm->name,
+                           words);
+            (void)snprintf(fix, sizeof fix, "flyrpc logs %.12s", vm->id);
+            report(user, problem, fix);
+        }
+    }
+}
+
+void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+{
+    const Fly__V1__App *app = status->app;
+    char health[RPC_TEXT_SIZE];
+    char problem[TEXT_SIZE];
+    char fix[TEXT_SIZE];
+
+    if (lacks_replicas(status)) {
+        app_health_text(status, health);
+        (void)snprintf(problem, sizeof problem, "%.64s has %s", app->name, health);
+        if (status->n_unreachable > 0) {
+            (void)snprintf(fix, sizeof fix,
+                           "start the node on %.64s; to replace its replicas that have no volume: "
+                           "flyrpc start %.64s",
+                           status->unreachable[0], app->name);
+        } else {
+            (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", app->name);
+        }
+        report(user, problem, fix);
+        report_replicas(status, report, user);
+    }
+    for (size_t i = 0; i < app->n_superseded; i++) {
+        if (app->superseded[i]->revision >= app->revision) {
+            (void)snprintf(problem, sizeof problem,
+                           "%.64s lost a change during a network partition: %s", app->name,
+                           app->superseded[i]->text);
+            (void)snprintf(fix, sizeof fix,
+                           "check 'flyrpc apps show %.64s' and repeat the change if you need it; "
+                           "the app's next change clears this report",
+                           app->name);
+            report(user, problem, fix);
+        }
+    }
+    if (app->follow != NULL && app->follow->failure[0] != '\0') {
+        (void)snprintf(problem, sizeof problem,
+                       "%.64s follows the branch %.64s, whose latest commit was not deployed: %s",
+                       app->name, app->follow->branch, app->follow->failure);
+        (void)snprintf(fix, sizeof fix, "push a fix; for details: flyrpc apps show %.64s",
+                       app->name);
+        report(user, problem, fix);
+    }
+}

@@ -1,0 +1,175 @@
+#include "client/apps/app_lifecycle.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/apps/app_print.h"
+#include "client/cli/print.h"
+#include "client/lib/app_groups.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
+#include "proto/base/check.h"
+
+static bool has_stopped(void *user, const Fly__V1__AppStatus *status)
+{
+    if (!status->app->stopped || (status->settled && (strcmp(status->state, "stopping") != 0 ||
+                                                      status->n_unreachable > 0))) {
+        return true;
+    }
+    app_say_stopping(user, status);
+    return false;
+}
+
+static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
+{
+    (void)user;
+    return status->app->stopped || !app_exists(status->app) ||
+           (status->settled &&
+            (status->healthy >= status->desired || strcmp(status->state, "failed") == 0));
+}
+
+/* Scripts read the fields of the VM where an app has one replica. */
+static void put_result(struct command *command, const Fly__V1__AppStatus *status)
+{
+    if (!command->json) {
+        app_put_summary(status);
+        return;
+    }
+    json_t *object = status->n_replicas == 1 && status->replicas[0]->vm != NULL
+                         ? shape_vm(status->replicas[0]->vm)
+                         : json_pack("{s:o}", "name", shape_text(status->app->name));
+    FLY_CHECK(json_object_set_new(object, "app",
+                                  app_json_with_url(command, status, shape_app_summary(status))) ==
+              0);
+    command_put_json(object);
+}
+
+static int judge_wait(const struct command *command, const Fly__V1__AppStatus *status, bool runs,
+                      bool timed_out)
+{
+    char health[RPC_TEXT_SIZE];
+
+    if (!app_exists(status->app) || status->app->stopped == runs) {
+        command_say(command, "another command changed the app meanwhile");
+        return EXIT_ERROR;
+    }
+    if (runs && status->healthy < status->desired) {
+        app_health_text(status, health);
+        command_say(command, "%s; see 'flyrpc logs %s'", health, status->app->name);
+        return timed_out ? EXIT_TRY_AGAIN : EXIT_ERROR;
+    }
+    if (!runs && timed_out) {
+        command_say(command, "the replicas are still stopping");
+    }
+    return !runs && (timed_out || status->n_unreachable > 0) ? EXIT_TRY_AGAIN : EXIT_DONE;
+}
+
+static int report(struct command *command, const Fly__V1__App *app, bool runs, bool waits)
+{
+    struct app_progress progress = {.command = command};
+    struct app_wait wait = {runs ? start_has_ended : has_stopped, &progress,
+                            command->timeout_given_ms};
+    struct app_view view = {0};
+
+    if (runs && wait.timeout_ms == 0) {
+        wait.timeout_ms = app_start_limit_ms(app);
+    }
+    int code = waits ? app_wait(command, app->owner, app->name, &wait, &view)
+                     : app_get(command, app->owner, app->name, &view);
+    if (view.status != NULL && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
+        put_result(command, view.status);
+        for (size_t i = 0; !runs && i < view.status->n_unreachable; i++) {
+            command_say(command,
+                        "host %s is unreachable: its replicas may run until the host is back",
+                        view.status->unreachable[i]);
+        }
+        code = waits ? judge_wait(command, view.status, runs, code == EXIT_DEADLINE) : code;
+    }
+    app_view_fini(&view);
+    return code;
+}
+
+int app_set_running(struct command *command, const Fly__V1__App *app, bool runs, bool waits)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name = app->name;
+    request.owner = app->owner;
+    request.change =
+        runs ? FLY__V1__APP_CHANGE__APP_CHANGE_START : FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
+    request.any_revision = true;
+    int code = app_change(command, &request, &reply);
+    if (code == EXIT_DONE) {
+        command_did(command, "the app %s was asked to %s", app->name, runs ? "start" : "stop");
+        code = report(command, ((const Fly__V1__ChangeAppReply *)reply.message)->app, runs, waits);
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static bool can_restart(const struct command *command, const Fly__V1__App *app,
+                        const Fly__V1__AppReplica *replica)
+{
+    const Fly__V1__Vm *vm = replica->vm;
+
+    if (vm == NULL || app->current == NULL || replica->release != app->current->number ||
+        vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPING ||
+        vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYING) {
+        return false;
+    }
+    if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
+        command_say(command, "replica %s is not restarted: its host is unreachable", vm->id);
+        return false;
+    }
+    return true;
+}
+
+int app_choose_restarts(struct command *command, struct app_view *view)
+{
+    const struct app_wait wait = {app_has_no_rollout, .timeout_ms = command->timeout_given_ms};
+    char text[RPC_TEXT_SIZE];
+
+    if (view->app->rollout != NULL) {
+        command_say(command, "waiting for the rollout of %s to end", view->app->name);
+        const int code = app_wait(command, view->app->owner, view->app->name, &wait, view);
+        if (code != EXIT_DONE) {
+            return code;
+        }
+    }
+    const Fly__V1__AppStatus *status = view->status;
+    command->copies = calloc(status->n_replicas + 1, sizeof command->copies[0]);
+    FLY_CHECK(command->copies != NULL);
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        if (can_restart(command, status->app, status->replicas[i])) {
+            (void)snprintf(command->copies[command->copy_count++], VMID_TEXT_SIZE, "%s",
+                           status->replicas[i]->vm->id);
+        }
+    }
+    if (command->copy_count > 0) {
+        return EXIT_DONE;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%.63s has no replica to restart: see 'flyrpc apps show %.63s'",
+                   status->app->name, status->app->name);
+    return command_fail_text(command, text);
+}
+
+void app_say_replaced(struct command *command, const Fly__V1__Vm *vm)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    if (app_groups_release(vm) != 0 &&
+        app_try_get(command, vm->subject, vm->name, &view, &failure) == FLY_OK &&
+        app_exists(view.app) && !view.app->unmanaged && view.status->desired > 0) {
+        command_say(command, "this VM was a replica of the app %s, so the cluster replaces it",
+                    vm->name);
+        command_say(command,
+                    "hint: use 'flyrpc apps destroy %s', 'flyrpc stop %s' or 'flyrpc scale %s N'",
+                    vm->name, vm->name, vm->name);
+    }
+    app_view_fini(&view);
+    failure_fini(&failure);
+}

@@ -1,0 +1,207 @@
+#include "client/apps/app_list.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/print.h"
+#include "client/lib/output/running.h"
+#include "client/lib/output/shape_app.h"
+#include "client/spec/cluster_version.h"
+#include "fly/v1/apps.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/model/software.h"
+
+enum { PAGE_SIZE = 1000 };
+
+static void add(struct app_list *list, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppStatus **grown =
+        reallocarray(list->apps, list->count + 1, sizeof(Fly__V1__AppStatus *));
+
+    FLY_CHECK(grown != NULL);
+    list->apps = grown;
+    list->apps[list->count++] = status;
+}
+
+/* Moves the view's reply into the list. */
+static void add_view(struct app_list *list, struct app_view *view)
+{
+    add(list, view->status);
+    *command_next_page(&list->pages, &list->page_count) = view->reply;
+    *view = (struct app_view){0};
+}
+
+static int compare(const void *a, const void *b)
+{
+    const Fly__V1__App *x = (*(const Fly__V1__AppStatus *const *)a)->app;
+    const Fly__V1__App *y = (*(const Fly__V1__AppStatus *const *)b)->app;
+    const int order = strcmp(x->name, y->name);
+
+    return order != 0 ? order : strcmp(x->owner, y->owner);
+}
+
+static void sort(struct app_list *list)
+{
+    if (list->count > 0) {
+        qsort(list->apps, list->count, sizeof(Fly__V1__AppStatus *), compare);
+    }
+}
+
+enum fly_status app_list_records(struct command *command, struct app_list *list,
+                                 struct failure *failure)
+{
+    Fly__V1__ListAppsRequest request = FLY__V1__LIST_APPS_REQUEST__INIT;
+
+    do {
+        struct rpc_reply *reply = command_next_page(&list->pages, &list->page_count);
+        if (command_try(command, &rpc_apps_list, &request.base, reply, failure) != FLY_OK) {
+            return failure->status;
+        }
+        const Fly__V1__ListAppsReply *page = (const Fly__V1__ListAppsReply *)reply->message;
+        for (size_t i = 0; i < page->n_apps; i++) {
+            if (page->apps[i]->app != NULL) {
+                add(list, page->apps[i]);
+            }
+        }
+        request.after = page->next;
+    } while (request.after[0] != '\0');
+    sort(list);
+    return FLY_OK;
+}
+
+/* An empty name means all apps. */
+static enum fly_status group_vms(struct command *command, const char *name, struct app_list *list,
+                                 struct failure *failure)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    enum fly_status status = FLY_OK;
+
+    request.name_prefix = (char *)(uintptr_t)name;
+    request.limit = PAGE_SIZE;
+    do {
+        struct rpc_reply reply = {0};
+        status = command_try(command, &rpc_edge_list, &request.base, &reply, failure);
+        if (status == FLY_OK) {
+            const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
+            for (size_t i = 0; i < page->n_vms; i++) {
+                if (name[0] == '\0' || strcmp(page->vms[i]->name, name) == 0) {
+                    app_groups_add(&list->groups, page->vms[i]);
+                }
+            }
+            if (page->n_unreachable > 0) {
+                (void)snprintf(list->missing, sizeof list->missing, "%s", page->unreachable[0]);
+            }
+            request.after = page->next;
+        }
+        rpc_reply_fini(&reply);
+    } while (status == FLY_OK && request.after != 0);
+    app_groups_finish(&list->groups);
+    return status;
+}
+
+/* The replicas of a destroyed app are listed as VMs until they have stopped. */
+static bool was_destroyed(const Fly__V1__App *app)
+{
+    return !app_exists(app) && app->revision > 0 && !app->unmanaged;
+}
+
+static void add_unlisted(struct command *command, struct app_list *list,
+                         const Fly__V1__AppStatus *group)
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+    const bool answered =
+        app_try_get(command, group->app->owner, group->app->name, &view, &failure) == FLY_OK;
+
+    if (answered && app_exists(view.app)) {
+        add_view(list, &view);
+    } else if (!answered || !was_destroyed(view.app)) {
+        add(list, group);
+    }
+    app_view_fini(&view);
+    failure_fini(&failure);
+}
+
+enum fly_status app_list_all(struct command *command, struct app_list *list,
+                             struct failure *failure)
+{
+    const enum fly_status status = app_list_records(command, list, failure);
+
+    if (status != FLY_OK && !app_needs_upgrade(command, failure)) {
+        return status;
+    }
+    failure_fini(failure);
+    if (group_vms(command, "", list, failure) != FLY_OK) {
+        return failure->status;
+    }
+    const bool mixed = status != FLY_OK || cluster_version_below(command, SOFTWARE_APPS);
+    const size_t records = list->count;
+    for (size_t i = 0; i < list->groups.count; i++) {
+        const Fly__V1__AppStatus *group = app_groups_at(&list->groups, i);
+        if (records > 0 &&
+            bsearch(&group, list->apps, records, sizeof(Fly__V1__AppStatus *), compare) != NULL) {
+            continue;
+        }
+        if (mixed) {
+            add(list, group);
+        } else {
+            add_unlisted(command, list, group);
+        }
+    }
+    if (!mixed) {
+        list->missing[0] = '\0'; /* the records cover the apps of a silent host */
+    }
+    sort(list);
+    return FLY_OK;
+}
+
+enum fly_status app_list_named(struct command *command, const char *name, struct app_list *list,
+                               struct failure *failure)
+{
+    struct app_view view = {0};
+    enum fly_status status = app_try_get(command, "", name, &view, failure);
+
+    if (status == FLY_OK && app_exists(view.app)) {
+        add_view(list, &view);
+    } else if (status == FLY_OK ? !was_destroyed(view.app) : app_needs_upgrade(command, failure)) {
+        failure_fini(failure);
+        status = group_vms(command, name, list, failure);
+        for (size_t i = 0; i < list->groups.count; i++) {
+            add(list, app_groups_at(&list->groups, i));
+        }
+    }
+    app_view_fini(&view);
+    return status;
+}
+
+void app_list_fini(struct app_list *list)
+{
+    free(list->apps);
+    command_free_pages(list->pages, list->page_count);
+    app_groups_fini(&list->groups);
+    *list = (struct app_list){0};
+}
+
+void app_address(struct command *command, const Fly__V1__AppStatus *status,
+                 char out[static APP_ADDRESS_SIZE])
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    const Fly__V1__Vm *vm = shape_app_web_replica(status);
+    struct rpc_reply reply = {0};
+    char url[RUNNING_URL_SIZE] = "";
+
+    if (vm != NULL && vm->url[0] == '\0') {
+        request.vm = vm->id;
+        const bool told =
+            command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK;
+        vm = told ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
+    }
+    const char *place = vm != NULL ? command_place(command, vm) : NULL;
+    if (vm != NULL && place == NULL) {
+        (void)running_url(vm, url);
+    }
+    (void)snprintf(out, APP_ADDRESS_SIZE, "%s", place != NULL ? place : url);
+    rpc_reply_fini(&reply);
+}

@@ -1,0 +1,34 @@
+/* app_list - the status of all apps or of one: from records, and from VMs where there is none. */
+#ifndef FLY_CLIENT_APPS_APP_LIST_H
+#define FLY_CLIENT_APPS_APP_LIST_H
+
+#include "client/apps/app_calls.h"
+#include "client/lib/app_groups.h"
+
+enum { APP_LIST_SLICE_SIZE = 32, APP_ADDRESS_SIZE = 256 };
+
+/* Start with {0}. */
+struct app_list {
+    const Fly__V1__AppStatus **apps; /* ordered by name */
+    size_t count;
+    char missing[APP_LIST_SLICE_SIZE]; /* a silent slice that makes the result incomplete, or "" */
+    struct rpc_reply *pages;
+    size_t page_count;
+    struct app_groups groups;
+};
+
+/* The caller finishes `failure` and `list` after each of these three. */
+enum fly_status app_list_records(struct command *command, struct app_list *list,
+                                 struct failure *failure);
+enum fly_status app_list_all(struct command *command, struct app_list *list,
+                             struct failure *failure);
+/* The list is empty if no app has the name. */
+enum fly_status app_list_named(struct command *command, const char *name, struct app_list *list,
+                               struct failure *failure);
+void app_list_fini(struct app_list *list);
+
+/* Where a browser on this machine finds the app, by name if it can. "": nowhere. */
+void app_address(struct command *command, const Fly__V1__AppStatus *status,
+                 char out[static APP_ADDRESS_SIZE]);
+
+#endif

@@ -1,0 +1,157 @@
+#include "client/apps/app_move.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/apps/app_calls.h"
+#include "proto/base/clock.h"
+
+struct move {
+    const Fly__V1__Vm *vm;
+    uint32_t slice;
+    int64_t until_ms; /* for the replacement to become healthy */
+    struct app_progress progress;
+};
+
+static const Fly__V1__AppReplica *find_replica(const Fly__V1__AppStatus *status, const char *id)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && strcmp(vm->id, id) == 0) {
+            return status->replicas[i];
+        }
+    }
+    return NULL;
+}
+
+/* The first volume of the replica's process; NULL: it has none. */
+static const char *find_volume(const Fly__V1__AppStatus *status, const char *id)
+{
+    const Fly__V1__AppReplica *replica = find_replica(status, id);
+    const Fly__V1__AppRelease *release = status->app->current;
+
+    for (size_t i = 0; replica != NULL && release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *process = release->processes[i];
+        if (strcmp(process->digest, replica->digest) == 0 && process->n_volumes > 0) {
+            return process->volumes[0];
+        }
+    }
+    return NULL;
+}
+
+/* Whether the record still gives the host a replica that could move. */
+static bool is_assigned(const Fly__V1__App *app, uint32_t slice)
+{
+    for (size_t i = 0; i < app->n_slots; i++) {
+        const Fly__V1__AppSlot *slot = app->slots[i];
+        bool pinned = false;
+        for (size_t k = 0; app->current != NULL && k < app->current->n_processes; k++) {
+            const Fly__V1__AppProcess *process = app->current->processes[k];
+            pinned =
+                pinned || (process->n_volumes > 0 && strcmp(process->digest, slot->digest) == 0);
+        }
+        if (slot->slice == slice && slot->state != FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST &&
+            !pinned) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_left(const struct move *move, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppReplica *replica = find_replica(status, move->vm->id);
+
+    return !is_assigned(status->app, move->slice) &&
+           (replica == NULL || replica->vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST);
+}
+
+/* A replica that is stopping has its stop timeout, so only the time before that is limited. */
+static bool move_has_ended(void *user, const Fly__V1__AppStatus *status)
+{
+    struct move *move = user;
+    const Fly__V1__AppReplica *replica = find_replica(status, move->vm->id);
+
+    if (has_left(move, status)) {
+        return true;
+    }
+    if (replica != NULL && replica->vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPING) {
+        app_say_stopping(&move->progress, status);
+        move->until_ms = fly_clock_boot_ms() + app_start_limit_ms(status->app);
+    }
+    return fly_clock_boot_ms() >= move->until_ms;
+}
+
+static int ask(struct command *command, const struct move *move, struct app_view *view,
+               char why[static RPC_TEXT_SIZE])
+{
+    const struct app_wait wait = {.done = app_has_no_rollout};
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    request.name = move->vm->name;
+    request.owner = move->vm->subject;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_MOVE;
+    request.slice = move->slice;
+    request.any_revision = true;
+    for (bool busy = true; busy && code == EXIT_DONE;) {
+        struct rpc_reply reply = {0};
+        struct failure failure = {0};
+        const bool refused = app_try_change(command, &request, &reply, &failure) != FLY_OK;
+        busy = refused && app_is_busy(&failure);
+        if (busy) {
+            command_say(command, "waiting for the rollout of %s to end", request.name);
+            code = app_wait(command, request.owner, request.name, &wait, view);
+        } else if (refused && app_needs_upgrade(command, &failure)) {
+            code = app_fail(command, &failure);
+        } else if (refused) {
+            (void)snprintf(why, RPC_TEXT_SIZE, "%s", failure.message);
+        }
+        rpc_reply_fini(&reply);
+        failure_fini(&failure);
+    }
+    return code;
+}
+
+static int wait_for_move(struct command *command, struct move *move, struct app_view *view,
+                         char why[static RPC_TEXT_SIZE])
+{
+    const struct app_wait wait = {.done = move_has_ended, .user = move};
+
+    move->until_ms = fly_clock_boot_ms() + app_start_limit_ms(view->app);
+    const int code = app_wait(command, move->vm->subject, move->vm->name, &wait, view);
+    if (code == EXIT_DONE && !has_left(move, view->status)) {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "its replacement is not healthy yet, and the cluster keeps trying: see "
+                       "'flyrpc apps show %.63s'",
+                       move->vm->name);
+    }
+    return code;
+}
+
+int app_move(struct command *command, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
+{
+    struct move move = {
+        .vm = vm, .slice = (uint32_t)strtoul(vm->slice, NULL, 16), .progress.command = command};
+    struct app_view view = {0};
+
+    why[0] = '\0';
+    int code = app_get(command, vm->subject, vm->name, &view);
+    const char *volume = code == EXIT_DONE ? find_volume(view.status, vm->id) : NULL;
+    if (volume != NULL) {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "the app's volume '%s' is on this host, and a drain does not move volumes",
+                       volume);
+    } else if (code == EXIT_DONE) {
+        /* Without a record, the refusal says why the cluster cannot move the replica. */
+        if (is_assigned(view.app, move.slice) || view.app->revision == 0 || view.app->unmanaged) {
+            code = ask(command, &move, &view, why);
+        }
+        if (code == EXIT_DONE && why[0] == '\0') {
+            code = wait_for_move(command, &move, &view, why);
+        }
+    }
+    app_view_fini(&view);
+    return code;
+}

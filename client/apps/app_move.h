@@ -1,0 +1,12 @@
+/* app_move - moves a replica off its host, for `flyrpc drain`. */
+#ifndef FLY_CLIENT_APPS_APP_MOVE_H
+#define FLY_CLIENT_APPS_APP_MOVE_H
+
+#include "client/cli/command.h"
+
+/* Asks the cluster to move the app's replicas off the VM's host, and waits until this VM has been
+ * replaced and has stopped. `why` is empty then, and otherwise says why the VM stays. Returns an
+ * exit code, which is an error only if the drain cannot go on. */
+int app_move(struct command *command, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE]);
+
+#endif

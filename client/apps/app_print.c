@@ -1,0 +1,206 @@
+#include "client/apps/app_print.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/app_list.h"
+#include "client/cli/print.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
+#include "client/lib/output/text.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+enum { EVENTS_SHOWN = 8, NUMBER_SIZE = 24 };
+
+static const char *separator(const char *text)
+{
+    return text[0] != '\0' ? ": " : "";
+}
+
+void app_state_text(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE])
+{
+    (void)snprintf(out, RPC_TEXT_SIZE, "%s%s%s", status->state, separator(status->cause),
+                   status->cause);
+}
+
+void app_health_text(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE])
+{
+    (void)snprintf(out, RPC_TEXT_SIZE, "%u of %u replicas healthy%s%s", status->healthy,
+                   status->desired, separator(status->cause), status->cause);
+}
+
+json_t *app_json_with_url(struct command *command, const Fly__V1__AppStatus *status, json_t *object)
+{
+    char address[APP_ADDRESS_SIZE];
+
+    app_address(command, status, address);
+    FLY_CHECK(json_object_set_new(object, "url",
+                                  address[0] != '\0' ? shape_text(address) : json_null()) == 0);
+    return object;
+}
+
+void app_put_summary(const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppRelease *release = shape_app_release(status->app);
+    char line[RPC_TEXT_SIZE];
+
+    command_put_line("app", status->app->name);
+    if (release != NULL) {
+        (void)snprintf(line, sizeof line, "%u%s%s", release->number, separator(release->source),
+                       release->source);
+        command_put_line("release", line);
+    }
+    app_state_text(status, line);
+    command_put_line("state", line);
+    (void)snprintf(line, sizeof line, "%u of %u healthy", status->healthy, status->desired);
+    command_put_line("replicas", line);
+}
+
+void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
+{
+    static const struct table_column columns[] = {{"ID", false},      {"RELEASE", true},
+                                                  {"STATE", false},   {"REGION", false},
+                                                  {"MACHINE", false}, {"PROCESS", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    char state[SHAPE_VM_WORDS_SIZE];
+    char release[NUMBER_SIZE];
+
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < apps[i]->n_replicas; k++) {
+            const Fly__V1__AppReplica *replica = apps[i]->replicas[k];
+            const Fly__V1__Vm *vm = replica->vm;
+            if (vm == NULL) {
+                continue;
+            }
+            const struct running running = running_of_vm(vm);
+            shape_vm_words(&running, state);
+            (void)snprintf(release, sizeof release, "%u", replica->release);
+            FLY_CHECK(table_add(table, (const char *const[]){vm->id, release, state, vm->region,
+                                                             vm->machine, replica->process}));
+        }
+    }
+    table_finish(table, stdout);
+}
+
+void app_put_collaborators(const Fly__V1__App *app)
+{
+    char clean[RPC_TEXT_SIZE];
+
+    (void)printf("%-9s  %s", "shared", app->n_collaborators == 0 ? "<none>" : "");
+    for (size_t i = 0; i < app->n_collaborators; i++) {
+        text_clean(app->collaborators[i], clean, sizeof clean);
+        (void)printf("%s%s", i > 0 ? ", " : "", clean);
+    }
+    (void)putchar('\n');
+}
+
+static void put_settings(const Fly__V1__App *app)
+{
+    const Fly__V1__AppRelease *release = shape_app_release(app);
+    char line[RPC_TEXT_SIZE];
+
+    command_put_line("owner", app->owner);
+    if (app->n_collaborators > 0) {
+        app_put_collaborators(app);
+    }
+    if (release != NULL && release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
+        command_put_line("failover", "off");
+    } else if (release != NULL && release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
+        (void)snprintf(line, sizeof line, "after %u s, with a lease", release->failover_s);
+        command_put_line("failover", line);
+    }
+    for (size_t i = 0; release != NULL && i < release->n_schedules; i++) {
+        (void)snprintf(line, sizeof line, "%s: %s", release->schedules[i]->name,
+                       release->schedules[i]->times);
+        command_put_line("cron", line);
+    }
+    if (app->follow != NULL) {
+        (void)snprintf(line, sizeof line, "%s %s", app->follow->url, app->follow->branch);
+        command_put_line("follows", line);
+    }
+    if (app->follow != NULL && app->follow->failure[0] != '\0') {
+        (void)snprintf(line, sizeof line, "commit %.7s was not deployed: %s", app->follow->commit,
+                       app->follow->failure);
+        command_put_line("warning", line);
+    }
+    if (app->rollout != NULL && app->rollout->release != NULL) {
+        (void)snprintf(line, sizeof line, "release %u by %s, in phase %s",
+                       app->rollout->release->number, app->rollout->by,
+                       shape_app_phase(app->rollout->phase));
+        command_put_line("rollout", line);
+    }
+}
+
+static void put_processes(const Fly__V1__AppStatus *status)
+{
+    static const struct table_column columns[] = {{"PROCESS", false},
+                                                  {"DESIRED", true},
+                                                  {"HEALTHY", true},
+                                                  {"SIZE", false},
+                                                  {"CAUSE", false}};
+    const Fly__V1__AppRelease *release = shape_app_release(status->app);
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    char desired[NUMBER_SIZE];
+    char healthy[NUMBER_SIZE];
+
+    for (size_t i = 0; i < status->n_processes; i++) {
+        const Fly__V1__AppProcessStatus *process = status->processes[i];
+        char size[COMMAND_SIZE_TEXT] = "";
+        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
+            const Fly__V1__AppProcess *declared = release->processes[k];
+            if (strcmp(declared->name, process->name) == 0) {
+                command_size_text(declared->cores, declared->memory_bytes, size);
+            }
+        }
+        (void)snprintf(desired, sizeof desired, "%u", process->desired);
+        (void)snprintf(healthy, sizeof healthy, "%u", process->healthy);
+        FLY_CHECK(table_add(
+            table, (const char *const[]){process->name, desired, healthy, size, process->cause}));
+    }
+    table_finish(table, stdout);
+}
+
+static void put_events(const Fly__V1__App *app)
+{
+    static const struct table_column columns[] = {{"TIME", false}, {"BY", false}, {"EVENT", false}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+    char time[FLY_TIME_TEXT_SIZE];
+
+    for (size_t i = 0; i < app->n_history && i < EVENTS_SHOWN; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        fly_time_format(event->time_ms, time);
+        FLY_CHECK(table_add(table, (const char *const[]){time, event->by, event->text}));
+    }
+    table_finish(table, stdout);
+}
+
+void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__App *app = status->app;
+    char address[APP_ADDRESS_SIZE];
+
+    app_put_summary(status);
+    app_address(command, status, address);
+    if (address[0] != '\0') {
+        command_put_line("address", address);
+    }
+    put_settings(app);
+    for (size_t i = 0; i < app->n_superseded; i++) {
+        if (app->superseded[i]->revision >= app->revision) {
+            command_put_line("warning", app->superseded[i]->text);
+        }
+    }
+    if (status->n_processes > 0) {
+        (void)putchar('\n');
+        put_processes(status);
+    }
+    if (status->n_replicas > 0) {
+        (void)putchar('\n');
+        app_put_replicas(&status, 1);
+    }
+    if (app->n_history > 0) {
+        (void)putchar('\n');
+        put_events(app);
+    }
+}

@@ -1,0 +1,29 @@
+#include "client/apps/app_word.h"
+
+#include <string.h>
+
+#include "client/cli/vm_word.h"
+#include "client/lib/input/nametext.h"
+
+int app_word(struct command *command, struct app_view *view)
+{
+    const char *word = command->words[0];
+    struct fly_error error = {0};
+    struct failure failure = {0};
+    char name[FLY_NAME_SIZE];
+    int code = EXIT_DONE;
+
+    if (strncmp(word, "vm/", 3) == 0 || nametext_read(word, name, &error) != FLY_OK ||
+        command_word_is_id(command, 0)) {
+        return EXIT_DONE;
+    }
+    const enum fly_status status = app_try_get(command, "", name, view, &failure);
+    if (status == FLY_OK && !app_exists(view->app) && view->app->revision == 0) {
+        app_view_fini(view);
+    } else if (status != FLY_OK && status != FLY_PERMISSION_DENIED &&
+               status != FLY_INVALID_ARGUMENT && !app_needs_upgrade(command, &failure)) {
+        code = command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    return code;
+}

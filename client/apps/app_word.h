@@ -1,0 +1,12 @@
+/* app_word - decides whether the argument of a command for VMs names an app. */
+#ifndef FLY_CLIENT_APPS_APP_WORD_H
+#define FLY_CLIENT_APPS_APP_WORD_H
+
+#include "client/apps/app_calls.h"
+
+/* Reads the record, possibly of a destroyed app, that the first argument names. view->app stays
+ * NULL for a VM's id, for vm/NAME, and where no record can be read because the cluster is too old
+ * or the token may not. Returns an exit code. */
+int app_word(struct command *command, struct app_view *view);
+
+#endif

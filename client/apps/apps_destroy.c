@@ -1,0 +1,121 @@
+/* flyrpc apps destroy - marks an app's record as destroyed, and waits for its replicas to stop. */
+#include "client/apps/app_calls.h"
+#include "client/apps/app_commands.h"
+#include "client/cli/arguments.h"
+#include "client/cli/print.h"
+#include "client/spec/cluster_version.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/model/software.h"
+
+static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
+{
+    if (app_exists(status->app) || status->settled) {
+        return true; /* an app that exists was deployed again meanwhile */
+    }
+    app_say_stopping(user, status);
+    return false;
+}
+
+static void say_kept_volumes(const struct command *command, const Fly__V1__AppRelease *release)
+{
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        for (size_t k = 0; k < release->processes[i]->n_volumes; k++) {
+            command_say(command, "the volume %s is kept: see 'flyrpc volume list'",
+                        release->processes[i]->volumes[k]);
+        }
+    }
+}
+
+static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *before)
+{
+    struct app_progress progress = {.command = command};
+    const struct app_wait wait = {replicas_are_gone, &progress, command->timeout_given_ms};
+    struct app_view view = {0};
+    const int code = app_wait(command, before->app->owner, before->app->name, &wait, &view);
+
+    if (code == EXIT_DEADLINE || code == EXIT_INTERRUPTED) {
+        command_say(command,
+                    "the app is destroyed, and the cluster is still stopping its replicas");
+    }
+    for (size_t i = 0; i < before->n_unreachable; i++) {
+        command_say(command, "host %s is unreachable: its replicas may run until the host is back",
+                    before->unreachable[i]);
+    }
+    app_view_fini(&view);
+    return code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
+}
+
+static int destroy_record(struct command *command, const Fly__V1__AppStatus *status)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name = status->app->name;
+    request.owner = status->app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
+    request.any_revision = true;
+    const int code = app_change(command, &request, &reply);
+    rpc_reply_fini(&reply);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    command_did(command, "the app %s is destroyed", status->app->name);
+    say_kept_volumes(command, status->app->current);
+    return wait_for_replicas(command, status);
+}
+
+/* Hosts may still store the settings and secrets of an app that lost its replicas before 0.13.0. */
+static int destroy_releases(struct command *command, const char *name)
+{
+    Fly__V1__ReleasesRequest list = FLY__V1__RELEASES_REQUEST__INIT;
+    Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    list.app = drop.app = (char *)(uintptr_t)name;
+    const bool stored =
+        !cluster_version_below(command, SOFTWARE_APPS) &&
+        command_try(command, &rpc_edge_releases, &list.base, &reply, NULL) == FLY_OK &&
+        ((const Fly__V1__ReleasesReply *)reply.message)->n_releases > 0;
+    rpc_reply_fini(&reply);
+    if (!stored) {
+        return app_fail_without_record(command, name);
+    }
+    (void)command_call(command, &rpc_edge_drop_releases, &drop.base, true, &reply, &code);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+int apps_destroy_main(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc apps destroy",
+        .example = "shop",
+        .args_doc = "NAME",
+        .doc = "Destroys an app with its releases, secrets and schedules. Volumes are kept.\v"
+               "The replicas stop gracefully, and the command waits for them. An unreachable host "
+               "stops its replicas when it returns.",
+        .words_min = 1,
+        .words_max = 1,
+    };
+    struct command command;
+    struct app_view view = {0};
+
+    command_begin(&command, &spec, argc, argv);
+    const char *name = command_plain(command.words[0]);
+    int code = app_get(&command, "", name, &view);
+    if (code == EXIT_DONE && app_exists(view.app)) {
+        code = destroy_record(&command, view.status);
+    } else if (code == EXIT_DONE) {
+        code = view.app->revision == 0 ? destroy_releases(&command, name)
+                                       : app_fail_missing(&command, name);
+    }
+    if (code == EXIT_DONE && command.json) {
+        command_put_json(
+            json_pack("{s:s,s:i}", "name", name, "destroyed", (int)view.status->n_replicas));
+    } else if (code == EXIT_DONE) {
+        command_put_line("destroyed", name);
+    }
+    app_view_fini(&view);
+    return command_end(&command, code);
+}
