@@ -12,6 +12,7 @@ COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", 
 COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
         "shop 3 --memory 512MB")
 COMMAND("secrets", command_secrets, "Manage an app's secret environment variables", NULL)
+COMMAND("env", command_env, "Manage an app's persistent environment variables", NULL)
 COMMAND("run", command_run, "Run a one-off program with an app's files", "shop -- ./migrate")
 
 HEADING("VMs:")

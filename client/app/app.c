@@ -12,16 +12,22 @@
 #include "client/lib/input/nametext.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
+#include "proto/base/time.h"
 
 void app_init(struct app *app)
 {
-    *app = (struct app){
-        .env = json_object(), .cron = json_object(), .mounts = json_array(), .notes = json_array()};
-    FLY_CHECK(app->env != NULL && app->cron != NULL && app->mounts != NULL && app->notes != NULL);
+    *app = (struct app){.processes = json_object(),
+                        .env = json_object(),
+                        .cron = json_object(),
+                        .mounts = json_array(),
+                        .notes = json_array()};
+    FLY_CHECK(app->processes != NULL && app->env != NULL && app->cron != NULL &&
+              app->mounts != NULL && app->notes != NULL);
 }
 
 void app_fini(struct app *app)
 {
+    json_decref(app->processes);
     json_decref(app->env);
     json_decref(app->cron);
     json_decref(app->check.headers);
@@ -180,6 +186,21 @@ uint32_t app_take_number(json_t *table, const char *key, uint32_t max)
         there && text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
 
     return number <= max ? (uint32_t)number : 0;
+}
+
+uint64_t app_take_memory(json_t *table, const char *key)
+{
+    const bool plain = json_is_integer(json_object_get(table, key));
+    char text[32];
+    uint64_t bytes = 0;
+
+    if (!app_take_text(table, key, text, sizeof text - 2)) {
+        return 0;
+    }
+    if (plain || text[strspn(text, "0123456789")] == '\0') {
+        (void)snprintf(text + strlen(text), 3, "MB");
+    }
+    return fly_size_parse(text, &bytes) ? bytes : 0;
 }
 
 void app_take_variables(const struct app_file *file, json_t *table)

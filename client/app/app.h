@@ -17,6 +17,9 @@
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
 
+enum { APP_PROCESSES_MAX = 32, APP_PROCESS_NAME_SIZE = 33 };
+#define APP_RELEASE_PROCESS "release" /* the name under which hosts store the release command */
+
 enum app_kind {
     APP_UNKNOWN,
     APP_PROGRAM, /* `start` */
@@ -57,11 +60,18 @@ struct app {
     char kill_signal[32];
     const char *command;         /* input: the command after --, as shell text; NULL: none */
     char process[FLY_NAME_SIZE]; /* a declared process with that command, other than the web one */
-    bool worker;                 /* it answers no requests */
-    json_t *env;                 /* texts by name */
-    json_t *cron;                /* by name: "TIMES\nCOMMAND" */
-    json_t *mounts;              /* of volumes: "NAME:/PATH:SIZE" */
-    json_t *notes;               /* "fly.toml:12: …": what is not as the files want it */
+    char main[APP_PROCESS_NAME_SIZE]; /* the declared name of the main process; "": none */
+    /* The other processes by name. Each may have "command", "image", "count", "cores" and
+     * "memory_bytes". Empty if `command` is set. */
+    json_t *processes;
+    /* Inputs for reading the files again, once `processes` is known; NULL: not given. */
+    const json_t *others; /* that result: tables for these processes do not apply to the main one */
+    const char *wanted;   /* read the size and volumes of this process instead */
+    bool worker;          /* it answers no requests */
+    json_t *env;          /* texts by name */
+    json_t *cron;         /* by name: "TIMES\nCOMMAND" */
+    json_t *mounts;       /* of volumes: "NAME:/PATH:SIZE" */
+    json_t *notes;        /* "fly.toml:12: …": what is not as the files want it */
 };
 
 void app_init(struct app *app);

@@ -40,6 +40,19 @@ enum fly_status app_set_release(const struct app_file *file, unsigned line, cons
 /* Whether a declared process has app->command. */
 bool app_has_command(const struct app *app, const char *command);
 
+/* Converts a declared name to lower case. False: it is not valid as the name of a process. */
+bool app_process_name(const char *declared, char out[static APP_PROCESS_NAME_SIZE]);
+/* The entry of app->processes for this name, which is created if necessary. */
+enum fly_status app_add_process(const struct app_file *file, unsigned line, const char *declared,
+                                json_t **process);
+/* After all files are read: refuses a process that has nothing to run. */
+enum fly_status app_check_processes(struct app *app, struct fly_error *error);
+/* Takes [processes]. `process` is the one whose other tables are to be read; "": the only one. */
+enum fly_status fly_toml_take_processes(const struct app_file *file,
+                                        char process[static FLY_NAME_SIZE]);
+/* Takes a size such as "256mb" or "2gb", or a number of megabytes; 0: there is no valid one. */
+uint64_t app_take_memory(json_t *table, const char *key);
+
 /* fly.toml, and flylight.toml, which has the same words. */
 enum fly_status fly_toml_read(struct app_file *file);
 /* Takes its release_command. Refuses one that would not run. */
@@ -49,7 +62,7 @@ enum fly_status fly_toml_take_release(const struct app_file *file);
 void fly_toml_take_check(const struct app_file *file, json_t *check);
 /* shipwreck.toml of Kraken. `lang`: python3, node, static, or what is not known. */
 enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_WORD_SIZE]);
-/* `web: COMMAND`, and other processes, of which one is started if there is no web. */
+/* `web: COMMAND`, and other processes. Without web, the first one is the main process. */
 enum fly_status procfile_read(struct app_file *file, char *text);
 
 /* It starts with this command, as `why` says; if it has room. */

@@ -204,6 +204,7 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
             error, FLY_INVALID_ARGUMENT,
             "index.html is not built yet: run npm run build, then flyrpc deploy dist --name NAME");
     }
+    status = status == FLY_OK ? app_check_processes(app, error) : status;
     if (app->kind == APP_SITE) { /* its files are served as they are */
         app->npm[0] = app->build_npm[0] = app->pip[0] = '\0';
     }

@@ -111,31 +111,36 @@ static json_t *first(json_t *value)
     return json_is_array(value) ? json_array_get(value, 0) : value;
 }
 
-/* Whether a table's `processes` allow it for the process that is started ("": the only one). */
-static bool applies(const json_t *table, const char *process)
+/* Whether a table's `processes` allow it for this process ("": the main one, which has no name in
+ * this file). */
+static bool applies(const struct app *app, const json_t *table, const char *process)
 {
     const json_t *names = json_object_get(table, "processes");
-    const json_t *name = NULL;
-    size_t i = 0;
 
-    json_array_foreach(names, i, name)
-    {
-        if (json_is_string(name) && strcmp(json_string_value(name), process) == 0) {
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        if (name != NULL && (process[0] != '\0' ? strcasecmp(name, process) == 0
+                                                : json_object_get(app->others, name) == NULL)) {
             return true;
         }
     }
-    return process[0] == '\0' || json_array_size(names) == 0;
+    return json_array_size(names) == 0;
 }
 
-/* The first of one or several tables that applies to the process; NULL: none. */
-static json_t *first_for(json_t *tables, const char *process)
+/* Of one or several tables, the first that names the process, or else that applies to it. */
+static json_t *first_for(const struct app *app, json_t *tables, const char *process)
 {
+    json_t *general = NULL;
     json_t *table = first(tables);
 
-    for (size_t i = 1; table != NULL && !applies(table, process); i++) {
-        table = json_array_get(tables, i);
+    for (size_t i = 1; table != NULL; table = json_array_get(tables, i++)) {
+        if (json_array_size(json_object_get(table, "processes")) == 0) {
+            general = general != NULL ? general : table;
+        } else if (applies(app, table, process)) {
+            return table;
+        }
     }
-    return table;
+    return general;
 }
 
 static void take_port(const struct app_file *file, json_t *table)
@@ -176,7 +181,8 @@ static void take_named_checks(const struct app_file *file, const char *process)
 
     json_object_foreach_safe(checks, next, name, check)
     {
-        if (json_is_object(check) && strcmp(name, "headers") != 0 && applies(check, process)) {
+        if (json_is_object(check) && strcmp(name, "headers") != 0 &&
+            applies(file->app, check, process)) {
             take_checks(file, checks, name);
         }
     }
@@ -211,34 +217,21 @@ static void take_service(const struct app_file *file, const char *key)
     json_decref(services);
 }
 
-/* "256mb", "2gb", or megabytes. */
-static uint64_t memory_of(json_t *vm, const char *key)
-{
-    const bool plain = json_is_integer(json_object_get(vm, key));
-    char text[32];
-    uint64_t bytes = 0;
-
-    if (!app_take_text(vm, key, text, sizeof text - 2)) {
-        return 0;
-    }
-    if (plain || text[strspn(text, "0123456789")] == '\0') {
-        (void)snprintf(text + strlen(text), 3, "MB");
-    }
-    return fly_size_parse(text, &bytes) ? bytes : 0;
-}
-
 static void take_vm(const struct app_file *file, const char *process)
 {
     struct app *app = file->app;
     json_t *vms = app_take(file->toml.root, "vm");
-    json_t *vm = first_for(vms, process);
+    json_t *vm = first_for(app, vms, process);
     char size[64];
 
     if (json_is_object(vm)) {
-        const uint64_t memory_mb = memory_of(vm, "memory_mb");
-        const uint64_t memory = memory_of(vm, "memory");
-        app->memory_bytes = memory != 0 ? memory : memory_mb;
-        app->cores = app_take_number(vm, "cpus", CORES_MAX);
+        const uint64_t memory_mb = app_take_memory(vm, "memory_mb");
+        const uint64_t memory = app_take_memory(vm, "memory");
+        const uint32_t cpus = app_take_number(vm, "cpus", CORES_MAX);
+        if (app->memory_bytes == 0) { /* else [processes.NAME] has set it */
+            app->memory_bytes = memory != 0 ? memory : memory_mb;
+        }
+        app->cores = app->cores != 0 ? app->cores : cpus;
         if (app_take_text(vm, "size", size, sizeof size) && app->cores == 0) {
             const char *last = strrchr(size, '-'); /* "shared-cpu-2x", "performance-2x" */
             char *end = NULL;
@@ -257,9 +250,15 @@ static void take_mount(const struct app_file *file, json_t *mount, const char *p
     char path[APP_WORD_SIZE];
     char size[32];
 
-    if (!applies(mount, process)) {
-        app_note(file, toml_line(&file->toml, mount, "processes"),
-                 "this volume is not for the process %s", process);
+    if (file->app->wanted != NULL && json_array_size(json_object_get(mount, "processes")) == 0) {
+        return; /* it belongs to the main process */
+    }
+    if (!applies(file->app, mount, process)) {
+        const char *owner = json_string_value(first(json_object_get(mount, "processes")));
+        if (owner == NULL || json_object_get(file->app->others, owner) == NULL) {
+            app_note(file, toml_line(&file->toml, mount, "processes"),
+                     "this volume is not for the process %s", process);
+        }
         return;
     }
     if (!app_take_text(mount, "source", source, sizeof source) ||
@@ -295,58 +294,18 @@ static void take_mounts(const struct app_file *file, const char *process)
     json_decref(mounts);
 }
 
-/* The process that the service names; NULL: none. */
-static const char *served(const struct app_file *file, const json_t *processes)
-{
-    json_t *service = json_object_get(file->toml.root, "http_service");
-
-    service = service != NULL ? service : first(json_object_get(file->toml.root, "services"));
-    const char *name = json_string_value(first(json_object_get(service, "processes")));
-    return name != NULL && json_object_get(processes, name) != NULL ? name : NULL;
-}
-
-/* The one with requests; another only if it is alone. */
-static void take_processes(const struct app_file *file, char process[static FLY_NAME_SIZE])
-{
-    struct app *app = file->app;
-    json_t *processes = app_take(file->toml.root, "processes");
-    const char *chosen = served(file, processes) != NULL             ? served(file, processes)
-                         : json_object_get(processes, "web") != NULL ? "web"
-                         : json_object_get(processes, "app") != NULL ? "app"
-                                                                     : NULL;
-    const char *name = NULL;
-    json_t *command = NULL;
-
-    json_object_foreach(processes, name, command)
-    {
-        chosen = chosen == NULL ? name : chosen;
-        if (strcmp(name, chosen) != 0 && app->command != NULL) {
-            if (app_has_command(app, json_string_value(command))) {
-                (void)snprintf(app->process, sizeof app->process, "%s", name);
-            }
-        } else if (strcmp(name, chosen) != 0) {
-            app_note(
-                file, toml_line(&file->toml, processes, name),
-                "only %.32s is started: deploy %.32s as a separate app, with its command after --",
-                chosen, name);
-        } else if (json_string_length(command) > 0 &&
-                   json_string_length(command) < sizeof app->start) {
-            (void)snprintf(app->start, sizeof app->start, "%s", json_string_value(command));
-            (void)snprintf(app->why, sizeof app->why, "%s: processes.%.64s", file->name, name);
-            app->kind = APP_PROGRAM;
-        }
-    }
-    (void)snprintf(process, FLY_NAME_SIZE, "%s",
-                   app->process[0] != '\0' || chosen == NULL ? app->process : chosen);
-    json_decref(processes);
-}
-
 static void take_build(const struct app_file *file)
 {
     struct app *app = file->app;
     json_t *build = app_take(file->toml.root, "build");
 
-    if (app_take_text(build, "image", app->image, sizeof app->image) && app->image[0] != '\0') {
+    if (app->kind == APP_IMAGE && build != NULL) {
+        app_note(file, toml_line(&file->toml, file->toml.root, "build"),
+                 "[build] is ignored: the main process has its own image");
+        json_object_clear(build);
+    } else if (app->kind != APP_IMAGE &&
+               app_take_text(build, "image", app->image, sizeof app->image) &&
+               app->image[0] != '\0') {
         app->kind = APP_IMAGE;
         (void)snprintf(app->why, sizeof app->why, "%s: build.image", file->name);
     }
@@ -427,7 +386,7 @@ enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
     struct app *app = file->app;
-    char process[FLY_NAME_SIZE];
+    char process[FLY_NAME_SIZE] = "";
     enum fly_status status = fly_toml_take_release(file);
 
     status = status == FLY_OK
@@ -443,7 +402,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     app_take_name(file, file->toml.root, "app");
     (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     app_take_variables(file, app_take(root, "env"));
-    take_processes(file, process);
+    status = status == FLY_OK ? fly_toml_take_processes(file, process) : status;
     take_build(file);
     take_vm(file, process);
     take_service(file, "http_service");

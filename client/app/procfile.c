@@ -7,12 +7,58 @@
 
 static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
 
-/* `line` ends with a NUL, which takes the place of its line end. */
-static enum fly_status read_line(const struct app_file *file, char *line, unsigned number,
-                                 char chosen[static APP_WORD_SIZE])
+struct procfile {
+    const struct app_file *file;
+    bool starts;                /* else another file has the start command */
+    char chosen[APP_WORD_SIZE]; /* the main process so far */
+    unsigned chosen_line;
+};
+
+/* A command in flylight.toml takes precedence. */
+static enum fly_status add_process(const struct app_file *file, unsigned number, const char *name,
+                                   const char *command)
 {
+    json_t *process = NULL;
+
+    if (file->app->command != NULL) {
+        return FLY_OK;
+    }
+    const enum fly_status status = app_add_process(file, number, name, &process);
+    if (status == FLY_OK && json_object_get(process, "command") == NULL &&
+        json_object_set_new(process, "command", json_string(command)) != 0) {
+        return app_refuse(file, number, "the command of %s is not UTF-8 text", name);
+    }
+    return status;
+}
+
+static enum fly_status take_process(struct procfile *p, unsigned number, const char *name,
+                                    const char *command)
+{
+    struct app *app = p->file->app;
+    const bool web = strcmp(name, "web") == 0;
+    enum fly_status status = FLY_OK;
+
+    if (command[strspn(command, " \t")] == '\0' || strlen(command) >= sizeof app->start) {
+        return app_refuse(p->file, number, "%s has no command, or the command exceeds %zu bytes",
+                          name, sizeof app->start - 1);
+    }
+    if (p->chosen[0] != '\0' && !web) {
+        return add_process(p->file, number, name, command);
+    }
+    if (p->chosen[0] != '\0' && strcmp(p->chosen, "web") != 0) {
+        status = add_process(p->file, p->chosen_line, p->chosen, app->start);
+    }
+    (void)snprintf(p->chosen, sizeof p->chosen, "%s", name);
+    (void)snprintf(app->start, sizeof app->start, "%s", command);
+    p->chosen_line = number;
+    return status;
+}
+
+/* `line` ends with a NUL, which takes the place of its line end. */
+static enum fly_status read_line(struct procfile *p, char *line, unsigned number)
+{
+    const struct app_file *file = p->file;
     struct app *app = file->app;
-    const bool starts = app->kind == APP_UNKNOWN; /* else another file has the start command */
 
     line += strspn(line, " \t");
     line[strcspn(line, "\r")] = '\0';
@@ -22,7 +68,7 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
         return FLY_OK;
     }
     if (size == 0 || size >= 64 || *command != ':') {
-        return starts || strncasecmp(line, "release", 7) == 0
+        return p->starts || strncasecmp(line, "release", 7) == 0
                    ? app_refuse(file, number, "expected NAME: COMMAND, such as web: node server.js")
                    : FLY_OK;
     }
@@ -31,53 +77,39 @@ static enum fly_status read_line(const struct app_file *file, char *line, unsign
     if (strcasecmp(line, "release") == 0) {
         return app_set_release(file, number, command);
     }
-    const bool web = strcmp(line, "web") == 0;
-    if (!web && app_has_command(app, command)) {
+    if (strcmp(line, "web") != 0 && app_has_command(app, command)) {
         (void)snprintf(app->process, sizeof app->process, "%.*s", (int)size, line);
     }
-    if (!starts) {
-        if (app->command == NULL) {
-            app_note(file, number, "%s is not started: the command comes from %s", line, app->why);
-        }
-        return FLY_OK;
+    if (p->starts) {
+        return take_process(p, number, line, command);
     }
-    if (command[strspn(command, " \t\r")] == '\0' || strlen(command) >= sizeof app->start) {
-        return app_refuse(file, number, "%.*s has no command, or the command exceeds %zu bytes",
-                          (int)size, line, sizeof app->start - 1);
+    if (json_object_get(app->processes, line) != NULL && strlen(command) < sizeof app->start) {
+        return add_process(file, number, line, command);
     }
-    if (chosen[0] == '\0' || web) {
-        if (chosen[0] != '\0' && app->command == NULL) {
-            app_note(file, number, "only web is started; %s is ignored", chosen);
-        }
-        (void)snprintf(chosen, APP_WORD_SIZE, "%.*s", (int)size, line);
-        (void)snprintf(app->start, sizeof app->start, "%.*s", (int)strcspn(command, "\r"), command);
-        return FLY_OK;
+    if (app->command == NULL) {
+        app_note(file, number, "%s is not started: the command comes from %s", line, app->why);
     }
-    if (app->command != NULL) {
-        return FLY_OK;
-    }
-    app_note(file, number,
-             "only %s is started: deploy %.*s as a separate app, with its command after --", chosen,
-             (int)size, line);
     return FLY_OK;
 }
 
 enum fly_status procfile_read(struct app_file *file, char *text)
 {
-    char chosen[APP_WORD_SIZE] = "";
+    struct app *app = file->app;
+    struct procfile p = {.file = file, .starts = app->kind == APP_UNKNOWN};
     enum fly_status status = FLY_OK;
 
     for (unsigned number = 1; status == FLY_OK && *text != '\0'; number++) {
         char *end = text + strcspn(text, "\n");
         char *next = end + (*end == '\n');
         *end = '\0';
-        status = read_line(file, text, number, chosen);
+        status = read_line(&p, text, number);
         text = next;
     }
-    if (status == FLY_OK && chosen[0] != '\0') {
-        file->app->kind = APP_PROGRAM;
-        file->app->worker = strcmp(chosen, "web") != 0;
-        (void)snprintf(file->app->why, sizeof file->app->why, "%s: %s", file->name, chosen);
+    if (status == FLY_OK && p.chosen[0] != '\0') {
+        app->kind = APP_PROGRAM;
+        app->worker = strcmp(p.chosen, "web") != 0;
+        (void)app_process_name(p.chosen, app->main);
+        (void)snprintf(app->why, sizeof app->why, "%s: %.64s", file->name, p.chosen);
     }
     return status;
 }

@@ -3,9 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/work/work_plans.h"
 #include "proto/auth/token_chain.h"
-#include "proto/base/check.h"
 
 bool deploy_queue(const struct command *command, const char *prefix, const char *app,
                   char out[static APP_QUEUE_SIZE])
@@ -44,57 +42,4 @@ void deploy_cron_take(const struct command *command, const char *name, const str
             command_usage("[cron] %s: %s", entry, error.text);
         }
     }
-}
-
-/* One attempt: who lost sight of a run cannot tell whether it is over. */
-static int plan(struct command *command, char *queue, const Fly__V1__Variable *one, json_t *kept)
-{
-    Fly__V1__WorkRequest q = FLY__V1__WORK_REQUEST__INIT;
-    char times[APP_QUEUE_SIZE] = "";
-    struct rpc_reply reply = {0};
-    int code = EXIT_DONE;
-
-    (void)sscanf(one->value, "# %63[^\n]", times);
-    q.kind = FLY__V1__WORK_KIND__WORK_KIND_PLAN;
-    q.queue = queue;
-    q.plan = one->name + strlen(APP_CRON_VARIABLE);
-    q.times = times;
-    q.attempts = 1;
-    q.data = (ProtobufCBinaryData){strlen(q.plan), (uint8_t *)q.plan};
-    if (work_call(command, &q, &reply, &code) == FLY_OK && work_job_of(&reply) != NULL) {
-        FLY_CHECK(json_object_set_new(kept, q.plan, json_string(work_job_of(&reply)->id)) == 0);
-    }
-    rpc_reply_fini(&reply);
-    return code;
-}
-
-int deploy_cron_plan(struct command *command, const char *owner, const char *app,
-                     const struct variables *v)
-{
-    char queue[APP_QUEUE_SIZE];
-    int code = EXIT_DONE;
-
-    if (snprintf(queue, sizeof queue, APP_CRON_QUEUE "%s.%s", owner, app) >= APP_QUEUE_SIZE) {
-        return code;
-    }
-    json_t *kept = json_object();
-    FLY_CHECK(kept != NULL);
-    for (size_t i = 0; v != NULL && i < v->count && code == EXIT_DONE; i++) {
-        if (strncmp(v->list[i]->name, APP_CRON_VARIABLE, strlen(APP_CRON_VARIABLE)) == 0) {
-            code = plan(command, queue, v->list[i], kept);
-        }
-    }
-    /* a plan that is left of an entry that is gone runs nothing */
-    const bool left = code == EXIT_DONE && !work_plans_end(command, queue, NULL, kept);
-    if (left && v == NULL) {
-        command_say(command,
-                    "schedules from the app's [cron] may remain: list them with `flyrpc work cron "
-                    "%s`, and remove them with `flyrpc work cancel ID`",
-                    queue);
-    } else if (left && json_object_size(kept) > 0) {
-        command_say(command, "a slice did not answer and may still have old [cron] schedules: "
-                             "deploy again when the slice is reachable");
-    }
-    json_decref(kept);
-    return code;
 }

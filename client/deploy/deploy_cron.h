@@ -1,5 +1,5 @@
 /*
- * deploy_cron - the [cron] of an app as variables of its release, and as plans of its queue
+ * deploy_cron - the [cron] of an app as variables of its release
  * (proto/model/app_cron.h).
  */
 #ifndef FLY_CLIENT_DEPLOY_CRON_H
@@ -16,9 +16,5 @@ bool deploy_queue(const struct command *command, const char *prefix, const char 
 /* Its entries become variables. May call command_usage. */
 void deploy_cron_take(const struct command *command, const char *name, const struct app *app,
                       struct variables *v);
-/* The app's plans become those of the release with these variables; NULL: the app is gone. The exit
- * code. */
-int deploy_cron_plan(struct command *command, const char *owner, const char *app,
-                     const struct variables *v);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "client/deploy/deploy_files.h"
 #include "client/redeploy/attached.h"
+#include "client/redeploy/persistent.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
 
@@ -14,8 +15,8 @@
 static void infer_origin(const struct deploy_inherit *in, char out[static ORIGIN_SIZE])
 {
     const struct deploy_plan *plan = in->plan;
-    const struct deploy_release *current = in->rollout->current;
-    const bool was_image = in->rollout->previous.workload.image != NULL;
+    const struct deploy_release *current = in->target->current;
+    const bool was_image = in->target->previous->workload.image != NULL;
     const bool is_image = plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD;
 
     out[0] = '\0';
@@ -39,13 +40,13 @@ static bool check_name(const struct deploy_inherit *in, const json_t *record, js
     char why[RPC_TEXT_SIZE];
     char text[2 * RPC_TEXT_SIZE + ORIGIN_SIZE];
 
-    if (origin == NULL && in->rollout->current != NULL) {
+    if (origin == NULL && in->target->current != NULL) {
         infer_origin(in, inferred);
     }
     origin = origin != NULL ? origin : inferred;
     const bool differs = origin[0] != '\0' && strcmp(origin, plan->source.origin) != 0 &&
                          (repository == NULL || strcmp(repository, plan->source.repository) != 0);
-    if (deploy_rollout_name_taken(in->rollout, why)) {
+    if (deploy_target_name_taken(in->target, why)) {
         (void)snprintf(text, sizeof text, "%s: choose another --name", why);
     } else if (differs && !plan->named) {
         (void)snprintf(text, sizeof text,
@@ -125,7 +126,7 @@ static const char unsure[] =
 static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
 {
     static struct app old;
-    const Fly__V1__Workload *previous = &in->rollout->previous.workload;
+    const Fly__V1__Workload *previous = &in->target->previous->workload;
     json_t *options = record_infer(previous, &in->plan->app);
     char path[SCRATCH_PATH_SIZE];
     struct fly_error ignored = {0};
@@ -135,7 +136,7 @@ static json_t *infer_options(const struct deploy_inherit *in, json_t *notes)
         json_object_get(options, "health") == NULL) {
         return options;
     }
-    if (in->only_plan || !deploy_files_fetch(in->rollout, false, path)) {
+    if (in->only_plan || !deploy_files_fetch(in->target, path)) {
         (void)json_array_append_new(notes, json_string(unsure));
         return options;
     }
@@ -157,7 +158,7 @@ static void keep_options(struct deploy_inherit *in, const json_t *record, json_t
     remove_decided(in, earlier);
     record_describe(earlier, plan->kept);
     (void)json_object_update(plan->options, earlier); /* which now owns the values */
-    record_apply(earlier, &plan->input, in->rollout->command);
+    record_apply(earlier, &plan->input, in->target->command);
     if (json_object_get(earlier, "command") != NULL) {
         deploy_plan_detect(plan);
     }
@@ -168,7 +169,7 @@ static void keep_options(struct deploy_inherit *in, const json_t *record, json_t
 static void keep_region(const struct deploy_inherit *in)
 {
     struct deploy_plan *plan = in->plan;
-    const char *before = in->rollout->current->region;
+    const char *before = in->target->of.region;
     const char *comma = strchr(before, ',');
     const bool from_file = plan->app.region[0] != '\0' && comma != NULL && region_is_any(comma + 1);
 
@@ -183,8 +184,10 @@ void deploy_inherit_settings(struct deploy_inherit *in)
 {
     static const Fly__V1__Workload none = FLY__V1__WORKLOAD__INIT;
     struct deploy_plan *plan = in->plan;
-    struct deploy_rollout *r = in->rollout;
+    struct deploy_target *r = in->target;
 
+    json_decref(in->notes);
+    json_decref(in->record);
     in->notes = json_array();
     const struct attached attached = {.app = plan->input.name,
                                       .unmount = in->unmount,
@@ -192,9 +195,10 @@ void deploy_inherit_settings(struct deploy_inherit *in)
                                       .flag_volumes = plan->input.program.volumes.count,
                                       .kept = plan->kept,
                                       .notes = in->notes};
-    in->record = record_read(&r->previous.variables);
+    in->record = record_read(&r->previous->variables);
     if (!check_name(in, in->record, in->notes)) {
         r->current = NULL; /* the plan is that of a new app */
+        r->live = NULL;
     }
     if (r->current != NULL) {
         keep_options(in, in->record, in->notes);
@@ -202,7 +206,7 @@ void deploy_inherit_settings(struct deploy_inherit *in)
     }
     deploy_plan_mount(plan);
     attached_keep(&attached, &plan->input.program,
-                  r->current != NULL ? &r->previous.workload : &none);
+                  r->current != NULL ? &r->previous->workload : &none);
     FLY_CHECK(json_array_extend(plan->app.notes, in->notes) == 0);
 }
 
@@ -220,7 +224,7 @@ static bool begins_with(const Fly__V1__Workload *w, char *const *words, size_t c
 void deploy_inherit_image_command(struct deploy_inherit *in)
 {
     struct deploy_plan *plan = in->plan;
-    const Fly__V1__Workload *previous = &in->rollout->previous.workload;
+    const Fly__V1__Workload *previous = &in->target->previous->workload;
     Fly__V1__Workload *w = &plan->input.program.workload;
     const size_t entry = plan->input.program.image.entrypoint.count;
 
@@ -243,7 +247,7 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
     w->n_command = previous->n_command;
     memcpy(w->command, previous->command, w->n_command * sizeof w->command[0]);
     command_say(
-        in->rollout->command,
+        in->target->command,
         "the previous release did not run this image's command; --unset command changes to it");
 }
 
@@ -251,11 +255,10 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
 
 void deploy_inherit_variables(struct deploy_inherit *in)
 {
-    static const char internal[] = "FLYLIGHT_";
     struct deploy_plan *plan = in->plan;
-    struct deploy_rollout *r = in->rollout;
+    struct deploy_target *r = in->target;
     struct variables *now = &plan->input.program.variables;
-    const struct variables *before = &r->previous.variables;
+    const struct variables *before = &r->previous->variables;
     /* --plan does not read the image, which may set a variable */
     const bool unread =
         in->only_plan && (plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD);
@@ -267,19 +270,22 @@ void deploy_inherit_variables(struct deploy_inherit *in)
             r->secrets_change = true;
         }
     }
+    for (size_t i = 0; r->current != NULL && i < r->process_count; i++) {
+        if (r->processes[i].program != NULL) {
+            persistent_keep(&r->processes[i].program->variables, before);
+        }
+    }
     for (size_t i = 0; r->current != NULL && i < before->count; i++) {
         const char *name = before->list[i]->name;
-        if (before->list[i]->secret) {
-            variables_take_over(now, before->list[i]);
-        } else if (!unread && variables_get(now, name) == NULL &&
-                   json_object_get(plan->app.env, name) == NULL &&
-                   strncmp(name, internal, strlen(internal)) != 0) {
+        if (!unread && variables_get(now, name) == NULL &&
+            json_object_get(plan->app.env, name) == NULL && !persistent_is_internal(name)) {
             (void)json_array_append_new(plan->dropped, json_string(name));
             command_say(r->command, "the new release drops the environment variable %s", name);
         }
     }
     if (json_array_size(plan->dropped) > 0) {
-        command_say(r->command,
-                    "hint: --env applies to one release only; [env] and secrets persist");
+        command_say(
+            r->command,
+            "hint: --env applies to one release only; `flyrpc env set`, [env] and secrets persist");
     }
 }

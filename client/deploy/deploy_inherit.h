@@ -5,14 +5,14 @@
 #define FLY_CLIENT_DEPLOY_INHERIT_H
 
 #include "client/deploy/deploy_plan.h"
-#include "client/deploy/deploy_rollout.h"
+#include "client/deploy/deploy_target.h"
 
 struct deploy_inherit {
     struct deploy_plan *plan;
-    struct deploy_rollout *rollout; /* after deploy_rollout_look */
-    bool only_plan;                 /* starts no VM, and reports a name conflict as a note */
-    json_t *unset;                  /* object: its keys are the values of --unset */
-    json_t *unmount;                /* arrays: the values of --unmount and --unlink */
+    struct deploy_target *target; /* after deploy_target_read_previous */
+    bool only_plan;               /* starts no VM, and reports a name conflict as a note */
+    json_t *unset;                /* object: its keys are the values of --unset */
+    json_t *unmount;              /* arrays: the values of --unmount and --unlink */
     json_t *unlink;
 
     json_t *record; /* of the previous release; NULL: it has none */
@@ -24,7 +24,8 @@ struct deploy_inherit {
 void deploy_inherit_settings(struct deploy_inherit *in);
 /* After deploy_plan_pack: the command of an image whose previous release has no record. */
 void deploy_inherit_image_command(struct deploy_inherit *in);
-/* Adds the app's secrets, and names the environment variables that the new release drops. */
+/* Adds the app's persistent variables to each process, and names the environment variables that the
+ * new release drops. */
 void deploy_inherit_variables(struct deploy_inherit *in);
 
 #endif

@@ -27,8 +27,8 @@ enum {
 static const char doc[] =
     "Deploys a directory (default: the current one), git repository or image.\v"
     "A command after -- overrides the detected start command. The old release stops once the new "
-    "release is healthy; a failed deploy changes nothing. Later deploys keep all settings except "
-    "--env.";
+    "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
+    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",
@@ -58,19 +58,24 @@ static const char *const taken[] = {"name",
                                     "health-restart-after",
                                     "no-healthcheck"};
 
-static uint32_t failover_of(const char *value)
+static void take_failover(struct deploy *d, const char *value)
 {
     int64_t ms = 0;
 
     if (strcasecmp(value, "off") == 0) {
-        return 0;
+        d->failover = FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF;
+    } else if (strcasecmp(value, "default") == 0) {
+        d->failover = FLY__V1__APP_FAILOVER__APP_FAILOVER_DEFAULT;
+    } else if (fly_duration_parse(value, &ms) && ms >= FAILOVER_MIN_S * 1000 &&
+               ms <= FAILOVER_MAX_S * 1000) {
+        d->failover = FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+    } else {
+        command_usage("--failover: invalid duration '%.40s': must be 10s to 1h, such as 60s, or "
+                      "off, or default",
+                      value);
     }
-    if (!fly_duration_parse(value, &ms) || ms < FAILOVER_MIN_S * 1000 ||
-        ms > FAILOVER_MAX_S * 1000) {
-        command_usage(
-            "--failover: invalid duration '%.40s': must be 10s to 1h, such as 60s, or off", value);
-    }
-    return (uint32_t)(ms / 1000);
+    d->failover_given = true;
+    d->failover_s = (uint32_t)(ms / 1000);
 }
 
 static void take_unset(struct deploy *d, const char *value)
@@ -104,12 +109,11 @@ static void take(int key, const char *value, void *user)
             command_usage("--unmount and --unlink take a name");
         }
     } else if (key == KEY_SINGLE_HOST) {
-        d->rollout.allow_single_host = true;
+        d->target.allow_single_host = true;
     } else if (key == KEY_DETACH) {
-        d->detaches = true;
+        d->detaches = d->target.detaches = true;
     } else if (key == KEY_FAILOVER) {
-        d->failover_given = true;
-        d->rollout.failover_s = failover_of(value);
+        take_failover(d, value);
     } else if (key == KEY_ISOLATED || key == KEY_ISOLATED_SOURCE) {
         d->plan.isolated = true;
         d->plan.source_kind = value;
@@ -138,10 +142,9 @@ static const struct argp_option *options(void)
         {"unmount", KEY_UNMOUNT, "VOLUME", 0, "Remove a volume from the app; its data stays", 0},
         {"unlink", KEY_UNLINK, "NAME[:PORT]", 0, "Remove a link from the app", 0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
-        {"detach", KEY_DETACH, NULL, 0,
-         "Continue in the background after detecting the start command", 0},
-        {"failover", KEY_FAILOVER, "TIME|off", 0,
-         "Restart replicas on another host when their host is down for this long, such as 60s", 0},
+        DEPLOY_DETACH_OPTION(KEY_DETACH),
+        {"failover", KEY_FAILOVER, "TIME|off|default", 0,
+         "Replace the replicas of a host that is down for this long, and never run one twice", 0},
         {"branch", KEY_BRANCH, "NAME", 0, "Git branch to deploy", 0},
         {"follow", KEY_FOLLOW, "BRANCH", 0,
          "Keep running, and redeploy whenever this branch changes", 0},
@@ -166,10 +169,6 @@ static void refuse_conflicts(const struct deploy *d)
 
     if (d->follows && d->command.word_count != 1) {
         command_usage("--follow requires a git repository: flyrpc deploy --follow main https://…");
-    }
-    if (d->detaches && d->plan.isolated) {
-        command_usage("--detach cannot be combined with --isolated, which needs a VM to detect the "
-                      "start command");
     }
     for (size_t i = 0; i < d->secret_count; i++) {
         once = once || variables_reads_stdin(d->secrets[i]);
@@ -208,7 +207,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
     d->plan.kept = json_array();
     d->plan.dropped = json_array();
     d->inherit = (struct deploy_inherit){.plan = &d->plan,
-                                         .rollout = &d->rollout,
+                                         .target = &d->target,
                                          .unset = json_object(),
                                          .unmount = json_array(),
                                          .unlink = json_array()};

@@ -12,11 +12,12 @@ struct deploy {
     bool follows;
     bool detaches;
     bool failover_given;
+    Fly__V1__AppFailover failover;
+    uint32_t failover_s;
     const char *secrets[WORKLOAD_VARIABLES_MAX];
     size_t secret_count;
     struct command command;
-    struct deploy_rollout rollout;
-    uint8_t program_hash[FLY_WORKLOAD_SIZE];
+    struct deploy_target target;
 };
 
 /* Initializes `d`, which is zero, and begins its command. May call command_usage. */

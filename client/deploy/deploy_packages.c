@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
-#include "client/deploy/deploy_copies.h"
+#include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
 #include "client/lib/scratch.h"
 #include "fly/v1/edge.rpc.h"
@@ -42,7 +42,7 @@ bool deploy_packages_may(const struct deploy_plan *plan, const struct command *c
     const struct app *app = &plan->app;
 
     return app->kind == APP_PROGRAM && (app->npm[0] != '\0' || app->pip[0] != '\0') &&
-           (deploy_scopes(command) & TOKEN_SCOPE_EXEC) != 0;
+           (deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) != 0;
 }
 
 /* --- where they stay --- */

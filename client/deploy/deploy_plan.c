@@ -8,13 +8,12 @@
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
-#include "client/deploy/deploy_start.h"
+#include "client/deploy/deploy_target.h"
 #include "client/lib/scratch.h"
 #include "client/redeploy/record.h"
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 
-enum { WORDS_MAX = 128 };
 enum { SITE_MEMORY = 128000000, PROGRAM_MEMORY = 512000000, LARGE_MEMORY = 1000000000 };
 
 enum { LIKELY_WORKER_MS = 10000 };
@@ -46,7 +45,16 @@ void deploy_plan_detect(struct deploy_plan *plan)
         (void)fly_copy_string(plan->app.why, sizeof plan->app.why, "the command line");
         return;
     }
-    const enum fly_status status = app_find(&plan->app, plan->source.path, &plan->undetected);
+    enum fly_status status = app_find(&plan->app, plan->source.path, &plan->undetected);
+    if (status == FLY_OK && json_object_size(plan->app.processes) > 0) {
+        json_t *others = json_incref(plan->app.processes);
+        app_fini(&plan->app);
+        app_init(&plan->app);
+        plan->app.others = others;
+        status = app_find(&plan->app, plan->source.path, &plan->undetected);
+        plan->app.others = NULL;
+        json_decref(others);
+    }
     if (status != FLY_OK && status != FLY_NOT_FOUND) {
         command_usage("%s", plan->undetected.text);
     }
@@ -179,7 +187,8 @@ static void put_plan_json(const struct deploy_plan *plan)
         FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
     }
     command_put_json(json_pack(
-        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o}",
+        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o,s:"
+        "O}",
         "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
         "site", app->kind == APP_SITE ? app->site : NULL, "image",
         app->kind == APP_IMAGE ? app->image : NULL, "build",
@@ -190,7 +199,24 @@ static void put_plan_json(const struct deploy_plan *plan)
         input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
         "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
-        "links", describe_links(&input->program.links)));
+        "links", describe_links(&input->program.links), "processes", plan->processes));
+}
+
+static void put_process(const json_t *process)
+{
+    const char *start = json_string_value(json_object_get(process, "start"));
+    const char *image = json_string_value(json_object_get(process, "image"));
+    char size[COMMAND_SIZE_TEXT];
+    char text[RPC_TEXT_SIZE];
+
+    command_size_text((uint32_t)json_integer_value(json_object_get(process, "cores")),
+                      (uint64_t)json_integer_value(json_object_get(process, "memory_bytes")), size);
+    (void)snprintf(text, sizeof text, "%s, %d with %s each: %s%s%s",
+                   json_string_value(json_object_get(process, "name")),
+                   (int)json_integer_value(json_object_get(process, "count")), size,
+                   image != NULL ? image : "", image != NULL && start != NULL ? " " : "",
+                   start != NULL ? start : "");
+    command_put_line("process", text);
 }
 
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command)
@@ -246,6 +272,9 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     (void)snprintf(text, sizeof text, "%u with %s each, in region %.32s", plan->input.count, size,
                    plan->input.region);
     command_put_line("replicas", text);
+    for (size_t i = 0; i < json_array_size(plan->processes); i++) {
+        put_process(json_array_get(plan->processes, i));
+    }
 }
 
 static void say_notes(const struct deploy_plan *plan, const struct command *command)
@@ -278,27 +307,27 @@ static const char *const *stays(const struct app *app)
     return names;
 }
 
-/* A command as an image's own words, for its entry point may take them as they are. */
-static void split(struct command *command, char *start)
+size_t deploy_plan_split(const char *start, char **words)
 {
-    static char *words[WORDS_MAX + 1];
+    char *copy = memcpy(deploy_allocate(strlen(start) + 1), start, strlen(start));
     size_t count = 0;
 
     if (strpbrk(start, "'\"\\$`&|;<>(){}*?\n") != NULL) {
         words[count++] = (char *)(uintptr_t) "sh";
         words[count++] = (char *)(uintptr_t) "-c";
-        words[count++] = start;
-    } else {
-        for (char *at = start + strspn(start, " \t"); *at != '\0' && count < WORDS_MAX;) {
-            char *end = at + strcspn(at, " \t");
-            words[count++] = at;
-            at = end + strspn(end, " \t");
-            *end = '\0';
-        }
+        words[count++] = copy;
+        return count;
     }
-    words[count] = NULL;
-    command->program = words;
-    command->program_count = count;
+    for (char *at = copy + strspn(copy, " \t"); *at != '\0';) {
+        char *end = at + strcspn(at, " \t");
+        if (count == WORKLOAD_WORDS_MAX) {
+            command_usage("a command is limited to %d arguments", WORKLOAD_WORDS_MAX);
+        }
+        words[count++] = at;
+        at = end + strspn(end, " \t");
+        *end = '\0';
+    }
+    return count;
 }
 
 /* A user's apps may all call theirs "data": each has its own. */
@@ -315,13 +344,10 @@ void deploy_plan_mount(struct deploy_plan *plan)
     }
 }
 
-/* The program as `launch` would have it. */
-struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command)
+void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *command)
 {
-    static char *words[] = {"sh", "-c", NULL, NULL};
-    static char site[SCRATCH_PATH_SIZE];
     struct program *program = &plan->input.program;
-    struct app *app = &plan->app;
+    const struct app *app = &plan->app;
     const char *name = NULL;
     json_t *value = NULL;
 
@@ -335,6 +361,17 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         }
     }
     deploy_cron_take(command, plan->input.name, app, &program->variables);
+}
+
+/* The program as `launch` would have it. */
+struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command)
+{
+    static char *words[] = {"sh", "-c", NULL, NULL};
+    static char *image_words[WORKLOAD_WORDS_MAX + 1];
+    static char site[SCRATCH_PATH_SIZE];
+    struct program *program = &plan->input.program;
+    struct app *app = &plan->app;
+
     if (app->kind == APP_BUILD) {
         program->image_from =
             deploy_source_build(plan->source.path, app->build, plan->input.name, plan->input.arch);
@@ -346,7 +383,8 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         program->dir.without = stays(app);
     }
     if (program->image_from != NULL && app->start[0] != '\0' && command->program_count == 0) {
-        split(command, app->start);
+        command->program = image_words;
+        command->program_count = deploy_plan_split(app->start, image_words);
     }
     if (app->kind == APP_PROGRAM) {
         app_script(app, true, plan->script);

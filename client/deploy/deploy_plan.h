@@ -16,11 +16,12 @@ struct deploy_plan {
     const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
     json_t *options;           /* given explicitly, now or earlier (client/redeploy/record.h) */
     json_t *kept;              /* array: what the previous release contributes, for people */
-    json_t *dropped; /* array: the names of environment variables that the new release lacks */
-    bool named;      /* by --name or by a file, and not after its source */
-    bool renamed;    /* --name differs from the name that it would have had */
+    json_t *dropped;   /* array: the names of environment variables that the new release lacks */
+    json_t *processes; /* array: the other processes, as --plan --json shows them */
+    bool named;        /* by --name or by a file, and not after its source */
+    bool renamed;      /* --name differs from the name that it would have had */
     struct fly_error undetected; /* why the files give no way to start it */
-    int64_t worker_after_ms;     /* as in deploy_rollout.h */
+    int64_t worker_after_ms;     /* as in deploy_target.h */
     struct deploy_source source;
     struct app app;
     char script[APP_SCRIPT_SIZE];
@@ -41,6 +42,11 @@ void deploy_plan_mount(struct deploy_plan *plan);
 void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool first);
 /* Shows it on stdout. */
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command);
+/* Adds the variables of [env] and [cron] to the program's. */
+void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *command);
+/* A command as the arguments of an image's entry point. `words` has room for WORKLOAD_WORDS_MAX.
+ * Returns their number. */
+size_t deploy_plan_split(const char *start, char **words);
 /* The program as `launch` has it, for good: builds what is to be built. */
 struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command);
 

@@ -5,57 +5,123 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/deploy/deploy_calls.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
 #include "proto/model/retention.h"
 #include "proto/model/software.h"
 
-static void take(struct deploy_releases *out, const Fly__V1__HostRelease *host)
+/* Edges before 0.13.0 take a subject only from an admin. */
+static char *subject_of(const struct command *command, const char *owner)
+{
+    const struct token_claims claims = deploy_claims(command);
+
+    return (char *)(uintptr_t)(strcmp(claims.subject, owner) == 0 ? "" : owner);
+}
+
+static bool contradicts(const Fly__V1__AppRelease *known, const Fly__V1__Release *of)
+{
+    if (known == NULL || known->number != of->number) {
+        return false;
+    }
+    for (size_t i = 0; i < known->n_processes; i++) {
+        if (strcmp(known->processes[i]->digest, of->digest) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A host may still have a release that failed, or that a client staged and never deployed. */
+static bool is_valid(const Fly__V1__App *record, const Fly__V1__Release *of)
+{
+    if (of == NULL || strcmp(of->process, APP_RELEASE_PROCESS) == 0) {
+        return false;
+    }
+    if (record == NULL || record->revision == 0 || record->unmanaged) {
+        return true;
+    }
+    for (size_t i = 0; i < record->n_discarded; i++) {
+        if (record->discarded[i] == of->number) {
+            return false;
+        }
+    }
+    return of->number <= record->last_number && of->time_ms > record->destroyed_ms &&
+           !contradicts(record->current, of) &&
+           (record->rollout == NULL || !contradicts(record->rollout->release, of));
+}
+
+static struct deploy_release describe(const Fly__V1__Release *of)
+{
+    struct deploy_release one = {.number = of->number,
+                                 .time_ms = of->time_ms,
+                                 .cores = of->cores,
+                                 .memory_bytes = of->memory_bytes};
+
+    (void)snprintf(one.digest, sizeof one.digest, "%s", of->digest);
+    (void)snprintf(one.process, sizeof one.process, "%s", of->process);
+    (void)snprintf(one.source, sizeof one.source, "%s", of->source);
+    (void)snprintf(one.region, sizeof one.region, "%s", of->region);
+    (void)snprintf(one.address, sizeof one.address, "%s", of->address);
+    (void)snprintf(one.branch, sizeof one.branch, "%s", of->branch);
+    if (of->made_of.len == sizeof one.made_of) {
+        memcpy(one.made_of, of->made_of.data, sizeof one.made_of);
+    }
+    return one;
+}
+
+/* Of two releases with one number, the earlier one was staged and never deployed. */
+static void insert(struct deploy_release *list, size_t *count, size_t max,
+                   const Fly__V1__HostRelease *host)
 {
     const Fly__V1__Release *of = host->release;
     size_t at = 0;
 
-    while (of != NULL && at < out->count && out->list[at].number > of->number) {
+    while (at < *count &&
+           (list[at].number > of->number ||
+            (list[at].number == of->number && strcmp(list[at].process, of->process) < 0))) {
         at++;
     }
-    if (of == NULL || out->count == DEPLOY_RELEASES_MAX) {
-        return;
-    }
-    struct deploy_release *one = &out->list[at];
-    if (at == out->count || one->number != of->number) {
-        memmove(one + 1, one, (out->count++ - at) * sizeof *one);
-        *one = (struct deploy_release){.number = of->number,
-                                       .time_ms = of->time_ms,
-                                       .cores = of->cores,
-                                       .memory_bytes = of->memory_bytes};
-        (void)snprintf(one->digest, sizeof one->digest, "%s", of->digest);
-        (void)snprintf(one->source, sizeof one->source, "%s", of->source);
-        (void)snprintf(one->region, sizeof one->region, "%s", of->region);
-        (void)snprintf(one->arch, sizeof one->arch, "%s", of->arch);
-        (void)snprintf(one->address, sizeof one->address, "%s", of->address);
-        (void)snprintf(one->branch, sizeof one->branch, "%s", of->branch);
-        if (of->made_of.len == sizeof one->made_of) {
-            memcpy(one->made_of, of->made_of.data, sizeof one->made_of);
+    struct deploy_release *one = &list[at];
+    if (at == *count || one->number != of->number || strcmp(one->process, of->process) != 0) {
+        if (at == max) {
+            return;
         }
+        *count -= *count == max; /* the oldest one makes way */
+        memmove(one + 1, one, ((*count)++ - at) * sizeof *one);
+        *one = describe(of);
+    } else if (strcmp(one->digest, of->digest) != 0 && of->time_ms > one->time_ms) {
+        *one = describe(of);
     }
-    one->vms += host->vms;
-    one->hosts++;
+    one->vms += strcmp(one->digest, of->digest) == 0 ? host->vms : 0;
 }
 
-int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *app)
+int deploy_releases_find(struct deploy_releases *out, struct command *command, const char *owner,
+                         const char *app, const Fly__V1__App *record)
 {
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
     int code = EXIT_DONE;
 
-    *out = (struct deploy_releases){.count = 0};
+    out->count = out->other_count = 0;
+    out->missing[0] = '\0';
     request.app = (char *)(uintptr_t)app;
+    request.subject = subject_of(command, owner);
+    request.software = SOFTWARE_APPS;
     if (command_need(command, SOFTWARE_RELEASES >> 8, &code) &&
         command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases; i++) {
-            take(out, told->releases[i]);
+            const Fly__V1__HostRelease *host = told->releases[i];
+            if (!is_valid(record, host->release)) {
+                continue;
+            }
+            if (host->release->process[0] == '\0') {
+                insert(out->list, &out->count, DEPLOY_RELEASES_MAX, host);
+            } else {
+                insert(out->others, &out->other_count, DEPLOY_STORED_MAX, host);
+            }
         }
         if (told->n_unreachable > 0) {
             (void)snprintf(out->missing, sizeof out->missing, "%s", told->unreachable[0]);
@@ -63,6 +129,12 @@ int deploy_releases_find(struct deploy_releases *out, struct command *command, c
     }
     rpc_reply_fini(&reply);
     return code;
+}
+
+bool deploy_release_has(const struct deploy_release *release, const struct deploy_release *other)
+{
+    return other->number == release->number &&
+           memcmp(other->made_of, release->made_of, sizeof other->made_of) == 0;
 }
 
 const struct deploy_release *deploy_releases_at(const struct deploy_releases *of, uint32_t number)
@@ -90,13 +162,12 @@ void deploy_release_mark_code(uint8_t made_of[static FLY_WORKLOAD_SIZE], const F
     memcpy(made_of, hash, RETENTION_CODE_SIZE);
 }
 
-void deploy_release_mix(struct deploy_release *release, const char *text)
+void deploy_release_mix(struct deploy_release *release, const void *data, size_t size)
 {
     uint8_t key[sizeof release->made_of];
 
     memcpy(key, release->made_of, sizeof key);
-    (void)crypto_generichash(release->made_of, sizeof key, (const uint8_t *)text, strlen(text), key,
-                             sizeof key);
+    (void)crypto_generichash(release->made_of, sizeof key, data, size, key, sizeof key);
     memcpy(release->made_of, key, RETENTION_CODE_SIZE);
 }
 
@@ -109,14 +180,13 @@ struct keys {
 
 /* What a program was read from: it is used until the process ends. */
 struct read {
-    struct read *before;
     Fly__V1__Workload *workload;
     uint8_t env[ENV_BYTES_MAX];
     uint8_t arena[ENV_ARENA_SIZE] __attribute__((aligned(16)));
 };
 
 static bool read_variables(struct variables *out, struct read *now, const struct keys *keys,
-                           ProtobufCBinaryData box, enum deploy_read what)
+                           ProtobufCBinaryData box)
 {
     struct fly_arena arena = fly_arena_over(now->arena, sizeof now->arena);
     const Fly__V1__Workload *with = NULL;
@@ -129,40 +199,31 @@ static bool read_variables(struct variables *out, struct read *now, const struct
         return false;
     }
     for (size_t i = 0; i < with->n_env; i++) {
-        if (what == DEPLOY_READ_ALL ||
-            (what == DEPLOY_READ_SECRETS) == (with->env[i]->secret != 0)) {
-            variables_take_over(out, with->env[i]);
-        }
+        variables_take_over(out, with->env[i]);
     }
     return true;
 }
 
 static bool read_one(struct program *program, const struct keys *keys,
-                     const Fly__V1__HostRelease *host, enum deploy_read what)
+                     const Fly__V1__HostRelease *host)
 {
-    static struct read *last;
-    struct read *now = aligned_alloc(_Alignof(struct read), sizeof *now);
+    struct read *now = deploy_allocate(sizeof *now);
 
-    FLY_CHECK(now != NULL);
-    now->before = last;
-    last = now;
     now->workload = fly__v1__workload__unpack(NULL, host->workload.len, host->workload.data);
     const Fly__V1__Workload *w = now->workload;
     if (w == NULL || host->workload.len == 0 ||
-        (w->env_commitment.len > 0 &&
-         !read_variables(&program->variables, now, keys, host->env, what))) {
+        (w->env_commitment.len > 0 && !read_variables(&program->variables, now, keys, host->env))) {
         return false;
     }
-    if (what != DEPLOY_READ_SECRETS) {
-        program->workload = *w;
-        program->workload.owner = (char *)(uintptr_t) ""; /* an edge says it */
-        program->given = true;
-    }
+    program->workload = *w;
+    program->workload.owner = (char *)(uintptr_t) ""; /* the edge sets it */
+    program->arch = w->release != NULL && w->release->arch[0] != '\0' ? w->release->arch : NULL;
+    program->given = true;
     return true;
 }
 
-int deploy_release_read(struct program *program, struct command *command, const char *app,
-                        uint32_t number, enum deploy_read what)
+int deploy_release_read(struct program *program, struct command *command, const char *owner,
+                        const char *app, uint32_t number, const char *digest)
 {
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -173,12 +234,14 @@ int deploy_release_read(struct program *program, struct command *command, const 
     FLY_CHECK(crypto_box_keypair(keys.own, keys.secret) == 0);
     request.app = (char *)(uintptr_t)app;
     request.number = number;
-    request.software = SOFTWARE_GRACEFUL_STOP;
+    request.subject = subject_of(command, owner);
+    request.digest = (char *)(uintptr_t)digest;
+    request.software = SOFTWARE_APPS;
     request.key = (ProtobufCBinaryData){sizeof keys.own, keys.own};
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases && !found; i++) {
-            found = read_one(program, &keys, told->releases[i], what);
+            found = read_one(program, &keys, told->releases[i]);
         }
         if (!found) {
             command_say(command, "release %u of %s cannot be read: %s%s", number, app,
@@ -193,15 +256,15 @@ int deploy_release_read(struct program *program, struct command *command, const 
     return code;
 }
 
-void deploy_releases_drop(struct command *command, const struct deploy_copies *app, uint32_t below,
-                          uint32_t number)
+void deploy_releases_drop(struct command *command, const char *owner, const char *app,
+                          uint32_t number, const char *digest)
 {
     Fly__V1__DropReleasesRequest request = FLY__V1__DROP_RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
-    request.app = (char *)(uintptr_t)app->app;
-    request.subject = (char *)(uintptr_t)app->subject;
-    request.below = below;
+    request.app = (char *)(uintptr_t)app;
+    request.subject = subject_of(command, owner);
+    request.digest = (char *)(uintptr_t)digest;
     request.number = number;
     (void)command_try(command, &rpc_edge_drop_releases, &request.base, &reply, NULL);
     rpc_reply_fini(&reply);

@@ -11,7 +11,7 @@
 
 #include "client/cli/again.h"
 #include "client/command/vm/launch_wait.h"
-#include "client/deploy/deploy_copies.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
 #include "proto/model/app_volumes.h"
@@ -88,6 +88,21 @@ static int run(const struct command *command, const char *vm, char *const *words
                                : 128 + WTERMSIG(status);
 }
 
+static void destroy(struct command *command, char *id)
+{
+    Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.vm = id;
+    if (command_try(command, &rpc_edge_destroy, &request.base, &reply, &failure) != FLY_OK &&
+        failure.status != FLY_NOT_FOUND) {
+        command_say(command, "cannot destroy the temporary VM %s: %s", id, failure.message);
+    }
+    rpc_reply_fini(&reply);
+    failure_fini(&failure);
+}
+
 int deploy_side(struct command *command, const struct launch_input *like, char *const *words,
                 int output, int *ended, char machine[static FLY_NAME_SIZE])
 {
@@ -100,7 +115,7 @@ int deploy_side(struct command *command, const struct launch_input *like, char *
     }
     if (result.end == OUTCOME_OK) {
         const bool interrupted = session_resume(); /* or the VM would keep its cores for a day */
-        (void)deploy_copies_end_one(command, result.launched->vm->id);
+        destroy(command, result.launched->vm->id);
         if (interrupted) {
             session_interrupt();
         }
@@ -203,16 +218,4 @@ int deploy_side_run(struct command *command, const struct launch_input *like, ch
         words[at++] = program[i];
     }
     return deploy_side(command, like, words, -1, ended, machine);
-}
-
-int deploy_side_app(struct command *command, const struct launch_input *like, char *const *program,
-                    size_t count, int *ended, char machine[static FLY_NAME_SIZE])
-{
-    char *words[DEPLOY_SIDE_WORDS_MAX] = {"sh", "-c", "export RELEASE_COMMAND=1; exec \"$@\"",
-                                          "sh"};
-    const size_t before = 4;
-
-    FLY_CHECK(before + count <= DEPLOY_SIDE_WORDS_MAX);
-    memcpy(words + before, program, count * sizeof words[0]);
-    return deploy_side_run(command, like, words, before + count, ended, machine);
 }

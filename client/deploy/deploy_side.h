@@ -21,9 +21,6 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
  * app's own does. */
 int deploy_side_run(struct command *command, const struct launch_input *like, char *const *program,
                     size_t count, int *ended, char machine[static FLY_NAME_SIZE]);
-/* The same for the app's release command, which gets RELEASE_COMMAND=1. */
-int deploy_side_app(struct command *command, const struct launch_input *like, char *const *program,
-                    size_t count, int *ended, char machine[static FLY_NAME_SIZE]);
 /* Like deploy_side_unpack, but in a VM that is already running. False: it failed. */
 bool deploy_side_unpack_from(const struct command *command, const char *vm, char *const *words,
                              const char *folder);

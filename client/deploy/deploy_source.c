@@ -35,11 +35,6 @@ static void remove_scratch(void)
     }
 }
 
-void deploy_source_leave(void)
-{
-    scratch[0] = '\0';
-}
-
 /* A path in a folder that goes with the process, for good. */
 static char *scratch_path(const char *name)
 {

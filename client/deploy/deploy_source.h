@@ -33,8 +33,6 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
 void deploy_source_given(struct deploy_source *source, const char *word, enum deploy_kind kind);
 /* The last commit of a branch there, in hexadecimal. False: it cannot be told. */
 bool deploy_source_head(const char *repository, const char *branch, char *out, size_t max);
-/* What was cloned is another process's now. */
-void deploy_source_leave(void);
 /* Whether everybody may read it by that address: https, and no password in it. */
 bool deploy_source_is_open(const char *word);
 /* What it is, for people: of a git repository its last commit. */

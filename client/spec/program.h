@@ -53,6 +53,9 @@ struct program {
     const char *image_from; /* as it was written; NULL: it finds the host's /usr */
     const char *entrypoint; /* in place of the image's; NULL: that */
     struct image image;
+    Fly__V1__Image image_message; /* workload.image, with its layers */
+    Fly__V1__Layer layers[WORKLOAD_LAYERS_MAX];
+    Fly__V1__Layer *layer_list[WORKLOAD_LAYERS_MAX];
     uint32_t port_else; /* where an image listens that does not say */
     struct variables variables;
     struct vm_health health;

@@ -119,26 +119,26 @@ static void tell_volumes(const struct program *program, const struct command *co
     }
 }
 
-static Fly__V1__Image *describe(const struct image *image)
+static Fly__V1__Image *describe(struct program *program)
 {
-    static Fly__V1__Image message;
-    static Fly__V1__Layer layers[WORKLOAD_LAYERS_MAX];
-    static Fly__V1__Layer *list[WORKLOAD_LAYERS_MAX];
+    const struct image *image = &program->image;
+    Fly__V1__Image *message = &program->image_message;
 
-    fly__v1__image__init(&message);
-    message.name = text(image->name);
-    message.user = text(image->user);
-    message.folder = text(image->folder);
-    message.n_layers = image->layer_count;
-    message.layers = list;
+    fly__v1__image__init(message);
+    message->name = text(image->name);
+    message->user = text(image->user);
+    message->folder = text(image->folder);
+    message->n_layers = image->layer_count;
+    message->layers = program->layer_list;
     for (size_t i = 0; i < image->layer_count; i++) {
-        fly__v1__layer__init(&layers[i]);
-        layers[i].digest =
+        Fly__V1__Layer *layer = &program->layers[i];
+        fly__v1__layer__init(layer);
+        layer->digest =
             (ProtobufCBinaryData){IMAGE_DIGEST_SIZE, (uint8_t *)(uintptr_t)image->layers[i].digest};
-        layers[i].size = image->layers[i].size;
-        list[i] = &layers[i];
+        layer->size = image->layers[i].size;
+        program->layer_list[i] = layer;
     }
-    return &message;
+    return message;
 }
 
 /* What does not work now is no fault of the command line. */
@@ -174,5 +174,5 @@ void program_take_image(struct program *program, struct command *command)
     take_stop_signal(program, command);
     tell_volumes(program, command);
     program->arch = image->arch;
-    program->workload.image = describe(image);
+    program->workload.image = describe(program);
 }

@@ -181,6 +181,29 @@ bool variables_drop(struct variables *v, const char *name)
     return true;
 }
 
+void variables_replace(struct variables *v, const Fly__V1__Variable *one)
+{
+    (void)variables_drop(v, one->name);
+    variables_take_over(v, one);
+}
+
+bool variables_is_given(const struct variables *v, const char *name)
+{
+    const size_t at = find(v, name);
+
+    return at < v->count && (v->files[at] == NULL || v->files[at][0] != '\0');
+}
+
+void variables_copy(struct variables *to, const struct variables *from)
+{
+    *to = *from;
+    for (size_t i = 0; i < from->count; i++) {
+        to->list[i] = malloc(sizeof *to->list[i]);
+        FLY_CHECK(to->list[i] != NULL);
+        *to->list[i] = *from->list[i];
+    }
+}
+
 void variables_clear(struct variables *v)
 {
     while (v->count > 0) {

@@ -36,6 +36,12 @@ void variables_take_over(struct variables *v, const Fly__V1__Variable *one);
 bool variables_drop(struct variables *v, const char *name);
 /* Those that are no secrets, borrowed. */
 struct variables variables_open(const struct variables *v);
+/* Sets a copy of `one` in place of any variable of its name. Borrows its texts. */
+void variables_replace(struct variables *v, const Fly__V1__Variable *one);
+/* Whether the command line gave it, with --env, --env-file or --secret. */
+bool variables_is_given(const struct variables *v, const char *name);
+/* Fills an empty `to`, which borrows only the texts. */
+void variables_copy(struct variables *to, const struct variables *from);
 /* None are left. */
 void variables_clear(struct variables *v);
 /* Some came by --env. */

@@ -101,7 +101,7 @@ expect_json '.started == 0 and .ended == 0'
 
 step "more copies, larger ones; each is heard"
 expect_exit 64 flyrpc scale shop worker=3
-expect_text "$err" "--name shop-worker"
+expect_text "$err" "has no process"
 changes scale shop web=3
 expect_json '.started == 2 and .ended == 0'
 changes scale shop 2 --memory 200MB

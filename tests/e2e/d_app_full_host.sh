@@ -69,7 +69,7 @@ sed -i 's/^release:.*/release: echo migrating; sleep 1000/' "$app/Procfile"
 flyrpc deploy "$app" >"$tmp/interrupted" 2>&1 </dev/null &
 deploy=$!
 wait_for 60 "the release command" grep -q '^migrating' "$tmp/interrupted"
-kill "$deploy"
+kill -INT "$deploy"
 wait "$deploy"
 expect_equal "$?" 130 "the exit code"
 expect_text "$tmp/interrupted" "1 healthy replica"

@@ -62,8 +62,6 @@ refused 2 scale db --cores 3
 use_edges regions,launch,run,read a
 refused 77 scale db --cores 2
 echo "release: false" >"$app/Procfile"
-use_edges regions,launch,run,read,destroy a
-refused 77 deploy "$app"
 use_edges "$all" a
 refused 1 deploy "$app"
 rm "$app/Procfile"
@@ -75,8 +73,8 @@ expect_text "$err" "release 3 has 1 healthy replica"
 expect_equal "$(replica cores)" 1 "cores"
 flyrpc deploy "$app" --env HANG=1 >"$tmp/interrupted" 2>&1 &
 deploy=$!
-wait_for 60 "the new replica" sh -c 'flyrpc ps db --json | jq -e ".[0].release == 4" >/dev/null'
-kill "$deploy"
+wait_for 60 "the new replica" sh -c 'flyrpc ps db --json | jq -e ".[0].release > 4" >/dev/null'
+kill -INT "$deploy"
 wait "$deploy"
 expect_equal "$?" 130 "the exit code"
 expect_text "$tmp/interrupted" "release 3 has 1 healthy replica"
@@ -91,10 +89,11 @@ cluster_join b --roles peer,edge --region SIN
 take_vm_ports
 start_member b --host --host-cores 3 --vm-ports "$vm_ports"
 wait_for 60 "both hosts" two_hosts
-expect_exit 0 flyrpc secrets set db KEY=new
+expect_exit 0 flyrpc secrets set db KEY=new --json
 refuse_text "$err" "only one host"
+number=$(json_get .release)
 expect_exit 0 flyrpc rpc call --json fly.v1.Edge/Releases '{"app":"db"}'
-expect_json '[.releases[] | select(.release.number == 4)] | length == 2'
+expect_json '[.releases[] | select(.release.number == $n)] | length == 2' --argjson n "$number"
 
 step "while the volume's host is away, nothing changes"
 before=$(replica id)

@@ -1,6 +1,6 @@
 #!/bin/bash
-# An app with a volume returns to a good release: by rollback, after a hangup or a killed client, and when two deploys
-# compete.
+# An app with a volume returns to a good release by rollback or Ctrl-C. A rollout outlives its client, and concurrent
+# changes keep each other.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
@@ -8,13 +8,14 @@ app=$tmp/db
 deploy() { expect_exit 0 flyrpc deploy "$app" "$@"; }
 inside() { expect_exit 0 flyrpc exec db -- sh -c "$1"; }
 has_logged() { flyrpc logs db 2>/dev/null | grep -q "$1"; }
-# hang WORD [WRAPPER] - deploys in the background a release that is not healthy until /data/WORD exists
+# hang WORD - deploys in the background a release that is not healthy until /data/WORD exists
 hang() {
-    env --default-signal=HUP "${@:2}" flyrpc deploy "$app" -- \
+    flyrpc deploy "$app" -- \
         sh -c "echo $1; until [ -e /data/$1 ]; do sleep 0.1; done; exec python3 -m http.server 8080" >"$tmp/said" 2>&1 &
     client=$!
     wait_for 60 "the release to start" has_logged "$1"
 }
+serves() { flyrpc apps --json | jq -e '.[0].state == "running"' >/dev/null && has_logged "$1"; }
 client_exits() {
     local code=0
     wait "$client" || code=$?
@@ -57,49 +58,61 @@ expect_json 'map(.release) == [8, 7, 6, 5]'
 expect_exit 0 flyrpc rollback db 5
 inside 'grep good version && test -e /data/row'
 
-step "a hangup undoes the deploy"
-hang hangup
-kill -HUP "$client"
-wait_for 30 "the undo" grep -q undoing "$tmp/said"
-kill -HUP "$client" 2>/dev/null || true
+step "Ctrl-C cancels the rollout"
+hang interrupted
+kill -INT "$client"
 client_exits 130
+expect_text "$tmp/said" "was cancelled"
 expect_text "$tmp/said" "stopped and restarted"
 inside 'grep good version'
 
-step "a killed client's release is neither inherited nor restored"
-hang killed
-kill -KILL "$client"
-client_exits 137
+step "so does a rollback, and the cancelled release is not inherited"
+hang cancelled
+expect_exit 0 flyrpc rollback db --json
+expect_json '.release == 9'
+client_exits 1
+expect_text "$tmp/said" "release 9 has 1 healthy"
 deploy --plan
-refuse_text "$out" killed
-expect_exit 1 flyrpc deploy "$app" -- false
-expect_text "$err" "release 9 has 1 healthy"
+refuse_text "$out" cancelled
 
-step "a deploy whose replica another deploy replaces exits 75"
-hang overtaken
-deploy
-client_exits 75
-expect_text "$tmp/said" "another command"
+step "the cluster finishes the rollout of a client that is terminated or killed"
+for signal in TERM:130 KILL:137; do
+    hang "${signal%:*}"
+    kill "-${signal%:*}" "$client"
+    client_exits "${signal#*:}"
+    expect_exit 0 flyrpc run db -- touch "/data/${signal%:*}"
+    wait_for 60 "the release to be live" serves "${signal%:*}"
+done
 
-step "so does a deploy that finds the volume taken"
-deploy --stop-timeout 60s -- sh -c 'trap "echo stopping" TERM; python3 -m http.server 8080 &
-    until rm /data/exit 2>/dev/null; do sleep 0.1; done'
-flyrpc deploy "$app" --unset command --env WHO=loser >"$tmp/said" 2>&1 &
-client=$!
-wait_for 60 "the stop" grep -q "to stop" "$tmp/said"
-kill -STOP "$client"
-inside 'touch /data/exit'
-deploy --unset command --stop-timeout 1s --env WHO=winner
-kill -CONT "$client"
-client_exits 75
-expect_text "$tmp/said" "another command"
-refuse_text "$tmp/said" "starting release"
-expect_exit 0 flyrpc run db -- printenv WHO
-expect_text "$out" winner
-
-step "under nohup, a deploy continues"
-hang nohup nohup
-kill -HUP "$client"
-inside 'touch /data/nohup'
+step "a second command waits for the rollout, and builds on it"
+hang first
+flyrpc secrets set db KEY=2 >"$tmp/second" 2>&1 &
+second=$!
+wait_for 60 "the second command to wait" grep -q "waiting for the rollout" "$tmp/second"
+expect_exit 0 flyrpc run db -- touch /data/first
 client_exits 0
+wait "$second" || fail "$(cat "$tmp/second")"
+inside '[ $KEY = 2 ]'
+has_logged first || fail "the secret undid the deploy"
+
+step "a deploy keeps a change that was made during its build"
+mkdir "$tmp/bin"
+mkfifo "$tmp/building"
+cat >"$tmp/bin/git" <<TEXT
+#!/bin/sh
+# A deploy asks git for the source's commit after it has read the app.
+case "\$*" in *log*) [ ! -p "$tmp/building" ] || cat "$tmp/building" ;; esac
+exit 1
+TEXT
+chmod +x "$tmp/bin/git"
+echo last >"$app/version"
+PATH=$tmp/bin:$PATH flyrpc deploy "$app" --unset command >"$tmp/said" 2>&1 &
+client=$!
+exec 7>"$tmp/building"
+rm "$tmp/building"
+expect_exit 0 flyrpc env set db COLOR=red
+exec 7>&-
+client_exits 0
+expect_text "$tmp/said" "another command changed db"
+inside 'grep last version && [ "$KEY $COLOR" = "2 red" ]'
 expect_exit 0 flyrpc apps destroy db

@@ -7,11 +7,22 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/deploy/deploy_watch.h"
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
+#include "client/redeploy/persistent.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
 #include "proto/base/time.h"
+
+static uint32_t count_replicas(const struct deploy_releases *of, const struct deploy_release *one)
+{
+    uint32_t count = one->vms;
+
+    for (size_t i = 0; i < of->other_count; i++) {
+        count += deploy_release_has(one, &of->others[i]) ? of->others[i].vms : 0;
+    }
+    return count;
+}
 
 static void put_table(const struct deploy_releases *of)
 {
@@ -25,7 +36,7 @@ static void put_table(const struct deploy_releases *of)
     for (size_t i = 0; i < of->count; i++) {
         const struct deploy_release *one = &of->list[i];
         (void)snprintf(number, sizeof number, "%u", one->number);
-        (void)snprintf(copies, sizeof copies, "%u", one->vms);
+        (void)snprintf(copies, sizeof copies, "%u", count_replicas(of, one));
         fly_time_format(one->time_ms, time);
         FLY_CHECK(table_add(table, (const char *const[]){number, time, one->source, copies}));
     }
@@ -39,19 +50,20 @@ static void put_json(const struct deploy_releases *of)
     for (size_t i = 0; i < of->count; i++) {
         const struct deploy_release *one = &of->list[i];
         fly_time_format(one->time_ms, time);
-        command_put_json_element(json_pack("{s:i,s:s,s:s,s:i,s:s?,s:s?}", "release",
-                                           (int)one->number, "deployed_at", time, "from",
-                                           one->source, "copies", (int)one->vms, "repository",
-                                           one->address[0] != '\0' ? one->address : NULL, "branch",
-                                           one->branch[0] != '\0' ? one->branch : NULL),
-                                 i);
+        command_put_json_element(
+            json_pack("{s:i,s:s,s:s,s:i,s:s?,s:s?}", "release", (int)one->number, "deployed_at",
+                      time, "from", one->source, "copies", (int)count_replicas(of, one),
+                      "repository", one->address[0] != '\0' ? one->address : NULL, "branch",
+                      one->branch[0] != '\0' ? one->branch : NULL),
+            i);
     }
     command_end_json_elements(of->count);
 }
 
 COMMAND_MAIN(command_releases)
 {
-    static struct deploy_releases releases;
+    static struct deploy_target target;
+    const struct deploy_releases *releases = &target.releases;
     const struct command_spec spec = {
         .name = "flyrpc releases",
         .args_doc = "APP",
@@ -63,35 +75,38 @@ COMMAND_MAIN(command_releases)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    int code = deploy_releases_find(&releases, &command, command_plain(command.words[0]));
-    if (code == EXIT_DONE && releases.count == 0 && releases.missing[0] == '\0') {
+    deploy_target_init(&target, &command, command_plain(command.words[0]));
+    int code = deploy_target_read(&target, DEPLOY_TO_READ);
+    if (code == EXIT_DONE && releases->count == 0 && releases->missing[0] == '\0') {
         code = command_fail_text(
             &command, "no host stores a release of this app: 'flyrpc apps' lists the running apps");
     } else if (code == EXIT_DONE) {
-        command.json ? put_json(&releases) : put_table(&releases);
+        command.json ? put_json(releases) : put_table(releases);
     }
-    if (code == EXIT_DONE && releases.missing[0] != '\0') {
-        command_say(&command, "incomplete result: %s does not answer", releases.missing);
+    if (code == EXIT_DONE && releases->missing[0] != '\0') {
+        command_say(&command, "incomplete result: %s does not answer", releases->missing);
         code = EXIT_TRY_AGAIN;
     }
     return command_end(&command, code);
 }
 
-/* Releases that `secrets` or `scale` made of the current deploy are skipped: a rollback keeps the
- * current secrets and size, so it would change nothing. */
-static bool is_default_target(const struct deploy_rollout *r, const struct deploy_release *release)
+/* Releases that `secrets`, `env` or `scale` made of the current deploy are skipped: a rollback
+ * keeps those settings, so it would change nothing. */
+static bool is_default_target(const struct deploy_target *t, const struct deploy_release *release)
 {
-    if (r->copies.unobserved == r->copies.count || r->unfinished != 0) {
-        return release == r->current; /* its host was lost, or its successor never was healthy */
+    const Fly__V1__AppStatus *status = t->view.status;
+
+    if (t->live == NULL || (status->healthy == 0 && status->n_unreachable > 0)) {
+        return release == t->current; /* its host was lost */
     }
-    return release->number < r->of.number &&
-           memcmp(release->made_of, r->of.made_of, sizeof release->made_of) != 0;
+    return release->number < t->live->number &&
+           memcmp(release->made_of, t->of.made_of, sizeof release->made_of) != 0;
 }
 
 /* The release that `word` names, or the default. Ends the process without one. */
-static const struct deploy_release *choose(const struct deploy_rollout *r, const char *word)
+static const struct deploy_release *choose(const struct deploy_target *t, const char *word)
 {
-    const struct deploy_releases *of = &r->releases;
+    const struct deploy_releases *of = &t->releases;
     char kept[DEPLOY_RELEASES_MAX * 4] = "";
     const struct deploy_release *found = NULL;
     size_t size = 0;
@@ -99,7 +114,7 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
     for (size_t i = 0; i < of->count && found == NULL; i++) {
         const uint32_t number = of->list[i].number;
         const bool meant =
-            word != NULL ? strtoul(word, NULL, 10) == number : is_default_target(r, &of->list[i]);
+            word != NULL ? command_number(word, 9) == number : is_default_target(t, &of->list[i]);
         found = meant ? &of->list[i] : NULL;
         if (size < sizeof kept) {
             size += (size_t)snprintf(kept + size, sizeof kept - size, "%s%u", i > 0 ? ", " : "",
@@ -114,67 +129,152 @@ static const struct deploy_release *choose(const struct deploy_rollout *r, const
     return found;
 }
 
-static void keep_attached(struct deploy_rollout *r)
+static void keep_attached(struct deploy_target *t)
 {
     json_t *kept = json_array();
     json_t *notes = json_array();
     const json_t *line = NULL;
     size_t i = 0;
 
-    attached_keep_in_rollback(&r->input->program, &r->previous.workload, kept, notes);
+    attached_keep_in_rollback(t->processes[0].program, &t->previous->workload, kept, notes);
     json_array_foreach(notes, i, line)
     {
-        command_say(r->command, "%s", json_string_value(line));
+        command_say(t->command, "%s", json_string_value(line));
     }
     json_decref(notes);
     json_array_foreach(kept, i, line)
     {
         const char *text = json_string_value(line);
-        command_say(r->command, "keeping %s, which release %u did not have",
-                    text + strspn(text, "-"), r->of.number);
-        deploy_release_mix(&r->of, text);
+        command_say(t->command, "keeping %s, which release %u did not have",
+                    text + strspn(text, "-"), t->of.number);
+        deploy_release_mix(&t->of, text, strlen(text));
     }
     json_decref(kept);
-    if (r->previous.workload.n_volumes > 0) { /* they cannot move */
-        (void)snprintf(r->input->region, sizeof r->input->region, "%s", r->current->region);
+    for (i = 1; i < t->process_count; i++) {
+        t->processes[i].program->workload.links = t->processes[0].program->workload.links;
+        t->processes[i].program->workload.n_links = t->processes[0].program->workload.n_links;
     }
+}
+
+/* Adds a stored process, with the count and size that it has now. */
+static int restore_process(struct deploy_target *t, const struct deploy_release *stored,
+                           const char *name, const Fly__V1__AppProcess *live)
+{
+    struct deploy_process *p = &t->processes[t->process_count++];
+
+    *p = (struct deploy_process){.count = live != NULL ? live->count : 1,
+                                 .cores = live != NULL ? live->cores : stored->cores,
+                                 .memory_bytes =
+                                     live != NULL ? live->memory_bytes : stored->memory_bytes};
+    (void)fly_copy_string(p->name, sizeof p->name, name);
+    const int code = deploy_target_load_process(t, p, stored->number, stored->digest);
+    persistent_clear(&p->program->variables);
+    persistent_keep(&p->program->variables, &t->previous->variables);
+    return code;
+}
+
+/* Hosts do not store the name of a main process. It keeps its current name if that is free. */
+static const char *main_name(const struct deploy_target *t, const struct deploy_release *to)
+{
+    const char *name = t->live != NULL ? t->live->processes[0]->name : "web";
+
+    for (size_t i = 0; i < t->releases.other_count; i++) {
+        const struct deploy_release *other = &t->releases.others[i];
+        if (deploy_release_has(to, other) && strcmp(other->process, name) == 0) {
+            return strcmp(name, "web") == 0 ? "main" : "web";
+        }
+    }
+    return name;
+}
+
+static int restore(struct deploy_target *t, void *user)
+{
+    const struct command *command = user;
+    const struct deploy_release *to = choose(t, command->word_count > 1 ? command->words[1] : NULL);
+    const struct deploy_release now = t->of;
+
+    if (to == t->current && t->live != NULL) {
+        return EXIT_DONE; /* only its missing replicas start */
+    }
+    int code = deploy_target_read_previous(t);
+    if (code == EXIT_DONE && t->current == NULL) {
+        command_say(command,
+                    "warning: no host stores release %u any more, so its secrets and "
+                    "environment variables are not kept",
+                    t->live->number);
+    }
+    t->process_count = 0;
+    if (code == EXIT_DONE) {
+        code = restore_process(t, to, main_name(t, to),
+                               t->live != NULL ? t->live->processes[0] : NULL);
+    }
+    for (size_t i = 0; i < t->releases.other_count && code == EXIT_DONE; i++) {
+        const struct deploy_release *other = &t->releases.others[i];
+        if (deploy_release_has(to, other) && t->process_count < APP_PROCESSES_MAX) {
+            code = restore_process(t, other, other->process, deploy_target_live(t, other->process));
+        }
+    }
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    t->of = *to;
+    keep_attached(t);
+    if (t->previous->workload.n_volumes > 0) { /* they cannot move */
+        (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
+    }
+    (void)snprintf(t->what, sizeof t->what, "rollback to release %u", to->number);
+    return EXIT_DONE;
+}
+
+/* Sets `done` if cancelling a rollout was all that the command had to do. */
+static int cancel_rollout(struct deploy_target *t, bool *done)
+{
+    const bool to_previous = t->command->word_count == 1;
+    bool cancelled = false;
+    int code = deploy_target_read(t, DEPLOY_TO_READ);
+
+    if (code != EXIT_DONE || t->view.app == NULL || t->view.app->rollout == NULL ||
+        !t->view.got->may_change) {
+        return code;
+    }
+    if (!to_previous) { /* refuses an unknown release before anything changes */
+        const struct deploy_release *to = choose(t, t->command->words[1]);
+        if (t->view.app->rollout->release != NULL &&
+            to->number == t->view.app->rollout->release->number) {
+            command_usage("release %u is still being rolled out", to->number);
+        }
+    }
+    code = deploy_watch_cancel(t, to_previous, &cancelled);
+    *done = cancelled && to_previous;
+    return code;
 }
 
 COMMAND_MAIN(command_rollback)
 {
-    static struct deploy_rollout r;
-    static struct launch_input input;
+    static struct deploy_target target;
+    static const struct argp_option options[] = {DEPLOY_DETACH_OPTION(1), {0}};
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP [RELEASE]",
         .doc = "Rolls an app back to an earlier release (default: that of the previous deploy).\v"
-               "The rollback creates a new release with the old files and settings. Secrets, "
-               "size and replica count keep their current values. Volumes and links that were "
-               "added later stay, but each path gets back the volume that it had.",
+               "During a rollout, it cancels the rollout. Otherwise it creates a new release with "
+               "the old files and settings. Secrets, variables from 'flyrpc env', sizes and "
+               "replica counts keep their current values. Volumes and links that were added later "
+               "stay, but each path gets back the volume that it had.",
+        .options = options,
+        .take = command_take_flag,
+        .user = &target.detaches,
         .words_min = 1,
         .words_max = 2,
     };
     struct command command;
+    bool done = false;
 
-    program_init(&input.program);
     command_begin(&command, &spec, argc, argv);
-    r = (struct deploy_rollout){
-        .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
-    input.name = command_plain(command.words[0]);
-    int code = deploy_rollout_latest(&r);
-    if (code == EXIT_DONE) {
-        const struct deploy_release *to =
-            choose(&r, command.word_count > 1 ? command.words[1] : NULL);
-        const uint32_t latest = r.of.number;
-        variables_clear(&input.program.variables);
-        code =
-            deploy_release_read(&input.program, &command, input.name, to->number, DEPLOY_READ_REST);
-        code = code == EXIT_DONE ? deploy_release_read(&input.program, &command, input.name, latest,
-                                                       DEPLOY_READ_SECRETS)
-                                 : code;
-        deploy_rollout_like(&r, to);
-        keep_attached(&r);
+    deploy_target_init(&target, &command, command_plain(command.words[0]));
+    int code = cancel_rollout(&target, &done);
+    if (code == EXIT_DONE && !done) {
+        code = deploy_rollout_change(&target, restore, &command);
     }
-    code = code == EXIT_DONE ? deploy_rollout_run(&r) : code;
     return command_end(&command, code);
 }

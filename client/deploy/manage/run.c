@@ -1,12 +1,12 @@
 /* flyrpc run - one more program with the files, packages and variables of an app. */
 #include <stdio.h>
+#include <string.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
-#include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_side.h"
+#include "client/deploy/deploy_target.h"
 #include "client/deploy/manage/run_job.h"
-#include "proto/base/clock.h"
 
 static int run_as_job(struct command *command, const struct launch_input *input)
 {
@@ -25,9 +25,34 @@ static int run_as_job(struct command *command, const struct launch_input *input)
     return code == EXIT_DONE ? ended : code;
 }
 
+/* Makes `input` like the main process of the app. */
+static int read_app(struct deploy_target *t, struct launch_input *input)
+{
+    int code = deploy_target_read(t, DEPLOY_TO_READ);
+    const struct token_claims claims = deploy_claims(t->command);
+
+    code = code == EXIT_DONE ? deploy_target_require(t) : code;
+    if (code == EXIT_DONE && strcmp(claims.subject, t->owner) != 0) {
+        /* The VM would be the caller's, and would not get the owner's volumes. */
+        return deploy_refuse(t->command, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_NONE,
+                             "only %s, the owner of %s, can use `flyrpc run`: use `flyrpc exec %s`",
+                             t->owner, t->name, t->name);
+    }
+    t->process_count = 1;
+    code = code == EXIT_DONE ? deploy_target_load(t) : code;
+    if (code == EXIT_DONE) {
+        input->program = *t->processes[0].program;
+        input->cores = t->processes[0].cores;
+        input->memory = "";
+        input->memory_bytes = t->processes[0].memory_bytes;
+        (void)fly_copy_string(input->region, sizeof input->region, t->of.region);
+    }
+    return code;
+}
+
 COMMAND_MAIN(command_run)
 {
-    static struct deploy_rollout r;
+    static struct deploy_target target;
     static struct launch_input input;
     const struct command_spec spec = {
         .name = "flyrpc run",
@@ -49,9 +74,8 @@ COMMAND_MAIN(command_run)
         command_usage("missing program: give it after --, as in flyrpc run shop -- python3 "
                       "manage.py migrate");
     }
-    r = (struct deploy_rollout){
-        .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
     input.name = command_plain(command.words[0]);
-    const int code = deploy_rollout_latest(&r);
+    deploy_target_init(&target, &command, input.name);
+    const int code = read_app(&target, &input);
     return command_end(&command, code == EXIT_DONE ? run_as_job(&command, &input) : code);
 }

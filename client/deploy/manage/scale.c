@@ -1,4 +1,4 @@
-/* flyrpc scale - how many copies an app has, and how large they are. */
+/* flyrpc scale - changes the number, size and region of an app's replicas. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,65 +7,152 @@
 #include "client/cli/dispatch.h"
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
 
-static const char *const taken[] = {"memory", "cores", "region"};
+enum { KEY_DETACH = 0x200, KEY_PROCESS, COUNT_MAX = 1000 };
+
+struct scale {
+    struct deploy_target target;
+    struct launch_input size;
+    const char *process; /* --process; "": the main process */
+    struct {
+        char process[APP_PROCESS_NAME_SIZE];
+        uint32_t count;
+    } counts[APP_PROCESSES_MAX];
+    size_t count_count;
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct scale *s = user;
+
+    if (key == KEY_DETACH) {
+        s->target.detaches = true;
+    } else if (key == KEY_PROCESS) {
+        s->process = value;
+    } else {
+        launch_take(key, value, &s->size);
+    }
+}
+
+/* "3" or "worker=3". */
+static void take_count(struct scale *s, const char *word)
+{
+    const char *equals = strchr(word, '=');
+    const char *digits = equals != NULL ? equals + 1 : word;
+    const size_t size = equals != NULL ? (size_t)(equals - word) : strlen(s->process);
+    const uint32_t count = command_number(digits, 4);
+
+    if (equals == word || (count == 0 && strcmp(digits, "0") != 0) || count > COUNT_MAX) {
+        command_usage("invalid replica count '%.40s': must be 0 to %d, such as 3 or worker=3", word,
+                      COUNT_MAX);
+    }
+    if (equals != NULL && s->process[0] != '\0') {
+        command_usage("--process cannot be combined with PROCESS=REPLICAS");
+    }
+    if (size >= APP_PROCESS_NAME_SIZE) {
+        command_usage("a process name has at most %d characters", APP_PROCESS_NAME_SIZE - 1);
+    }
+    memcpy(s->counts[s->count_count].process, equals != NULL ? word : s->process, size);
+    s->counts[s->count_count++].count = count;
+}
+
+/* `web`, and `worker` for an app without a port, also name the main process. */
+static struct deploy_process *find_process(struct deploy_target *t, const char *name)
+{
+    const bool portless = t->live != NULL && !t->live->processes[0]->web;
+    char names[APP_PROCESSES_MAX * (APP_PROCESS_NAME_SIZE + 2)] = "";
+    size_t size = 0;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (strcmp(t->processes[i].name, name) == 0) {
+            return &t->processes[i];
+        }
+        size += (size_t)snprintf(names + size, sizeof names - size, "%s%s", i > 0 ? ", " : "",
+                                 t->processes[i].name);
+    }
+    if (name[0] != '\0' && strcmp(name, "web") != 0 && !(portless && strcmp(name, "worker") == 0)) {
+        command_usage("%s has no process '%.40s', only %s: declare it in the Procfile or in "
+                      "[processes], and deploy the app",
+                      t->name, name, names);
+    }
+    return &t->processes[0];
+}
+
+/* True: the size has changed. */
+static bool resize(struct deploy_process *p, const struct launch_input *size)
+{
+    const struct deploy_process before = *p;
+
+    p->cores = size->cores != 0 ? size->cores : p->cores;
+    p->memory_bytes = size->memory != NULL ? size->memory_bytes : p->memory_bytes;
+    return p->cores != before.cores || p->memory_bytes != before.memory_bytes;
+}
+
+static int apply(struct deploy_target *t, void *user)
+{
+    const struct scale *s = user;
+    bool named[APP_PROCESSES_MAX] = {false};
+    bool resized = s->count_count == 0 && resize(find_process(t, s->process), &s->size);
+
+    for (size_t i = 0; i < s->count_count; i++) {
+        struct deploy_process *p = find_process(t, s->counts[i].process);
+        if (named[p - t->processes]) {
+            command_usage("the replica count of %s is given twice", p->name);
+        }
+        named[p - t->processes] = true;
+        p->count = s->counts[i].count;
+        resized = resize(p, &s->size) || resized;
+    }
+    if (s->count_count == 1 && s->counts[0].process[0] == '\0' && t->process_count > 1) {
+        command_say(t->command, "scaling only the process %s; %s=N scales another process",
+                    t->processes[0].name, t->processes[1].name);
+    }
+    const bool moves = s->size.region[0] != '\0' && strcmp(s->size.region, t->of.region) != 0;
+    if (moves && !fly_copy_string(t->of.region, sizeof t->of.region, s->size.region)) {
+        command_usage("--region: the list is limited to %zu bytes", sizeof t->of.region - 1);
+    }
+    (void)snprintf(t->what, sizeof t->what, "%s changed", moves ? "region" : "size");
+    return resized || moves || t->live == NULL ? deploy_target_load(t) : EXIT_DONE;
+}
 
 COMMAND_MAIN(command_scale)
 {
-    static struct deploy_rollout r;
-    static struct launch_input input;
-    static struct launch_input wanted;
-    static struct argp_option options[FLY_ARRAY_COUNT(taken) + 1];
+    static const char *const taken[] = {"memory", "cores", "region"};
+    static const struct argp_option own[] = {
+        {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
+        DEPLOY_DETACH_OPTION(KEY_DETACH),
+        {0},
+    };
+    static struct argp_option options[FLY_ARRAY_COUNT(taken) + FLY_ARRAY_COUNT(own)];
+    static struct scale s;
     const struct command_spec spec = {
         .name = "flyrpc scale",
-        .args_doc = "APP [REPLICAS]",
+        .args_doc = "APP [[PROCESS=]REPLICAS...]",
         .doc = "Changes the replica count, size or region of an app.\v"
-               "Settings that you omit are unchanged. Later deploys keep the size.",
+               "Settings that you omit are unchanged, and later deploys keep the new ones. A size "
+               "applies to the processes that you name, or else to the main process. An app with 0 "
+               "replicas keeps its name, releases and settings.",
         .words_min = 1,
-        .words_max = 2,
+        .words_max = 1 + APP_PROCESSES_MAX,
         .options = options,
-        .take = launch_take,
-        .user = &wanted,
+        .take = take,
+        .user = &s,
     };
     struct command command;
-    unsigned long count = 0;
-    bool worker = false;
 
     launch_options_take(taken, FLY_ARRAY_COUNT(taken), options);
-    program_init(&input.program);
-    program_init(&wanted.program);
+    memcpy(options + FLY_ARRAY_COUNT(taken), own, sizeof own);
+    program_init(&s.size.program);
+    s.process = "";
     command_begin(&command, &spec, argc, argv);
-    if (command.word_count > 1) {
-        const char *word = command.words[1];
-        worker = strncmp(word, "worker=", 7) == 0;
-        word += worker ? 7 : strncmp(word, "web=", 4) == 0 ? 4 : 0;
-        count = strspn(word, "0123456789") == strlen(word) ? strtoul(word, NULL, 10) : 0;
-        if (count == 0 || count > DEPLOY_COPIES_MAX / 4) {
-            command_usage("invalid replica count '%.40s': must be 1 to %d; to remove all replicas, "
-                          "use `flyrpc apps destroy`",
-                          command.words[1], DEPLOY_COPIES_MAX / 4);
-        }
+    for (int i = 1; i < command.word_count; i++) {
+        take_count(&s, command.words[i]);
     }
-    r = (struct deploy_rollout){
-        .command = &command, .input = &input, .since_ms = fly_clock_boot_ms()};
-    input.name = command_plain(command.words[0]);
-    int code = deploy_rollout_latest(&r);
-    if (code == EXIT_DONE && worker && input.program.workload.port != 0) {
-        command_usage("%s serves requests, and an app has only one process type: run 'flyrpc "
-                      "deploy --name %s-worker' for the worker, and scale that app",
-                      input.name, input.name);
-    }
-    input.count = count != 0 ? (uint32_t)count : input.count;
-    input.cores = wanted.cores != 0 ? wanted.cores : input.cores;
-    input.memory_bytes = wanted.memory != NULL ? wanted.memory_bytes : input.memory_bytes;
-    if (wanted.region[0] != '\0') {
-        memcpy(input.region, wanted.region, sizeof input.region);
-    }
-    code = code == EXIT_DONE ? deploy_rollout_run(&r) : code;
-    if (code == EXIT_NO_PLACEMENT && wanted.memory != NULL && launch_like_mb(&wanted)) {
-        command_say(&command, "hint: --memory %s means GB; did you mean %sMB?", wanted.memory,
-                    wanted.memory);
+    deploy_target_init(&s.target, &command, command_plain(command.words[0]));
+    const int code = deploy_rollout_change(&s.target, apply, &s);
+    if (code == EXIT_NO_PLACEMENT && s.size.memory != NULL && launch_like_mb(&s.size)) {
+        command_say(&command, "hint: --memory %s means GB; did you mean %sMB?", s.size.memory,
+                    s.size.memory);
     }
     return command_end(&command, code);
 }

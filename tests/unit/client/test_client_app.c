@@ -43,6 +43,21 @@ static void write_files(const struct file *files)
     }
 }
 
+static int put_processes(const struct app *app, char *out)
+{
+    const char *name = NULL;
+    json_t *process = NULL;
+    int size = 0;
+
+    json_object_foreach(app->processes, name, process)
+    {
+        char *text = json_dumps(process, JSON_COMPACT | JSON_SORT_KEYS);
+        size += snprintf(out + size, ROOM, " +%s=%s", name, text);
+        free(text);
+    }
+    return size;
+}
+
 /* All that was found on one line, then the notes; or the refusal. */
 static void tell(const struct file *files, char out[static ROOM])
 {
@@ -75,6 +90,7 @@ static void tell(const struct file *files, char out[static ROOM])
         size += app.pip[0] != '\0' ? snprintf(out + size, ROOM, " pip") : 0;
         size +=
             app.release[0] != '\0' ? snprintf(out + size, ROOM, " release='%s'", app.release) : 0;
+        size += put_processes(&app, out + size);
         if (json_array_size(app.mounts) > 0) {
             char *mounts = json_dumps(app.mounts, JSON_COMPACT);
             size += snprintf(out + size, ROOM, " %s", mounts);
@@ -111,8 +127,9 @@ static void test_found(void **state)
          "program 'node b.js' by package.json: main npm"},
         {{{"Procfile", "# all\nweb: gunicorn a:b\r\nworker: ./w\n"},
           {"requirements.txt", "gunicorn\n"}},
-         "program 'gunicorn a:b' by Procfile: web pip\nProcfile:3: only web is started: deploy "
-         "worker as a separate app, with its command after --"},
+         "program 'gunicorn a:b' by Procfile: web pip +worker={\"command\":\"./w\"}"},
+        {{{"Procfile", "Mail: ./m\nweb: ./s"}},
+         "program './s' by Procfile: web +mail={\"command\":\"./m\"}"},
         {{{"Procfile", "worker: ./w"}}, "program './w' by Procfile: worker worker"},
         {{{"Procfile", "release: ./m\nweb: ./w"}}, "program './w' by Procfile: web release='./m'"},
         {{{"requirements.txt", "Flask\ngunicorn\n"}, {"app.py", "shop = Flask(__name__)\n"}},
@@ -180,8 +197,7 @@ static void test_manifests(void **state)
          "volume is ignored"},
         {{{"fly.toml", "[processes]\njobs = './j'\nserver = './s'\n[http_service]\nprocesses = "
                        "['server']\n[[vm]]\nsize = 'performance-2x'\n"}},
-         "program './s' by fly.toml: processes.server cores=2\nfly.toml:2: only server is started: "
-         "deploy jobs as a separate app, with its command after --"},
+         "program './s' by fly.toml: processes.server cores=2 +jobs={\"command\":\"./j\"}"},
         {{{"fly.toml", "a = \n"}}, "fly.toml:1: the value is missing"},
         {{{"shipwreck.toml", "\n[app]\nname=\"goat\"\nversion=\"1\"\nauthor=\"me\"\n[config]\n"
                              "lang=\"python3\"\ntest=\"\"\nrun=\"python3 ./m.py\"\nport=9000\n"
@@ -240,6 +256,18 @@ static void test_no_setting_is_lost(void **state)
         {{{"fly.toml", "processes = {web = 'w', jobs = 'j'}\n"
                        "vm = [{cpus = 4, processes = ['jobs']}, {cpus = 2}]\n"}},
          "cores=2"},
+        {{{"flylight.toml", "[processes]\nweb = 'w'\ncache = {image = 'redis', count = 0}\n"}},
+         "+cache={\"cores\":0,\"count\":0,\"image\":\"redis\""},
+        {{{"flylight.toml", "[processes.web]\nimage = 'nginx'\ncpus = 3\n[vm]\ncpus = 2\n"}},
+         "image 'nginx' by flylight.toml: processes.web cores=3"},
+        {{{"flylight.toml", "[processes.jobs]\nmemory = '1gb'\n"}, {"Procfile", "web: w\njobs: j"}},
+         "'w' by Procfile: web +jobs={\"command\":\"j\",\"cores\":0,\"memory_bytes\":1000000000}"},
+        {{{"flylight.toml", "[processes.jobs]\ncount = 2\n"}, {"Procfile", "web: w"}},
+         "the process jobs needs a command or an image"},
+        {{{"flylight.toml", "[processes]\nweb = 'w'\njobs = {command = 'j', count = -1}\n"}},
+         "flylight.toml:3: count must be 0 to 1000"},
+        {{{"fly.toml", "[processes]\nweb = 'w'\nrelease = 'r'\n"}},
+         "fly.toml:3: invalid process name 'release'"},
         {{{"fly.toml", "kill_timeout = [1]\n"}}, "fly.toml:1: kill_timeout is invalid"},
     };
     char got[ROOM];

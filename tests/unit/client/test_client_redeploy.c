@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "client/redeploy/origin.h"
+#include "client/redeploy/persistent.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
 
@@ -79,10 +80,54 @@ static void test_inferred_options(void **state)
     }
 }
 
+static void set(struct variables *v, char *name, char *value, bool secret)
+{
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+
+    variable.name = name;
+    variable.value = value;
+    variable.secret = secret;
+    persistent_set(v, &variable);
+}
+
+static void test_persistent_variables(void **state)
+{
+    static struct variables before;
+    static struct variables now;
+    static char given[] = "GIVEN=new";
+    struct fly_error error = {0};
+
+    (void)state;
+    set(&before, "LOG", "debug", false);
+    set(&before, "LOG_FILE", "a", false);
+    set(&before, "GIVEN", "old", false);
+    set(&before, "KEY", "open", false);
+    set(&before, "KEY", "hidden", true);
+    assert_true(persistent_unset(&before, "LOG"));
+    assert_false(persistent_unset(&before, "LOG"));
+    assert_true(variables_take_image(&before, "LOG=once", &error));
+    assert_false(persistent_has(&before, "LOG"));
+    assert_false(persistent_has(&before, "KEY"));
+
+    variables_take(&now, given);
+    assert_true(variables_take_image(&now, "LOG_FILE=from a file", &error));
+    persistent_keep(&now, &before);
+    assert_null(variables_get(&now, "LOG"));
+    assert_string_equal(variables_get(&now, "LOG_FILE")->value, "a");
+    assert_string_equal(variables_get(&now, "GIVEN")->value, "new");
+    assert_true(persistent_has(&now, "GIVEN"));
+    assert_true(variables_get(&now, "KEY")->secret);
+
+    persistent_clear(&before);
+    assert_int_equal(before.count, 1);
+    assert_string_equal(before.list[0]->name, "LOG");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_origins),
+        cmocka_unit_test(test_persistent_variables),
         cmocka_unit_test(test_inferred_options),
     };
 

@@ -1,0 +1,239 @@
+/* processes - the named processes of an app, and the table [processes] of fly.toml. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/app/app_parts.h"
+#include "proto/base/bytes.h"
+#include "proto/base/check.h"
+
+enum { CORES_MAX = 1024, COUNT_MAX = 1000 };
+
+bool app_process_name(const char *declared, char out[static APP_PROCESS_NAME_SIZE])
+{
+    const bool fits = fly_copy_string(out, APP_PROCESS_NAME_SIZE, declared);
+
+    for (char *at = out; fits && *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+    if (!fits || out[strspn(out, "abcdefghijklmnopqrstuvwxyz0123456789_-")] != '\0' ||
+        strcmp(out, APP_RELEASE_PROCESS) == 0) {
+        out[0] = '\0';
+    }
+    return out[0] != '\0';
+}
+
+enum fly_status app_add_process(const struct app_file *file, unsigned line, const char *declared,
+                                json_t **process)
+{
+    json_t *processes = file->app->processes;
+    char name[APP_PROCESS_NAME_SIZE];
+
+    if (!app_process_name(declared, name)) {
+        return app_refuse(file, line,
+                          "invalid process name '%.64s': use up to 32 letters, digits, - and _, "
+                          "other than " APP_RELEASE_PROCESS,
+                          declared);
+    }
+    *process = json_object_get(processes, name);
+    if (*process != NULL) {
+        return FLY_OK;
+    }
+    if (json_object_size(processes) == APP_PROCESSES_MAX - 1) {
+        return app_refuse(file, line, "an app is limited to %d processes", APP_PROCESSES_MAX);
+    }
+    *process = json_object();
+    FLY_CHECK(json_object_set_new(processes, name, *process) == 0);
+    return FLY_OK;
+}
+
+static void apply_to_main(struct app *app, const json_t *process)
+{
+    const json_int_t count = json_integer_value(json_object_get(process, "count"));
+    const json_int_t cores = json_integer_value(json_object_get(process, "cores"));
+    const json_int_t memory = json_integer_value(json_object_get(process, "memory_bytes"));
+
+    app->count = count != 0 ? (uint32_t)count : app->count;
+    app->cores = cores != 0 ? (uint32_t)cores : app->cores;
+    app->memory_bytes = memory != 0 ? (uint64_t)memory : app->memory_bytes;
+}
+
+static bool has_program(const json_t *process)
+{
+    return json_object_get(process, "command") != NULL || json_object_get(process, "image") != NULL;
+}
+
+enum fly_status app_check_processes(struct app *app, struct fly_error *error)
+{
+    const char *name = NULL;
+    json_t *process = json_object_get(app->processes, app->main);
+
+    if (process != NULL && has_program(process)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the process %s is declared twice",
+                             app->main);
+    }
+    if (process != NULL) { /* settings for the main process of a Procfile */
+        apply_to_main(app, process);
+        (void)json_object_del(app->processes, app->main);
+    }
+    json_object_foreach(app->processes, name, process)
+    {
+        if (!has_program(process)) {
+            return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                 "the process %s needs a command or an image", name);
+        }
+    }
+    return FLY_OK;
+}
+
+/* --- [processes] --- */
+
+static enum fly_status take_text(const struct app_file *file, json_t *table, const char *key,
+                                 size_t max, json_t *process)
+{
+    const unsigned line = toml_line(&file->toml, table, key);
+    json_t *value = app_take(table, key);
+    const bool valid = value == NULL || (json_is_string(value) && json_string_length(value) < max);
+
+    if (valid && json_string_length(value) > 0) {
+        FLY_CHECK(json_object_set(process, key, value) == 0);
+    }
+    json_decref(value);
+    return valid ? FLY_OK
+                 : app_refuse(file, line, "%s must be a string of at most %zu bytes", key, max - 1);
+}
+
+static enum fly_status take_size(const struct app_file *file, json_t *table, json_t *process,
+                                 bool is_main)
+{
+    const unsigned count_line = toml_line(&file->toml, table, "count");
+    const unsigned cpus_line = toml_line(&file->toml, table, "cpus");
+    const unsigned memory_line = toml_line(&file->toml, table, "memory");
+    const json_t *given = json_object_get(table, "count");
+    const bool zero = !is_main && json_is_integer(given) && json_integer_value(given) == 0;
+    const uint32_t count = app_take_number(table, "count", COUNT_MAX);
+    const uint32_t cores = app_take_number(table, "cpus", CORES_MAX);
+    const uint64_t memory = app_take_memory(table, "memory");
+
+    if (count_line != 0 && count == 0 && !zero) {
+        return app_refuse(file, count_line, "count must be %d to %d", is_main, COUNT_MAX);
+    }
+    if (cpus_line != 0 && cores == 0) {
+        return app_refuse(file, cpus_line, "cpus must be 1 to %d", CORES_MAX);
+    }
+    if (memory_line != 0 && memory == 0) {
+        return app_refuse(file, memory_line, "memory must be a size such as \"512mb\" or \"2gb\"");
+    }
+    json_t *size =
+        json_pack("{s:o*,s:i,s:I}", "count", count_line != 0 ? json_integer(count) : NULL, "cores",
+                  (int)cores, "memory_bytes", (json_int_t)memory);
+    FLY_CHECK(json_object_update_new(process, size) == 0);
+    return FLY_OK;
+}
+
+/* An entry is a command, or a table. */
+static enum fly_status read_entry(const struct app_file *file, unsigned line, json_t *entry,
+                                  json_t *process, bool is_main)
+{
+    if (json_is_string(entry) && json_string_length(entry) < APP_TEXT_SIZE) {
+        FLY_CHECK(json_string_length(entry) == 0 ||
+                  json_object_set(process, "command", entry) == 0);
+        return FLY_OK;
+    }
+    if (!json_is_object(entry)) {
+        return app_refuse(file, line, "a process must be a command of at most %d bytes, or a table",
+                          APP_TEXT_SIZE - 1);
+    }
+    enum fly_status status = take_text(file, entry, "command", APP_TEXT_SIZE, process);
+    status = status == FLY_OK ? take_text(file, entry, "image", APP_WORD_SIZE, process) : status;
+    status = status == FLY_OK ? take_size(file, entry, process, is_main) : status;
+    app_note_rest(file, entry);
+    return status;
+}
+
+static enum fly_status take_main(const struct app_file *file, unsigned line, const char *name,
+                                 json_t *entry)
+{
+    struct app *app = file->app;
+    json_t *process = json_object();
+    const enum fly_status status = read_entry(file, line, entry, process, true);
+    const char *command = json_string_value(json_object_get(process, "command"));
+    const char *image = json_string_value(json_object_get(process, "image"));
+
+    (void)app_process_name(name, app->main);
+    if (app->wanted == NULL) {
+        apply_to_main(app, process);
+    }
+    if (has_program(process)) {
+        (void)snprintf(app->start, sizeof app->start, "%s", command != NULL ? command : "");
+        (void)snprintf(app->image, sizeof app->image, "%s", image != NULL ? image : "");
+        (void)snprintf(app->why, sizeof app->why, "%s: processes.%.64s", file->name, name);
+        app->kind = image != NULL ? APP_IMAGE : APP_PROGRAM;
+    }
+    json_decref(process);
+    return status;
+}
+
+static json_t *first(json_t *value)
+{
+    return json_is_array(value) ? json_array_get(value, 0) : value;
+}
+
+/* The process that the service names, or else web, app, or the first one with a program. */
+static const char *choose_main(const struct app_file *file, json_t *processes)
+{
+    json_t *service = json_object_get(file->toml.root, "http_service");
+    const char *name = NULL;
+    json_t *entry = NULL;
+
+    service = service != NULL ? service : first(json_object_get(file->toml.root, "services"));
+    const char *const usual[] = {json_string_value(first(json_object_get(service, "processes"))),
+                                 "web", "app"};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(usual); i++) {
+        if (usual[i] != NULL && json_object_get(processes, usual[i]) != NULL) {
+            return usual[i];
+        }
+    }
+    json_object_foreach(processes, name, entry)
+    {
+        if (!json_is_object(entry) || has_program(entry)) {
+            return name;
+        }
+    }
+    return "";
+}
+
+enum fly_status fly_toml_take_processes(const struct app_file *file,
+                                        char process[static FLY_NAME_SIZE])
+{
+    struct app *app = file->app;
+    json_t *processes = app_take(file->toml.root, "processes");
+    const char *chosen = choose_main(file, processes);
+    enum fly_status status = FLY_OK;
+    const char *name = NULL;
+    json_t *entry = NULL;
+
+    json_object_foreach(processes, name, entry)
+    {
+        const unsigned line = toml_line(&file->toml, processes, name);
+        const json_t *command = json_is_object(entry) ? json_object_get(entry, "command") : entry;
+        json_t *other = NULL;
+        if (strcmp(name, chosen) == 0) {
+            status = take_main(file, line, name, entry);
+        } else if (app->command == NULL) {
+            status = app_add_process(file, line, name, &other);
+            status = status == FLY_OK ? read_entry(file, line, entry, other, false) : status;
+        } else if (app_has_command(app, json_string_value(command))) {
+            (void)snprintf(app->process, sizeof app->process, "%s", name);
+        }
+        if (status != FLY_OK) {
+            break;
+        }
+    }
+    (void)snprintf(process, FLY_NAME_SIZE, "%s",
+                   app->wanted != NULL       ? app->wanted
+                   : app->process[0] != '\0' ? app->process
+                                             : chosen);
+    json_decref(processes);
+    return status;
+}

@@ -1,0 +1,22 @@
+/* deploy_calls - small calls and refusals that the commands which change an app share. */
+#ifndef FLY_CLIENT_DEPLOY_CALLS_H
+#define FLY_CLIENT_DEPLOY_CALLS_H
+
+#include "client/cli/command.h"
+#include "proto/auth/token_claims.h"
+
+/* What the token says about itself; all zero if it cannot be read. Only the edge verifies it. */
+struct token_claims deploy_claims(const struct command *command);
+/* Shows a refusal as an edge's would be shown, and returns its exit code. */
+__attribute__((format(printf, 4, 5))) int deploy_refuse(const struct command *command,
+                                                        enum fly_status status,
+                                                        Fly__V1__Reason reason, const char *format,
+                                                        ...);
+/* The VM lies in `reply`. NULL: the edge did not return it. */
+const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct rpc_reply *reply);
+/* Whether a list such as "SIN,any" includes the region. */
+bool deploy_regions_allow(const char *regions, const char *region);
+/* Zeroed memory that lasts until the process ends. Workloads borrow from each other freely. */
+void *deploy_allocate(size_t size);
+
+#endif

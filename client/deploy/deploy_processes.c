@@ -1,0 +1,310 @@
+#include "client/deploy/deploy_processes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+
+enum { VOLUME_TEXT_SIZE = 2 * FLY_NAME_SIZE + APP_TEXT_SIZE };
+
+static char *text(const char *from)
+{
+    return (char *)(uintptr_t)from;
+}
+
+static const char *string_of(const json_t *process, const char *key)
+{
+    return json_string_value(json_object_get(process, key));
+}
+
+/* --- names, counts and sizes --- */
+
+static void plan_main(struct deploy_target *t, struct deploy_plan *plan)
+{
+    const struct app *app = &plan->app;
+    struct launch_input *input = &plan->input;
+    struct deploy_process *p = &t->processes[0];
+    const char *name = app->command == NULL && app->main[0] != '\0' ? app->main
+                       : app->worker                                ? "worker"
+                                                                    : "web";
+    const Fly__V1__AppProcess *before = deploy_target_live(t, name);
+
+    if (json_object_get(app->processes, name) != NULL) {
+        command_usage("the main process has no name, and another process is named %s", name);
+    }
+    if (before == NULL && t->live != NULL &&
+        json_object_get(app->processes, t->live->processes[0]->name) == NULL) {
+        before = t->live->processes[0]; /* it was renamed */
+    }
+    if (before != NULL) {
+        input->count = plan->any_count ? before->count : input->count;
+        input->cores = plan->any_cores ? before->cores : input->cores;
+        input->memory_bytes = deploy_plan_memory(plan, before->memory_bytes);
+    } else if (t->live == NULL && t->current != NULL && t->current->cores != 0) {
+        input->cores = plan->any_cores ? t->current->cores : input->cores;
+        input->memory_bytes = deploy_plan_memory(plan, t->current->memory_bytes);
+    }
+    *p = (struct deploy_process){.count = input->count,
+                                 .cores = input->cores,
+                                 .memory_bytes = input->memory_bytes,
+                                 .program = &input->program,
+                                 .files = &input->program};
+    (void)fly_copy_string(p->name, sizeof p->name, name);
+}
+
+/* The first of the values that is not 0. */
+static uint64_t choose(json_int_t own, uint64_t from_table, uint64_t before, uint64_t usual)
+{
+    return own != 0 ? (uint64_t)own : from_table != 0 ? from_table : before != 0 ? before : usual;
+}
+
+/* Completes the declaration from the other tables of the files, and from the live release. */
+static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, const char *name,
+                       json_t *declared)
+{
+    static struct app tables;
+    static const Fly__V1__AppProcess none = FLY__V1__APP_PROCESS__INIT;
+    const Fly__V1__AppProcess *live = deploy_target_live(t, name);
+    const Fly__V1__AppProcess *before = live != NULL ? live : &none;
+    const json_t *count = json_object_get(declared, "count");
+    /* Procfiles declare these for one-off commands. */
+    const bool one_off = strcmp(name, "console") == 0 || strcmp(name, "rake") == 0;
+    struct deploy_process *p = &t->processes[t->process_count++];
+    struct fly_error ignored = {0};
+
+    app_init(&tables);
+    tables.wanted = name;
+    (void)app_find(&tables, plan->source.path, &ignored);
+    *p = (struct deploy_process){
+        .count = count != NULL  ? (uint32_t)json_integer_value(count)
+                 : live != NULL ? live->count
+                                : !one_off,
+        .cores = (uint32_t)choose(json_integer_value(json_object_get(declared, "cores")),
+                                  tables.cores, before->cores, 1),
+        .memory_bytes =
+            choose(json_integer_value(json_object_get(declared, "memory_bytes")),
+                   tables.memory_bytes, before->memory_bytes, t->processes[0].memory_bytes)};
+    (void)fly_copy_string(p->name, sizeof p->name, name);
+    json_t *complete = json_pack(
+        "{s:s,s:s?,s:s?,s:i,s:i,s:I,s:O}", "name", name, "start", string_of(declared, "command"),
+        "image", string_of(declared, "image"), "count", (int)p->count, "cores", (int)p->cores,
+        "memory_bytes", (json_int_t)p->memory_bytes, "mounts", tables.mounts);
+    FLY_CHECK(json_array_append_new(plan->processes, complete) == 0);
+    app_fini(&tables);
+    if (live == NULL && t->live != NULL) {
+        command_say(t->command, "the process %s is new, and gets %u replica%s", name, p->count,
+                    p->count == 1 ? "" : "s");
+    }
+}
+
+void deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
+{
+    const char *name = NULL;
+    json_t *declared = NULL;
+
+    plan_main(t, plan);
+    t->process_count = 1;
+    t->release_command.program = NULL;
+    plan->processes = json_array();
+    json_object_foreach(plan->app.processes, name, declared)
+    {
+        plan_other(t, plan, name, declared);
+    }
+    for (size_t i = 1; t->live != NULL && i < t->live->n_processes; i++) {
+        name = t->live->processes[i]->name;
+        if (json_object_get(plan->app.processes, name) == NULL &&
+            strcmp(name, t->processes[0].name) != 0) {
+            command_say(t->command, "the new release removes the process %s", name);
+        }
+    }
+}
+
+/* --- programs --- */
+
+/* Everything of the main process but its command, port, health check and volumes. */
+static struct program *derive(const struct program *from)
+{
+    struct program *program = deploy_allocate(sizeof *program);
+    Fly__V1__Workload *w = &program->workload;
+
+    *w = from->workload;
+    variables_copy(&program->variables, &from->variables);
+    w->port = 0;
+    w->health = text("");
+    w->check = NULL;
+    w->n_volumes = 0;
+    w->command = (char **)deploy_allocate(sizeof(char *) * 2 * (WORKLOAD_WORDS_MAX + 1));
+    w->n_command = 0;
+    return program;
+}
+
+static void set_shell(Fly__V1__Workload *w, char *script)
+{
+    w->command[0] = text("sh");
+    w->command[1] = text("-c");
+    w->command[2] = script;
+    w->n_command = 3;
+}
+
+static char *write_script(const struct deploy_plan *plan, const char *start, bool installs)
+{
+    static struct app app;
+    char *script = deploy_allocate(APP_SCRIPT_SIZE);
+
+    app = plan->app;
+    (void)fly_copy_string(app.start, sizeof app.start, start);
+    app_script(&app, installs, script);
+    return script;
+}
+
+/* The release command bypasses an image's entry point. */
+static void write_release_command(struct deploy_target *t, const struct deploy_plan *plan,
+                                  bool installs)
+{
+    static const char before[] = "export RELEASE_COMMAND=1\n";
+    const bool wrapped = plan->app.kind == APP_PROGRAM;
+    char *script =
+        wrapped ? write_script(plan, before, installs) : deploy_allocate(APP_SCRIPT_SIZE);
+    const size_t size = strlen(script);
+
+    (void)snprintf(script + size, APP_SCRIPT_SIZE - size, "%s%s", wrapped ? "" : before,
+                   plan->app.release);
+    set_shell(&t->release_command.program->workload, script);
+}
+
+static void set_image_command(Fly__V1__Workload *w, const struct program *main_program,
+                              const char *start)
+{
+    const struct image_words *own = &main_program->image.entrypoint;
+    const char *given = main_program->entrypoint;
+
+    for (size_t i = 0; given == NULL && i < own->count; i++) {
+        w->command[w->n_command++] = text(own->list[i]);
+    }
+    if (given != NULL && given[0] != '\0') {
+        w->command[w->n_command++] = text(given);
+    }
+    w->n_command += deploy_plan_split(start, w->command + w->n_command);
+}
+
+/* `variables` has none of the main process's image. */
+static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
+                       const json_t *declared, const struct variables *variables,
+                       struct program *program)
+{
+    const struct program *from = &plan->input.program;
+    const char *start = string_of(declared, "start");
+    struct command *command = t->command;
+    char **const words = command->program;
+    const size_t word_count = command->program_count;
+    Fly__V1__Workload *w = &program->workload;
+
+    variables_copy(&program->variables, variables);
+    program->given = true;
+    program->image_from = string_of(declared, "image");
+    program->arch = plan->input.arch;
+    program->links = from->links;
+    program->health.ignore_image = start != NULL;
+    w->disk_bytes = from->workload.disk_bytes;
+    w->stop_timeout_ms = from->workload.stop_timeout_ms;
+    command->program = (char **)deploy_allocate((WORKLOAD_WORDS_MAX + 1) * sizeof(char *));
+    command->program_count = start != NULL ? deploy_plan_split(start, command->program) : 0;
+    (void)program_pack(program, command);
+    command->program = words;
+    command->program_count = word_count;
+    w->port = 0; /* only the main process gets requests */
+    w->check = w->check != NULL && w->check->n_command > 0 ? w->check : NULL;
+}
+
+/* Each process has volumes of its own. */
+static void mount(const struct deploy_target *t, const struct deploy_process *p,
+                  const json_t *mounts, struct program *program)
+{
+    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+    struct vm_volumes *volumes = &program->volumes;
+
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        char *value = deploy_allocate(VOLUME_TEXT_SIZE);
+        (void)snprintf(value, VOLUME_TEXT_SIZE, "%s-%s-%s", t->name, p->name,
+                       json_string_value(json_array_get(mounts, i)));
+        for (char *at = value; *at != ':'; at++) {
+            *at = *at == '_' ? '-' : *at;
+        }
+        vm_volumes_take(volumes, value);
+    }
+    program->workload.volumes = volumes->list;
+    program->workload.n_volumes = volumes->count;
+    for (size_t i = 0; live != NULL && i < live->n_volumes; i++) {
+        bool stays = false;
+        for (size_t k = 0; k < volumes->count; k++) {
+            stays = stays || strcmp(volumes->list[k]->name, live->volumes[i]) == 0;
+        }
+        if (!stays) {
+            command_say(t->command, "the process %s no longer mounts volume '%s'; its data stays",
+                        p->name, live->volumes[i]);
+        }
+    }
+}
+
+static void write_scripts(struct deploy_target *t, const struct deploy_plan *plan, bool installs)
+{
+    for (size_t i = 1; i < t->process_count; i++) {
+        Fly__V1__Workload *w = &t->processes[i].program->workload;
+        if (w->image == NULL) {
+            const json_t *declared = json_array_get(plan->processes, i - 1);
+            set_shell(w, write_script(plan, string_of(declared, "start"), installs));
+        }
+    }
+    if (t->release_command.program != NULL) {
+        write_release_command(t, plan, installs);
+    }
+}
+
+void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
+{
+    struct program *main_program = &plan->input.program;
+    struct variables *without_image = deploy_allocate(sizeof *without_image);
+
+    deploy_plan_take_variables(plan, t->command);
+    variables_copy(without_image, &main_program->variables);
+    (void)deploy_plan_pack(plan, t->command);
+    for (size_t i = 1; i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        const json_t *declared = json_array_get(plan->processes, i - 1);
+        if (string_of(declared, "image") != NULL) {
+            p->program = p->files = deploy_allocate(sizeof *p->program);
+            program_init(p->program);
+            mount(t, p, json_object_get(declared, "mounts"), p->program);
+            pack_image(t, plan, declared, without_image, p->program);
+            continue;
+        }
+        p->program = derive(main_program);
+        p->files = main_program;
+        mount(t, p, json_object_get(declared, "mounts"), p->program);
+        if (main_program->workload.image != NULL) {
+            set_image_command(&p->program->workload, main_program, string_of(declared, "start"));
+        }
+    }
+    write_scripts(t, plan, true);
+}
+
+void deploy_processes_add_release_command(struct deploy_target *t, const struct deploy_plan *plan)
+{
+    const struct deploy_process *first = &t->processes[0];
+
+    t->release_command = (struct deploy_process){.name = APP_RELEASE_PROCESS,
+                                                 .count = 1,
+                                                 .cores = first->cores,
+                                                 .memory_bytes = first->memory_bytes,
+                                                 .program = derive(first->program),
+                                                 .files = first->files};
+    Fly__V1__Workload *w = &t->release_command.program->workload;
+    w->restart = FLY__V1__RESTART__RESTART_NO;
+    w->stop_signal = w->stop_timeout_ms = 0;
+    write_release_command(t, plan, true);
+}
+
+void deploy_processes_write_scripts(struct deploy_target *t, const struct deploy_plan *plan)
+{
+    write_scripts(t, plan, t->installs);
+}

@@ -1,0 +1,318 @@
+#include "client/deploy/deploy_report.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/print.h"
+#include "client/command/vm/launch_wait.h"
+#include "client/lib/output/running.h"
+#include "proto/base/clock.h"
+
+enum {
+    ROUTE_MS = 5000, /* for the edge to hear that replicas have started or ended */
+    PAUSE_MS = 5,
+    ADDRESS_SIZE = 256,
+};
+
+/* --- replicas --- */
+
+static bool is_observed(const Fly__V1__Vm *vm)
+{
+    return vm != NULL && vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
+}
+
+static bool is_healthy(const Fly__V1__Vm *vm)
+{
+    return is_observed(vm) && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && vm->healthy &&
+           vm->want != FLY__V1__VM_WANT__VM_WANT_STOP;
+}
+
+bool deploy_report_has_exited(const Fly__V1__Vm *vm)
+{
+    return vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||
+           vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED ||
+           vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
+}
+
+const char *deploy_report_find_stopping(const Fly__V1__AppStatus *now)
+{
+    for (size_t i = 0; i < now->n_replicas; i++) {
+        const Fly__V1__Vm *vm = now->replicas[i]->vm;
+        if (is_observed(vm) && vm->want == FLY__V1__VM_WANT__VM_WANT_STOP &&
+            !deploy_report_has_exited(vm)) {
+            return vm->id;
+        }
+    }
+    return NULL;
+}
+
+static const Fly__V1__Vm *find(const Fly__V1__AppStatus *status, const char *id)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && strcmp(vm->id, id) == 0 &&
+            vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED) {
+            return vm;
+        }
+    }
+    return NULL;
+}
+
+/* Whether the replica is healthy, and was started or restarted by the change. */
+static bool was_started(const struct deploy_target *t, const Fly__V1__Vm *vm)
+{
+    const Fly__V1__Vm *before = is_healthy(vm) ? find(t->view.status, vm->id) : NULL;
+
+    return is_healthy(vm) && (before == NULL || before->turn != vm->turn);
+}
+
+/* --- success --- */
+
+/* Waits until the edge routes to the replica. The first one also gives the app's address. */
+static void wait_for_route(struct command *command, const char *id, int64_t until_ms,
+                           char address[static ADDRESS_SIZE])
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = deploy_status(command, id, &reply);
+    char url[RUNNING_URL_SIZE] = "";
+
+    while (vm != NULL && vm->url_waits && fly_clock_boot_ms() < until_ms &&
+           session_pause(PAUSE_MS)) {
+        rpc_reply_fini(&reply);
+        vm = deploy_status(command, id, &reply);
+    }
+    if (vm != NULL && vm->url_waits) {
+        command_say(command, "the edge does not route requests to replica %s yet", id);
+    }
+    if (vm != NULL && address[0] == '\0') {
+        const char *place = command_place(command, vm);
+        (void)running_url(vm, url);
+        (void)snprintf(address, ADDRESS_SIZE, "%s", place != NULL ? place : url);
+    }
+    rpc_reply_fini(&reply);
+}
+
+/* Waits until the edge no longer routes to a replica that has ended. */
+static void wait_for_removal(const struct deploy_target *t, const Fly__V1__Vm *before,
+                             int64_t until_ms)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__Vm *vm = deploy_status(t->command, before->id, &reply);
+
+    if (vm != NULL && vm->signal == SIGKILL && t->previous->workload.stop_signal != SIGKILL &&
+        vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
+        before->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {
+        command_say(t->command,
+                    "replica %s did not exit within its stop timeout and was killed; `flyrpc "
+                    "deploy --stop-timeout` gives it more time",
+                    vm->id);
+    }
+    while (vm != NULL && vm->url_lingers && fly_clock_boot_ms() < until_ms &&
+           session_pause(PAUSE_MS)) {
+        rpc_reply_fini(&reply);
+        vm = deploy_status(t->command, before->id, &reply);
+    }
+    if (vm != NULL && vm->url_lingers) {
+        command_say(t->command, "the edge may still send requests to the stopped replica %s",
+                    vm->id);
+    }
+    rpc_reply_fini(&reply);
+}
+
+static size_t count_ended(const struct deploy_target *t, const Fly__V1__AppStatus *now)
+{
+    const Fly__V1__AppStatus *before = t->view.status;
+    const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
+    size_t ended = 0;
+
+    for (size_t i = 0; i < before->n_replicas; i++) {
+        const Fly__V1__Vm *old = before->replicas[i]->vm;
+        const Fly__V1__Vm *vm = old != NULL ? find(now, old->id) : NULL;
+        if (is_observed(old) && vm == NULL && now->n_unreachable == 0) {
+            wait_for_removal(t, old, until_ms);
+        }
+        ended += old != NULL && (vm == NULL || was_started(t, vm));
+    }
+    return ended;
+}
+
+static void put_json(const struct deploy_target *t, uint32_t number, const char *address,
+                     size_t started, size_t ended)
+{
+    json_t *result =
+        json_pack("{s:s,s:i,s:s?,s:i,s:i,s:I}", "name", t->name, "release", (int)number, "url",
+                  address[0] != '\0' ? address : NULL, "started", (int)started, "ended", (int)ended,
+                  "elapsed_ms", (json_int_t)(fly_clock_boot_ms() - t->since_ms));
+
+    if (t->detaches) {
+        (void)json_object_set_new(result, "detached", json_true());
+    }
+    command_put_json(result);
+}
+
+static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus *now)
+{
+    char text[128];
+
+    for (size_t i = 0; now != NULL && now->n_processes > 1 && i < now->n_processes; i++) {
+        const Fly__V1__AppProcessStatus *p = now->processes[i];
+        (void)snprintf(text, sizeof text, "%.32s: %u of %u healthy", p->name, p->healthy,
+                       p->desired);
+        command_put_line("process", text);
+    }
+    (void)snprintf(text, sizeof text, "flyrpc ps %.63s", t->name);
+    command_put_line("replicas", text);
+}
+
+void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
+    char address[ADDRESS_SIZE] = "";
+    char text[64];
+    size_t started = 0;
+
+    for (size_t i = 0; i < now->n_replicas; i++) {
+        const Fly__V1__AppReplica *replica = now->replicas[i];
+        if (replica->release == number && is_healthy(replica->vm)) {
+            started += was_started(t, replica->vm);
+            if (replica->vm->port != 0 && (address[0] == '\0' || was_started(t, replica->vm))) {
+                wait_for_route(t->command, replica->vm->id, until_ms, address);
+            }
+        }
+    }
+    const size_t ended = count_ended(t, now);
+    for (size_t i = 0; i < t->view.status->n_unreachable; i++) {
+        command_say(t->command,
+                    "host %s is unreachable: its old replicas may run until the host is back",
+                    t->view.status->unreachable[i]);
+    }
+    if (now->desired == 0 && now->app->current != NULL) {
+        command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
+                    t->name);
+    }
+    t->detaches = false; /* the change has ended */
+    if (t->command->json) {
+        put_json(t, number, address, started, ended);
+        return;
+    }
+    const bool changed = started + ended > 0 || t->live == NULL || t->live->number != number;
+    (void)snprintf(text, sizeof text, "%u, %s after %lld ms", number,
+                   changed ? "live" : "unchanged", (long long)(fly_clock_boot_ms() - t->since_ms));
+    command_put_line("name", t->name);
+    command_put_line("release", number != 0 ? text : "none: nothing was deployed");
+    command_put_line("address", address[0] != '\0' ? address : "none: the app serves no requests");
+    put_replicas(t, now);
+}
+
+void deploy_report_detached(const struct deploy_target *t, uint32_t number)
+{
+    char text[64];
+
+    if (t->command->json) {
+        put_json(t, number, "", 0, 0);
+        return;
+    }
+    (void)snprintf(text, sizeof text, "%u, accepted: the cluster continues the change", number);
+    command_put_line("name", t->name);
+    command_put_line("release", text);
+    put_replicas(t, NULL);
+}
+
+/* --- failure --- */
+
+static void put_log(struct command *command, const char *vm)
+{
+    command_say(command, "last log lines of replica %s:", vm);
+    launch_wait_put_log(command, vm);
+}
+
+int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
+                          bool command_output_shown)
+{
+    struct failure failure = {.status = FLY_INTERNAL, .connected = true};
+    const char *hint = "";
+
+    switch ((int)failed->failure) {
+    case FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT:
+        failure.status = FLY_RESOURCE_EXHAUSTED;
+        failure.reason = FLY__V1__REASON__REASON_REGION_FULL;
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_HOST:
+        failure.status = FLY_UNAVAILABLE;
+        failure.reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_HTTP:
+        hint = "`flyrpc deploy --health tcp` skips this test";
+        break;
+    case FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT:
+        hint = "check the port and the health check, or allow more time with --timeout";
+        break;
+    default:
+        break;
+    }
+    if (failed->vm[0] != '\0' &&
+        !(command_output_shown && failed->failure == FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND)) {
+        put_log(t->command, failed->vm);
+        command_say(t->command, "the whole log: flyrpc logs %s --release %u", t->name,
+                    failed->release);
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%s", failed->text);
+    (void)fly_copy_string(failure.hint, sizeof failure.hint, hint);
+    return command_fail(t->command, &failure);
+}
+
+int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *now)
+{
+    struct failure failure = {.status = FLY_INTERNAL, .connected = true};
+
+    for (size_t i = 0; i < now->n_replicas; i++) {
+        const Fly__V1__Vm *vm = now->replicas[i]->vm;
+        if (is_observed(vm) && !is_healthy(vm) && vm->want != FLY__V1__VM_WANT__VM_WANT_STOP) {
+            put_log(t->command, vm->id);
+            break;
+        }
+    }
+    if (now->n_unreachable > 0) {
+        failure.status = FLY_UNAVAILABLE;
+        failure.reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%u of %u replicas are healthy: %s",
+                   now->healthy, now->desired, now->cause);
+    (void)snprintf(failure.hint, sizeof failure.hint,
+                   "the change stays in effect, and the cluster keeps trying: see `flyrpc ps %s`",
+                   t->name);
+    return command_fail(t->command, &failure);
+}
+
+void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus *now)
+{
+    const Fly__V1__AppRelease *live = now->app->current;
+    size_t healthy = 0;
+    size_t restarted = 0;
+
+    if (live == NULL) {
+        command_say(t->command, "nothing was deployed");
+        return;
+    }
+    for (size_t i = 0; i < now->n_replicas; i++) {
+        if (now->replicas[i]->release == live->number) {
+            healthy += is_healthy(now->replicas[i]->vm);
+            restarted += was_started(t, now->replicas[i]->vm);
+        }
+    }
+    if (healthy > 0) {
+        command_say(t->command, "%s: release %u has %zu healthy replica%s",
+                    restarted == healthy ? "the app was stopped and restarted, and runs on the "
+                                           "previous release again"
+                                         : "the app still runs on the previous release",
+                    live->number, healthy, healthy == 1 ? "" : "s");
+    } else if (now->n_unreachable > 0) {
+        command_say(t->command,
+                    "the state of %s is unknown, because %s does not answer: see `flyrpc ps %s`",
+                    t->name, now->unreachable[0], t->name);
+    } else {
+        command_say(t->command, "no replica of the previous release is healthy: see `flyrpc ps %s`",
+                    t->name);
+    }
+}

@@ -1,0 +1,25 @@
+/*
+ * deploy_report - prints the result of a change. It compares `now`, the app's latest status, with
+ * the status that the command read before the change.
+ */
+#ifndef FLY_CLIENT_DEPLOY_REPORT_H
+#define FLY_CLIENT_DEPLOY_REPORT_H
+
+#include "client/deploy/deploy_target.h"
+
+bool deploy_report_has_exited(const Fly__V1__Vm *vm);
+/* The id of a replica that is stopping on a reachable host; NULL: there is none. */
+const char *deploy_report_find_stopping(const Fly__V1__AppStatus *now);
+
+/* Waits until the edge routes to the new replicas and not to the old ones, and prints the result.
+ */
+void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number);
+void deploy_report_detached(const struct deploy_target *t, uint32_t number);
+/* These two show the cause with the end of a replica's log, and return the exit code. */
+int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
+                          bool command_output_shown);
+int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *now);
+/* Says what runs after a failed rollout. */
+void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus *now);
+
+#endif

@@ -1,0 +1,273 @@
+#include "client/deploy/deploy_spec.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/redeploy/record.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/model/app_cron.h"
+
+enum {
+    HASH_MEMORY = 8 << 20,
+    HOST_NAME_SIZE = 256,
+    INSTALL_MS = 600000, /* with packages from the internet */
+};
+
+/* protobuf-c has no const strings; packing only reads them. */
+static char *text(const char *from)
+{
+    return (char *)(uintptr_t)(from != NULL ? from : "");
+}
+
+/* --- digests --- */
+
+static void add_text(crypto_generichash_state *state, const char *value)
+{
+    (void)crypto_generichash_update(state, (const uint8_t *)value, strlen(value) + 1);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
+}
+
+/* The record is left out: `made_of` has the part of it that requires a new release. */
+static void add_variables(crypto_generichash_state *state, struct variables sorted)
+{
+    qsort((void *)sorted.list, sorted.count, sizeof(Fly__V1__Variable *), by_name);
+    for (size_t i = 0; i < sorted.count; i++) {
+        if (strcmp(sorted.list[i]->name, RECORD_VARIABLE) != 0) {
+            add_text(state, sorted.list[i]->name);
+            add_text(state, sorted.list[i]->secret ? "secret" : "");
+            add_text(state, sorted.list[i]->value);
+        }
+    }
+}
+
+/* Variables may be passwords, and anyone who may list VMs sees the digest in their labels. A slow
+ * hash makes guessing expensive. */
+static void set_digest(const struct deploy_target *t, struct deploy_process *p)
+{
+    uint8_t hash[crypto_generichash_BYTES];
+    uint8_t salt[crypto_pwhash_SALTBYTES];
+    uint8_t slow[crypto_pwhash_BYTES_MIN];
+    crypto_generichash_state state;
+    char settings[256];
+
+    (void)snprintf(settings, sizeof settings, "%s %s %u %llu %d %u", p->name, t->of.region,
+                   p->cores, (unsigned long long)p->memory_bytes, (int)t->failover, t->failover_s);
+    (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
+    add_text(&state, settings);
+    (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
+    add_variables(&state, p->program->variables);
+    (void)crypto_generichash_final(&state, hash, sizeof hash);
+    (void)crypto_generichash(salt, sizeof salt, (const uint8_t *)t->name, strlen(t->name), NULL, 0);
+    FLY_CHECK(crypto_pwhash(slow, sizeof slow, (const char *)hash, sizeof hash, salt,
+                            crypto_pwhash_OPSLIMIT_MIN, HASH_MEMORY,
+                            crypto_pwhash_ALG_DEFAULT) == 0);
+    fly_hex_encode(slow, DEPLOY_DIGEST_SIZE / 2, p->digest);
+}
+
+void deploy_spec_digests(struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        set_digest(t, &t->processes[i]);
+    }
+    if (t->release_command.program != NULL) {
+        set_digest(t, &t->release_command);
+    }
+}
+
+/* --- processes --- */
+
+static void stamp_workload(struct deploy_target *t, struct deploy_process *p)
+{
+    Fly__V1__Release *of = deploy_allocate(sizeof *of);
+
+    fly__v1__release__init(of);
+    of->app = text(t->name);
+    of->number = t->of.number;
+    of->digest = p->digest;
+    of->process = text(p == &t->processes[0] ? "" : p->name);
+    of->time_ms = t->of.time_ms;
+    of->source = t->of.source;
+    of->made_of = (ProtobufCBinaryData){sizeof t->of.made_of, t->of.made_of};
+    of->region = t->of.region;
+    of->arch = text(p->files->arch);
+    of->address = t->of.address;
+    of->branch = t->of.branch;
+    of->cores = p->cores;
+    of->memory_bytes = p->memory_bytes;
+    p->program->workload.release = of;
+    (void)program_bytes(p->program); /* refuses an invalid workload */
+}
+
+/* Databases and brokers log an HTTP request as an error or an attack. */
+static bool may_speak_http(const Fly__V1__Workload *w)
+{
+    static const uint32_t other_protocols[] = {1433, 1883, 3306, 4222,  5432,
+                                               5672, 6379, 9092, 11211, 27017};
+
+    for (size_t i = 0; w->health[0] != '/' && i < FLY_ARRAY_COUNT(other_protocols); i++) {
+        if (w->port == other_protocols[i]) {
+            return false;
+        }
+    }
+    return w->port != 0 && strcmp(w->health, "tcp") != 0 && strcmp(w->health, "none") != 0;
+}
+
+static void describe_checks(Fly__V1__AppProcess *out, const Fly__V1__Workload *w)
+{
+    static const char host[] = "Host:";
+    const Fly__V1__HealthSettings *check = w->check;
+
+    out->checked =
+        strcmp(workload_health(w), "none") != 0 || (check != NULL && check->n_command > 0);
+    out->site = workload_is_site(w);
+    out->probe = !out->site && may_speak_http(w);
+    out->start_period_ms = check != NULL ? check->start_period_ms : 0;
+    for (size_t i = 0; check != NULL && i < check->n_headers; i++) {
+        if (strncasecmp(check->headers[i], host, strlen(host)) == 0) {
+            char *value = check->headers[i] + strlen(host);
+            out->probe_host = value + strspn(value, " \t");
+        }
+    }
+}
+
+/* The host name that visitors use, which a replica's URL shows; "": it is unknown. */
+static char *find_host_name(struct deploy_target *t)
+{
+    const Fly__V1__AppStatus *status = t->view.status;
+    char *name = deploy_allocate(HOST_NAME_SIZE);
+    struct rpc_reply reply = {0};
+    size_t i = 0;
+
+    while (i < status->n_replicas &&
+           (status->replicas[i]->vm == NULL || status->replicas[i]->vm->port == 0 ||
+            !status->replicas[i]->vm->healthy)) {
+        i++;
+    }
+    const Fly__V1__Vm *vm = i < status->n_replicas
+                                ? deploy_status(t->command, status->replicas[i]->vm->id, &reply)
+                                : NULL;
+    const char *host = vm != NULL ? strstr(vm->url, "://") : NULL;
+    if (host != NULL) {
+        host += strlen("://");
+        (void)snprintf(name, HOST_NAME_SIZE, "%.*s", (int)strcspn(host, "/"), host);
+    }
+    rpc_reply_fini(&reply);
+    return name;
+}
+
+static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct deploy_process *p)
+{
+    const Fly__V1__Workload *w = &p->program->workload;
+    Fly__V1__AppProcess *out = deploy_allocate(sizeof *out);
+
+    stamp_workload(t, p);
+    fly__v1__app_process__init(out);
+    out->name = p->name;
+    out->release = t->of.number;
+    out->digest = p->digest;
+    out->count = p->count;
+    out->cores = p->cores;
+    out->memory_bytes = p->memory_bytes;
+    out->arch = text(p->files->arch);
+    out->web = w->port != 0;
+    out->slice = p->slice;
+    out->volumes = (char **)deploy_allocate(w->n_volumes * sizeof(char *));
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        out->volumes[out->n_volumes++] = w->volumes[i]->name;
+    }
+    out->links = (char **)deploy_allocate(w->n_links * sizeof(char *));
+    for (size_t i = 0; i < w->n_links; i++) {
+        out->links[out->n_links++] = w->links[i]->name;
+    }
+    describe_checks(out, w);
+    if (out->probe && out->probe_host[0] == '\0') {
+        out->probe_host = find_host_name(t);
+    }
+    return out;
+}
+
+/* The release command mounts the volumes of the main process. */
+static Fly__V1__AppProcess *describe_release_command(struct deploy_target *t)
+{
+    const struct deploy_process *first = &t->processes[0];
+    struct deploy_process *p = &t->release_command;
+    struct vm_volumes *volumes = &p->program->volumes;
+
+    for (size_t i = 0; i < first->program->workload.n_volumes; i++) {
+        volumes->volumes[i] = *first->program->workload.volumes[i];
+        volumes->volumes[i].shared = first->volumes_held;
+        volumes->list[i] = &volumes->volumes[i];
+    }
+    p->program->workload.volumes = volumes->list;
+    p->program->workload.n_volumes = first->program->workload.n_volumes;
+    p->slice = first->slice;
+    return describe_process(t, p);
+}
+
+/* --- the release --- */
+
+static void describe_schedules(Fly__V1__AppRelease *out, const struct variables *v)
+{
+    const size_t prefix = strlen(APP_CRON_VARIABLE);
+
+    out->schedules =
+        (Fly__V1__AppSchedule **)deploy_allocate(v->count * sizeof(Fly__V1__AppSchedule *));
+    for (size_t i = 0; i < v->count; i++) {
+        if (strncmp(v->list[i]->name, APP_CRON_VARIABLE, prefix) == 0) {
+            Fly__V1__AppSchedule *schedule = deploy_allocate(sizeof *schedule);
+            fly__v1__app_schedule__init(schedule);
+            schedule->name = v->list[i]->name + prefix;
+            schedule->times = deploy_allocate(APP_QUEUE_SIZE);
+            (void)sscanf(v->list[i]->value, "# %63[^\n]", schedule->times);
+            out->schedules[out->n_schedules++] = schedule;
+        }
+    }
+}
+
+static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
+{
+    Fly__V1__AppRelease *out = deploy_allocate(sizeof *out);
+
+    fly__v1__app_release__init(out);
+    out->number = t->of.number;
+    out->region = t->of.region;
+    out->failover = t->failover;
+    out->failover_s = t->failover_s;
+    out->source = t->of.source;
+    out->processes =
+        (Fly__V1__AppProcess **)deploy_allocate(t->process_count * sizeof(Fly__V1__AppProcess *));
+    for (size_t i = 0; i < t->process_count; i++) {
+        out->processes[out->n_processes++] = describe_process(t, &t->processes[i]);
+    }
+    describe_schedules(out, &t->processes[0].program->variables);
+    return out;
+}
+
+Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
+{
+    const Fly__V1__App *app = t->view.app;
+    const uint32_t stored = t->releases.count > 0 ? t->releases.list[0].number : 0;
+    const int64_t now_ms = session_wall_ms(&t->command->session);
+    Fly__V1__AppRollout *out = deploy_allocate(sizeof *out);
+
+    t->of.number = (app->last_number > stored ? app->last_number : stored) + 1;
+    t->of.time_ms = now_ms > app->destroyed_ms ? now_ms : app->destroyed_ms + 1;
+    fly__v1__app_rollout__init(out);
+    out->release = describe_release(t);
+    out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
+    out->what = t->what;
+    out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
+    if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
+        out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +
+                          out->release->processes[0]->start_period_ms;
+    }
+    return out;
+}

@@ -1,0 +1,13 @@
+/* deploy_spec - the wanted release of an app, as the messages that the cluster takes. */
+#ifndef FLY_CLIENT_DEPLOY_SPEC_H
+#define FLY_CLIENT_DEPLOY_SPEC_H
+
+#include "client/deploy/deploy_target.h"
+
+/* Sets the digest of each process and of the release command. */
+void deploy_spec_digests(struct deploy_target *t);
+/* Gives the release its number and time, and describes it. The result lasts until the process ends.
+ * Calls command_usage if a workload is invalid. */
+Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t);
+
+#endif

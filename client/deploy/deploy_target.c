@@ -1,0 +1,206 @@
+#include "client/deploy/deploy_target.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/clock.h"
+
+enum { ANSWERS_BYTES = 1 << 30 };
+
+#define UNREACHABLE FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE
+
+static struct program *new_program(void)
+{
+    struct program *program = deploy_allocate(sizeof *program);
+
+    program_init(program);
+    return program;
+}
+
+void deploy_target_init(struct deploy_target *t, struct command *command, const char *name)
+{
+    t->command = command;
+    t->name = name;
+    t->since_ms = t->since_ms != 0 ? t->since_ms : fly_clock_boot_ms();
+    t->previous = new_program();
+    /* No limit on all calls together: a graceful stop may take many hours. */
+    session_limit(&command->session, (int64_t)WORKLOAD_STOP_TIMEOUT_MAX_MS * 7, ANSWERS_BYTES);
+}
+
+static int wait_for_rollout(struct deploy_target *t)
+{
+    const struct app_wait wait = {.done = app_has_no_rollout};
+    const Fly__V1__AppRollout *rollout = t->view.app->rollout;
+
+    command_say(t->command,
+                "waiting for the rollout of release %u to end; `flyrpc rollback %s` cancels it",
+                rollout->release != NULL ? rollout->release->number : 0, t->name);
+    return app_wait(t->command, t->view.app->owner, t->name, &wait, &t->view);
+}
+
+static int read_record(struct deploy_target *t, enum deploy_purpose purpose)
+{
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    if (purpose == DEPLOY_TO_CHANGE) {
+        code = app_get(t->command, t->owner, t->name, &t->view);
+        return code == EXIT_DONE && t->view.got->may_change && t->view.app->rollout != NULL
+                   ? wait_for_rollout(t)
+                   : code;
+    }
+    if (app_try_get(t->command, t->owner, t->name, &t->view, &failure) != FLY_OK &&
+        !app_needs_upgrade(t->command, &failure)) {
+        code = app_fail(t->command, &failure);
+    }
+    failure_fini(&failure);
+    return code;
+}
+
+/* An app of 0.12 has no record while the cluster is being upgraded, or if its replicas were lost.
+ */
+static const struct deploy_release *find_current(const struct deploy_target *t)
+{
+    const struct deploy_releases *releases = &t->releases;
+
+    if (t->live != NULL) {
+        return deploy_releases_at(releases, t->live->number);
+    }
+    if (releases->count == 0 || (t->view.app != NULL && t->view.app->revision != 0)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < releases->count; i++) {
+        if (releases->list[i].vms > 0) {
+            return &releases->list[i];
+        }
+    }
+    return &releases->list[0];
+}
+
+static void want_current(struct deploy_target *t)
+{
+    const Fly__V1__AppRelease *live = t->live;
+
+    t->of = t->current != NULL ? *t->current : (struct deploy_release){.number = 0};
+    t->failover = live != NULL ? live->failover : FLY__V1__APP_FAILOVER__APP_FAILOVER_DEFAULT;
+    t->failover_s = live != NULL ? live->failover_s : 0;
+    t->process_count = 0;
+    if (live == NULL && t->current != NULL) {
+        t->processes[t->process_count++] = (struct deploy_process){
+            .name = "web", .count = 1, .cores = t->of.cores, .memory_bytes = t->of.memory_bytes};
+    }
+    for (size_t i = 0; live != NULL && i < live->n_processes && i < APP_PROCESSES_MAX; i++) {
+        const Fly__V1__AppProcess *p = live->processes[i];
+        struct deploy_process *process = &t->processes[t->process_count++];
+        *process = (struct deploy_process){
+            .count = p->count, .cores = p->cores, .memory_bytes = p->memory_bytes};
+        (void)fly_copy_string(process->name, sizeof process->name, p->name);
+        (void)fly_copy_string(t->of.region, sizeof t->of.region, live->region);
+    }
+}
+
+int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
+{
+    int code = read_record(t, purpose);
+    const Fly__V1__App *app = t->view.app;
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    const struct token_claims claims = deploy_claims(t->command);
+    (void)fly_copy_string(t->owner, sizeof t->owner, app != NULL ? app->owner : claims.subject);
+    const bool permitted = app == NULL || t->view.got->may_change || !app_exists(app);
+    t->live = permitted && app != NULL && app->current != NULL && app->current->n_processes > 0
+                  ? app->current
+                  : NULL;
+    t->releases.count = 0;
+    if (permitted) {
+        code = deploy_releases_find(&t->releases, t->command, t->owner, t->name, app);
+    }
+    t->current = find_current(t);
+    t->previous = new_program();
+    want_current(t);
+    return code;
+}
+
+int deploy_target_read_previous(struct deploy_target *t)
+{
+    if (t->current == NULL && t->live != NULL && t->releases.missing[0] != '\0') {
+        return deploy_refuse(t->command, UNREACHABLE,
+                             "%s may have the app's settings and secrets, and does not answer",
+                             t->releases.missing);
+    }
+    return t->current == NULL ? EXIT_DONE
+                              : deploy_release_read(t->previous, t->command, t->owner, t->name,
+                                                    t->current->number, t->current->digest);
+}
+
+bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE])
+{
+    why[0] = '\0';
+    if (t->view.app != NULL && app_exists(t->view.app) && !t->view.got->may_change) {
+        (void)snprintf(why, RPC_TEXT_SIZE, "the name %s belongs to an app of the user %s", t->name,
+                       t->owner);
+    } else if (t->view.app != NULL && t->view.got->name_taken[0] != '\0') {
+        (void)snprintf(why, RPC_TEXT_SIZE, "%s", t->view.got->name_taken);
+    }
+    return why[0] != '\0';
+}
+
+int deploy_target_require(const struct deploy_target *t)
+{
+    char why[RPC_TEXT_SIZE];
+
+    if (deploy_target_name_taken(t, why)) {
+        command_usage("%s", why);
+    }
+    if (t->process_count > 0) {
+        return EXIT_DONE;
+    }
+    if (t->releases.missing[0] != '\0' && (t->view.app == NULL || t->view.app->revision == 0)) {
+        return deploy_refuse(t->command, UNREACHABLE,
+                             "no such app was found, but %s does not answer", t->releases.missing);
+    }
+    return command_fail_text(t->command, "no such app is running: list apps with `flyrpc apps`, or "
+                                         "start one with `flyrpc deploy`");
+}
+
+int deploy_target_load_process(struct deploy_target *t, struct deploy_process *process,
+                               uint32_t number, const char *digest)
+{
+    process->program = process->files = new_program();
+    return deploy_release_read(process->program, t->command, t->owner, t->name, number, digest);
+}
+
+int deploy_target_load(struct deploy_target *t)
+{
+    int code = deploy_target_read_previous(t);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (t->current == NULL) {
+        return command_fail_text(t->command, "no host stores the app's release: deploy the app "
+                                             "again from its source");
+    }
+    struct program *first = new_program();
+    first->workload = t->previous->workload;
+    first->arch = t->previous->arch;
+    variables_copy(&first->variables, &t->previous->variables);
+    t->processes[0].program = t->processes[0].files = first;
+    for (size_t i = 1; i < t->process_count && code == EXIT_DONE; i++) {
+        const Fly__V1__AppProcess *p = t->live->processes[i];
+        code = deploy_target_load_process(t, &t->processes[i], p->release, p->digest);
+    }
+    return code;
+}
+
+const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name)
+{
+    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
+        if (strcmp(t->live->processes[i]->name, name) == 0) {
+            return t->live->processes[i];
+        }
+    }
+    return NULL;
+}

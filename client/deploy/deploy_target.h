@@ -1,0 +1,98 @@
+/*
+ * deploy_target - the app that a command changes: its record and stored releases, and the release
+ * that the command wants it to run.
+ */
+#ifndef FLY_CLIENT_DEPLOY_TARGET_H
+#define FLY_CLIENT_DEPLOY_TARGET_H
+
+#include "client/apps/app_calls.h"
+#include "client/deploy/deploy_calls.h"
+#include "client/deploy/deploy_releases.h"
+
+enum {
+    DEPLOY_START_MS = 60000, /* until a replica must be healthy, without --timeout */
+    DEPLOY_DIGEST_SIZE = 17,
+};
+
+struct deploy_process {
+    char name[APP_PROCESS_NAME_SIZE];
+    uint32_t count;
+    uint32_t cores;
+    uint64_t memory_bytes;
+    struct program *program; /* NULL: it was not read, and only the count may change */
+    struct program *files;   /* has its directory, image and architecture; may be `program` */
+    char digest[DEPLOY_DIGEST_SIZE];
+    uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
+    bool volumes_held; /* a replica has one of them mounted */
+};
+
+struct deploy_target {
+    struct command *command;
+    const char *name;
+    int64_t since_ms;       /* when the command began */
+    bool detaches;          /* the command returns once the cluster has accepted the change */
+    bool allow_single_host; /* waives the rule that two hosts store changed secrets */
+
+    /* What the app is now. deploy_target_read fills these. */
+    struct app_view view;            /* all zero if the edge is too old for app records */
+    const Fly__V1__AppRelease *live; /* NULL: the record has no live release */
+    char owner[TOKEN_SUBJECT_SIZE];
+    struct deploy_releases releases;
+    const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
+    struct program *previous;             /* its main process; empty without `current` */
+
+    /* What the app should be. */
+    struct deploy_process processes[APP_PROCESSES_MAX]; /* the first is the main process */
+    size_t process_count;
+    struct deploy_process release_command; /* without a program: there is none */
+    struct deploy_release of;              /* its source, region and `made_of` */
+    Fly__V1__AppFailover failover;
+    uint32_t failover_s;
+    char what[64];       /* for the history: "secrets changed" */
+    bool secrets_change; /* two hosts must store the release before it starts */
+    bool installs;       /* each replica installs packages, and needs more time to start */
+    /* Completes the files of a new release, and returns the exit code. May be NULL. */
+    int (*build)(void *user);
+    void *user;
+    /* Not 0: the main process may be a worker. If it runs so long without opening its port, the
+     * rollout sets `is_worker` and shows no failure. */
+    int64_t worker_after_ms;
+    bool is_worker;
+};
+
+#define DEPLOY_SINGLE_HOST_OPTION(key)                                                             \
+    {                                                                                              \
+        "allow-single-host", key, NULL, 0, "Change secrets even if no second host can store them", \
+            0                                                                                      \
+    }
+#define DEPLOY_DETACH_OPTION(key)                                                                  \
+    {                                                                                              \
+        "detach", key, NULL, 0, "Return as soon as the cluster has accepted the change", 0         \
+    }
+
+enum deploy_purpose {
+    DEPLOY_TO_READ,   /* also works with an edge that is too old for app records */
+    DEPLOY_TO_CHANGE, /* waits for a rollout in progress */
+};
+
+/* Functions that return an int return an exit code, and have shown any failure. */
+
+void deploy_target_init(struct deploy_target *t, struct command *command, const char *name);
+/* Reads the record and the list of stored releases. Makes the live release the wanted one, without
+ * its programs. */
+int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose);
+/* Reads `previous`. */
+int deploy_target_read_previous(struct deploy_target *t);
+/* Whether the name is not the caller's to deploy; `why` then says whose it is. */
+bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE]);
+/* Refuses an app that does not exist, or that the caller may not change. */
+int deploy_target_require(const struct deploy_target *t);
+/* Reads `previous`, and the program of each process. */
+int deploy_target_load(struct deploy_target *t);
+/* Reads one stored process into process->program. */
+int deploy_target_load_process(struct deploy_target *t, struct deploy_process *process,
+                               uint32_t number, const char *digest);
+/* A process of the live release; NULL: it has none of this name. */
+const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
+
+#endif

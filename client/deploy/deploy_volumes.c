@@ -1,0 +1,112 @@
+#include "client/deploy/deploy_volumes.h"
+
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/time.h"
+
+#define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
+
+/* A VM with the app's name is a replica, which may be newer than the status that was read. */
+static bool is_held_by_app(const struct deploy_target *t, const Fly__V1__HostVolume *volume)
+{
+    return volume->vm[0] != '\0' && strcmp(volume->vm_name, t->name) == 0;
+}
+
+static int check_volume(const struct deploy_target *t, const struct deploy_process *p,
+                        const Fly__V1__Volume *wanted, const Fly__V1__HostVolume *has)
+{
+    char size[FLY_TIME_TEXT_SIZE];
+
+    if (!deploy_regions_allow(t->of.region, has->region)) {
+        return deploy_refuse(
+            t->command, INVALID,
+            "volume '%s' is on machine %s in region %s, so the app cannot run in %s", has->name,
+            has->machine, has->region, t->of.region);
+    }
+    if (wanted->size_bytes != 0 && has->size_bytes != 0 && wanted->size_bytes != has->size_bytes) {
+        fly_size_format(has->size_bytes, size);
+        return deploy_refuse(t->command, INVALID,
+                             "volume '%s' already exists with size %s: omit the size", has->name,
+                             size);
+    }
+    if (p->slice != 0 && p->slice != has->slice) {
+        return deploy_refuse(t->command, INVALID,
+                             "volume '%s' is on machine %s, and another volume is not: the volumes "
+                             "of a process must be on one host",
+                             has->name, has->machine);
+    }
+    if (has->vm[0] != '\0' && !is_held_by_app(t, has)) {
+        return deploy_refuse(
+            t->command, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
+            "VM %s (%s) is using volume '%s': a volume can be attached to only one VM",
+            has->vm_name, has->vm, has->name);
+    }
+    return !has->busy ? EXIT_DONE
+                      : deploy_refuse(t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_BUSY,
+                                      "volume '%s' is busy with a snapshot: try again when that "
+                                      "has finished",
+                                      has->name);
+}
+
+/* Two hosts may have a volume of one name. The app's is on the host that it already uses. */
+static const Fly__V1__HostVolume *choose(const struct deploy_target *t,
+                                         const struct deploy_process *p,
+                                         const Fly__V1__VolumesReply *reply)
+{
+    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+    const Fly__V1__HostVolume *chosen = NULL;
+
+    for (size_t i = 0; i < reply->n_volumes; i++) {
+        const Fly__V1__HostVolume *volume = reply->volumes[i];
+        if (strcmp(volume->subject, t->owner) == 0 &&
+            (chosen == NULL || is_held_by_app(t, volume) ||
+             (live != NULL && live->slice == volume->slice))) {
+            chosen = volume;
+        }
+    }
+    return chosen;
+}
+
+static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__V1__Volume *wanted)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    request.name = wanted->name;
+    if (command_call(t->command, &rpc_edge_volumes, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
+        const Fly__V1__HostVolume *has = choose(t, p, found);
+        if (has != NULL) {
+            code = check_volume(t, p, wanted, has);
+            p->slice = has->slice;
+            p->volumes_held = p->volumes_held || is_held_by_app(t, has);
+        } else if (found->n_unreachable > 0) {
+            code = deploy_refuse(
+                t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                "host %s is unreachable and may have volume '%s': try again when the host is "
+                "back, or use `flyrpc slice forget` if the host is lost",
+                found->unreachable[0], wanted->name);
+        } else if (t->current != NULL) {
+            command_say(t->command, "volume '%s' does not exist yet, and starts empty",
+                        wanted->name);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+int deploy_volumes_locate(struct deploy_target *t)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; k < p->program->workload.n_volumes && code == EXIT_DONE; k++) {
+            code = locate(t, p, p->program->workload.volumes[k]);
+        }
+    }
+    return code;
+}

@@ -1,0 +1,10 @@
+/* deploy_volumes - finds the hosts of an app's volumes, and checks that a release can use them. */
+#ifndef FLY_CLIENT_DEPLOY_VOLUMES_H
+#define FLY_CLIENT_DEPLOY_VOLUMES_H
+
+#include "client/deploy/deploy_target.h"
+
+/* Sets `slice` and `volumes_held` of each process. The exit code; a refusal was shown. */
+int deploy_volumes_locate(struct deploy_target *t);
+
+#endif

@@ -1,0 +1,23 @@
+/*
+ * persistent - the environment variables that outlast a release: secrets, and those that `flyrpc
+ * env set` made. A release lists the names of the latter in the variable FLYLIGHT_ENV.
+ */
+#ifndef FLY_CLIENT_REDEPLOY_PERSISTENT_H
+#define FLY_CLIENT_REDEPLOY_PERSISTENT_H
+
+#include "client/spec/variables.h"
+
+/* Whether Flylight itself manages the variable. */
+bool persistent_is_internal(const char *name);
+/* Whether `flyrpc env set` made the variable. */
+bool persistent_has(const struct variables *v, const char *name);
+/* Sets a secret, or a variable that persists. Borrows its texts. */
+void persistent_set(struct variables *v, const Fly__V1__Variable *variable);
+/* Removes any variable. False: there was none of this name. */
+bool persistent_unset(struct variables *v, const char *name);
+/* Adds those of `before` to `now`. A value from the command line takes precedence. */
+void persistent_keep(struct variables *now, const struct variables *before);
+/* Removes all of them. */
+void persistent_clear(struct variables *v);
+
+#endif
