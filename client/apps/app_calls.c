@@ -1,10 +1,12 @@
 #include "client/apps/app_calls.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "client/spec/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
 
@@ -245,6 +247,29 @@ void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *s
             progress->next_ms = now_ms + PROGRESS_MS;
         }
     }
+}
+
+void app_say_killed(struct command *command, const Fly__V1__Vm *before)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (before == NULL || before->state != FLY__V1__VM_STATE__VM_STATE_STARTED ||
+        before->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
+        return;
+    }
+    request.vm = before->id;
+    if (command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
+        if (vm != NULL && vm->signal == SIGKILL &&
+            vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY) {
+            command_say(command,
+                        "replica %s did not exit within its stop timeout and was killed; `flyrpc "
+                        "deploy --stop-timeout` gives it more time",
+                        vm->id);
+        }
+    }
+    rpc_reply_fini(&reply);
 }
 
 bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status)

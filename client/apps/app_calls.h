@@ -70,6 +70,9 @@ struct app_progress {
 /* For a `done` condition: names a replica that is still stopping, every few seconds. */
 void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *status);
 
+/* Warns if the host had to kill this replica, which ran before and has stopped since. */
+void app_say_killed(struct command *command, const Fly__V1__Vm *before);
+
 /* Reads the app until `done` is true, and tolerates an edge or a coordinator that restarts. `view`
  * then has the last status. EXIT_DEADLINE (the timeout passed) and EXIT_INTERRUPTED are returned
  * without a message. */

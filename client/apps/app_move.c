@@ -126,6 +126,8 @@ static int wait_for_move(struct command *command, struct move *move, struct app_
                        "its replacement is not healthy yet, and the cluster keeps trying: see "
                        "'flyrpc apps show %.63s'",
                        move->vm->name);
+    } else if (code == EXIT_DONE) {
+        app_say_killed(command, move->vm);
     }
     return code;
 }

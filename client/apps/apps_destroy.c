@@ -37,6 +37,9 @@ static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *
         command_say(command,
                     "the app is destroyed, and the cluster is still stopping its replicas");
     }
+    for (size_t i = 0; code == EXIT_DONE && i < before->n_replicas; i++) {
+        app_say_killed(command, before->replicas[i]->vm);
+    }
     for (size_t i = 0; i < before->n_unreachable; i++) {
         command_say(command, "host %s is unreachable: its replicas may run until the host is back",
                     before->unreachable[i]);
