@@ -1,4 +1,4 @@
-# node/: the peer. slice, replica, catalog, edge, names and agent_core are pure; the journal and the loop are
+# node/: the peer. slice, replica, catalog, edge, apps, names and agent_core are pure; the journal and the loop are
 # shells.
 
 fly_library(fly_slice GLOB slice/*/*.c journal/segment/*.c LINK fly_wire)
@@ -6,6 +6,7 @@ fly_library(fly_replica GLOB replica/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
 fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wire)
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
+fly_library(fly_apps GLOB apps/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
 fly_library(fly_journal GLOB journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
@@ -26,7 +27,7 @@ fly_library(fly_node
     GLOB *.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
         history/*.c join/*.c links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
+    LINK fly_apps fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
         fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)

@@ -1,0 +1,179 @@
+/* change_check - validates a change request before any node is asked. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/apps/change.h"
+#include "proto/base/id.h"
+#include "proto/model/failover.h"
+#include "proto/model/workload.h"
+
+enum { PROCESS_NAME_MAX = 32, TEXT_MAX = 300, MEMORY_MIN = 1000000, CORES_MAX = 1024 };
+
+#define MEMORY_MAX UINT64_C(64000000000000)
+#define INVALID(refusal, ...)                                                                      \
+    app_refuse(refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,          \
+               __VA_ARGS__)
+
+static bool consists_of(const char *text, const char *letters, size_t max)
+{
+    return text[0] != '\0' && strlen(text) <= max && text[strspn(text, letters)] == '\0';
+}
+
+static bool is_short_line(const char *text)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        if ((uint8_t)*at < ' ') {
+            return false;
+        }
+    }
+    return strlen(text) <= TEXT_MAX;
+}
+
+static bool are_short_lines(char *const *texts, size_t count, size_t max)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!is_short_line(texts[i])) {
+            return false;
+        }
+    }
+    return count <= max;
+}
+
+static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppProcess *p,
+                          struct app_refusal *refusal)
+{
+    const Fly__V1__AppRelease *release = q->rollout->release;
+    const bool leased = release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+
+    if (!consists_of(p->name, "abcdefghijklmnopqrstuvwxyz0123456789-_", PROCESS_NAME_MAX)) {
+        return INVALID(refusal,
+                       "invalid process name '%.40s': use up to 32 lower-case letters, digits, - "
+                       "and _",
+                       p->name);
+    }
+    if (p->release != release->number ||
+        !consists_of(p->digest, "0123456789abcdef", APP_DIGEST_MAX)) {
+        return INVALID(refusal, "process %s needs the release's number and a hexadecimal digest",
+                       p->name);
+    }
+    if (p->cores == 0 || p->cores > CORES_MAX || p->memory_bytes < MEMORY_MIN ||
+        p->memory_bytes > MEMORY_MAX) {
+        return INVALID(refusal, "process %s needs 1 to 1024 cores and 1 MB to 64 TB of memory",
+                       p->name);
+    }
+    if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
+        !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||
+        !are_short_lines(p->links, p->n_links, WORKLOAD_LINKS_MAX) ||
+        (p->slice != 0 && p->n_volumes == 0)) {
+        return INVALID(refusal, "process %s has an invalid architecture, host, volume or link",
+                       p->name);
+    }
+    if (p->n_volumes > 0 && p->count > 1) {
+        return INVALID(refusal,
+                       "%s has a volume and is limited to one replica: replicas cannot share a "
+                       "volume",
+                       q->name);
+    }
+    const int labels =
+        snprintf(NULL, 0, "release=%u-%s", p->release, p->digest) +
+        (leased ? snprintf(NULL, 0, "," FAILOVER_LABEL "%u", release->failover_s) : 0);
+    return strlen(q->name) + (size_t)labels <= FLY_NAMED_MAX ||
+           INVALID(refusal, "the name of this app is limited to %d characters",
+                   FLY_NAMED_MAX - labels);
+}
+
+static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
+{
+    const Fly__V1__AppRelease *release = q->rollout->release;
+    const Fly__V1__AppProcess *command = q->rollout->command;
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (!check_process(q, p, refusal)) {
+            return false;
+        }
+        count += p->count;
+        for (size_t k = 0; k < i; k++) {
+            const Fly__V1__AppProcess *other = release->processes[k];
+            if (strcmp(p->name, other->name) == 0 || strcmp(p->digest, other->digest) == 0) {
+                return INVALID(refusal, "processes %s and %s have the same name or digest",
+                               other->name, p->name);
+            }
+            if (app_share_a_volume(p, other)) {
+                return INVALID(refusal, "processes %s and %s cannot share a volume", other->name,
+                               p->name);
+            }
+        }
+        if (command != NULL && strcmp(command->digest, p->digest) == 0) {
+            return INVALID(refusal, "the release command has the digest of process %s", p->name);
+        }
+    }
+    if (count > APP_REPLICAS_MAX) {
+        return INVALID(refusal, "an app is limited to %d replicas", APP_REPLICAS_MAX);
+    }
+    return command == NULL || check_process(q, command, refusal);
+}
+
+static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
+{
+    const Fly__V1__AppRelease *release = q->rollout != NULL ? q->rollout->release : NULL;
+
+    if (release == NULL || release->number == 0 || release->n_processes == 0 ||
+        release->n_processes > APP_PROCESSES_MAX) {
+        return INVALID(refusal, "a deploy needs a release with a number and 1 to %d processes",
+                       APP_PROCESSES_MAX);
+    }
+    if (q->any_revision && !q->dry_run) {
+        return INVALID(refusal, "a deploy needs the revision that it is based on");
+    }
+    if ((unsigned)release->failover > FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE ||
+        (release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE &&
+         (release->failover_s < FAILOVER_MIN_S || release->failover_s > FAILOVER_MAX_S))) {
+        return INVALID(refusal, "the failover time must be from %d s to %d s", FAILOVER_MIN_S,
+                       FAILOVER_MAX_S);
+    }
+    if (!is_short_line(release->region) || strlen(release->source) > TEXT_MAX ||
+        strlen(q->rollout->what) > TEXT_MAX || release->n_schedules > APP_SCHEDULES_MAX) {
+        return INVALID(refusal,
+                       "the release's region, source, description or schedules are too long");
+    }
+    return check_processes(q, refusal);
+}
+
+static bool check_users(char *const *users, size_t count, struct app_refusal *refusal)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!fly_name_ok(users[i])) {
+            return INVALID(refusal,
+                           "invalid user name '%.64s': use lower-case letters, digits and hyphens",
+                           users[i]);
+        }
+    }
+    return true;
+}
+
+bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
+{
+    const Fly__V1__AppFollow *follow = q->follow;
+
+    if (!fly_name_ok(q->name) || (q->owner[0] != '\0' && !fly_name_ok(q->owner))) {
+        return INVALID(refusal,
+                       "invalid app name or owner '%.64s': use lower-case letters, digits and "
+                       "hyphens",
+                       fly_name_ok(q->name) ? q->owner : q->name);
+    }
+    if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_NONE ||
+        (unsigned)q->change > FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+        (q->id == 0 && !q->dry_run)) {
+        return INVALID(refusal, "a change needs a known kind and an id other than 0");
+    }
+    if (follow != NULL &&
+        (follow->url[0] == '\0' || !is_short_line(follow->url) || !is_short_line(follow->branch) ||
+         !is_short_line(follow->commit) || strlen(follow->failure) > (size_t)4 * TEXT_MAX)) {
+        return INVALID(refusal, "the followed URL or branch is empty, or longer than %d bytes",
+                       TEXT_MAX);
+    }
+    return check_users(q->add, q->n_add, refusal) && check_users(q->remove, q->n_remove, refusal) &&
+           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || check_deploy(q, refusal));
+}

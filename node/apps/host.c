@@ -1,0 +1,204 @@
+#include "node/apps/host.h"
+
+#include "node/apps/adopt.h"
+#include "proto/model/failover.h"
+
+enum { STANDBY_WAIT_MS = 5000 }; /* a node that only restarts stops its replicas itself */
+
+size_t app_all_processes(const Fly__V1__App *app,
+                         const Fly__V1__AppProcess *out[static APP_ALL_PROCESSES_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        out[count++] = app->current->processes[i];
+    }
+    for (size_t i = 0; app->rollout != NULL && i < app->rollout->release->n_processes; i++) {
+        out[count++] = app->rollout->release->processes[i];
+    }
+    if (app->rollout != NULL && app->rollout->command != NULL) {
+        out[count++] = app->rollout->command;
+    }
+    return count;
+}
+
+bool app_host_revives(const Fly__V1__App *stored, const Fly__V1__App *app, uint32_t slice)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const size_t count = app_all_processes(app, all);
+
+    if (app->run_revision != (stored != NULL ? stored->run_revision : 0)) {
+        return true;
+    }
+    /* The host may have begun to stop a replica whose slot has now come back. */
+    for (size_t i = 0; i < count && stored != NULL && !stored->unmanaged; i++) {
+        if (app_slots(app, all[i], slice, SLOTS_RUNNING) >
+                app_slots(stored, all[i], slice, SLOTS_RUNNING) &&
+            app_process_of(stored, all[i]->release, all[i]->digest) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_host_keeps(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice)
+{
+    return app_release_of(app, p) == app_target(app) &&
+           (p->slice == slice || (app_is_keeper(app, slice) && !app_is_command(app, p)));
+}
+
+static bool add(struct app_actions *out, enum app_action_kind kind, const Fly__V1__AppProcess *p,
+                const Fly__V1__AppReplica *replica)
+{
+    if (out->count == APP_ACTIONS_MAX) {
+        out->revived = false;
+        return false;
+    }
+    out->list[out->count++] = (struct app_action){kind, p, replica};
+    return true;
+}
+
+/* Lower ranks keep their slot. */
+static int rank_of(const Fly__V1__Vm *vm)
+{
+    return app_vm_given_up(vm)                          ? 20
+           : vm->want == FLY__V1__VM_WANT__VM_WANT_STOP ? 10
+                                                        : (int)app_vm_state(vm);
+}
+
+static bool is_replaced(const struct app_share *s, const Fly__V1__AppReplica *r)
+{
+    return app_vm_given_up(r->vm) && app_has_replaced(s->app, r->vm->id);
+}
+
+/* The record's process if the replica fills a slot; NULL: the replica is surplus. */
+static const Fly__V1__AppProcess *slot_of(const struct app_share *s, size_t index)
+{
+    const Fly__V1__AppReplica *r = s->replicas[index];
+    const Fly__V1__AppProcess *p = app_process_of(s->app, r->release, r->digest);
+    const int rank = rank_of(r->vm);
+    uint32_t better = 0;
+
+    if (p == NULL || is_replaced(s, r)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppReplica *other = s->replicas[i];
+        const int its = rank_of(other->vm);
+        better += (its < rank || (its == rank && i < index)) &&
+                  app_process_is(p, other->release, other->digest) && !is_replaced(s, other);
+    }
+    /* A standby keeps the evidence that a lease has ended until the coordinator has used it. */
+    const bool keeps_lost = s->standby && app_is_leased(s->app, p);
+    return better < app_slots(s->app, p, s->slice, keeps_lost ? SLOTS_ALL : SLOTS_RUNNING) ? p
+                                                                                           : NULL;
+}
+
+static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool leased,
+                   struct app_actions *out)
+{
+    out->retires = true;
+    if (s->standby) {
+        if (app_vm_given_up(r->vm) || (!leased && s->away_ms >= STANDBY_WAIT_MS)) {
+            (void)add(out, APP_DESTROY, NULL, r);
+        }
+    } else if (app_vm_exited(r->vm)) {
+        (void)add(out, APP_DESTROY, NULL, r);
+    } else if (r->vm->want != FLY__V1__VM_WANT__VM_WANT_STOP) {
+        (void)add(out, APP_STOP, NULL, r);
+    }
+}
+
+static bool is_stopped(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return app->stopped && app_release_of(app, p) == app->current;
+}
+
+static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
+                 const Fly__V1__AppReplica *r, struct app_actions *out)
+{
+    const enum app_replica_state state = app_vm_state(r->vm);
+    const bool wants_stop = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
+
+    if (app_vm_given_up(r->vm)) {
+        out->attention = true;
+    } else if (s->standby || app_is_command(s->app, p)) {
+        return;
+    } else if (is_stopped(s->app, p)) {
+        if (!wants_stop) {
+            (void)add(out, APP_STOP, p, r);
+        }
+        out->busy = out->busy || !app_vm_exited(r->vm);
+    } else if (s->revives &&
+               (wants_stop || (app_release_of(s->app, p) == s->app->current &&
+                               state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
+        (void)add(out, APP_RESTART, p, r);
+    }
+}
+
+struct room {
+    uint32_t cores;
+    uint64_t memory_bytes;
+    size_t launches;
+};
+
+static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32_t present,
+                 struct room *room, struct app_actions *out)
+{
+    const uint32_t slots =
+        is_stopped(s->app, p) ? 0 : app_slots(s->app, p, s->slice, SLOTS_RUNNING);
+
+    if (present >= slots && !app_host_keeps(s->app, p, s->slice)) {
+        return;
+    }
+    const enum app_stock stock = s->stock(s->user, p);
+    if (stock == APP_STOCK_UNKNOWN) {
+        (void)add(out, APP_FETCH, p, NULL);
+    }
+    if (present >= slots) {
+        return;
+    }
+    out->attention = out->attention || stock == APP_STOCK_REFUSED;
+    out->busy = out->busy || stock != APP_STOCK_REFUSED;
+    for (; stock == APP_STOCK_STORED && present < slots && room->launches > 0; present++) {
+        const bool fits = room->cores >= p->cores && room->memory_bytes >= p->memory_bytes;
+        /* A retiring replica may hold the volume or the capacity. */
+        if ((out->retires && (p->n_volumes > 0 || !fits)) || !add(out, APP_LAUNCH, p, NULL)) {
+            return;
+        }
+        room->cores -= fits ? p->cores : 0;
+        room->memory_bytes -= fits ? p->memory_bytes : 0;
+        room->launches--;
+    }
+}
+
+void app_host_step(const struct app_share *s, struct app_actions *out)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    uint32_t present[APP_ALL_PROCESSES_MAX] = {0};
+    const size_t count = app_all_processes(s->app, all);
+    struct room room = {s->cores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
+
+    out->count = 0;
+    out->busy = out->retires = out->attention = false;
+    out->revived = !s->standby;
+    if (app_is_unmanaged(s->app)) {
+        out->attention = s->replica_count > 0;
+        return;
+    }
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppProcess *p = slot_of(s, i);
+        if (p == NULL) {
+            retire(s, s->replicas[i], failover_seconds(s->replicas[i]->vm->labels) != 0, out);
+            continue;
+        }
+        keep(s, p, s->replicas[i], out);
+        for (size_t k = 0; k < count; k++) {
+            present[k] += all[k] == p;
+        }
+    }
+    out->busy = out->busy || out->retires || out->count > 0;
+    for (size_t i = 0; i < count && !s->standby; i++) {
+        fill(s, all[i], present[i], &room, out);
+    }
+}

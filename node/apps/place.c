@@ -1,0 +1,267 @@
+#include "node/apps/place.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "proto/base/text.h"
+#include "proto/base/time.h"
+#include "proto/model/region_list.h"
+#include "proto/model/word_list.h"
+
+bool app_refuse(struct app_refusal *out, enum fly_status status, Fly__V1__Reason reason,
+                const char *hint, const char *format, ...)
+{
+    char text[2 * APP_TEXT_SIZE];
+    va_list arguments;
+
+    out->status = status;
+    out->reason = reason;
+    out->retryable =
+        status == FLY_UNAVAILABLE || status == FLY_ABORTED || status == FLY_RESOURCE_EXHAUSTED;
+    out->hint = hint;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    fly_text_copy(text, out->text, sizeof out->text, FLY_TEXT_LINE);
+    return false;
+}
+
+uint32_t place_region_rank(const char *list, const char *region)
+{
+    char word[WORD_LIST_WORD_SIZE];
+
+    if (list[0] == '\0') {
+        return 0;
+    }
+    for (uint32_t rank = 0; word_list_next(&list, word); rank++) {
+        if (region_is_any(word) || strcasecmp(word, region) == 0) {
+            return rank;
+        }
+    }
+    return PLACE_NO_REGION;
+}
+
+struct room {
+    int64_t cores;
+    int64_t memory_bytes;
+};
+
+/* The host's free capacity once it runs exactly the app's slots. */
+static struct room room_of(const Fly__V1__App *app, const struct app_view *v,
+                           const struct app_host *host)
+{
+    struct room room = {host->up->cores_free, (int64_t)host->up->memory_free_bytes};
+
+    for (size_t i = 0; i < v->replica_count; i++) {
+        if (v->replicas[i]->slice == host->slice) {
+            room.cores += v->replicas[i]->vm->cores;
+            room.memory_bytes += (int64_t)v->replicas[i]->vm->memory_bytes;
+        }
+    }
+    for (size_t i = 0; i < app->n_slots; i++) {
+        const Fly__V1__AppSlot *slot = app->slots[i];
+        const Fly__V1__AppProcess *p =
+            slot->slice == host->slice && app_slot_in(slot, SLOTS_RUNNING)
+                ? app_process_of(app, slot->release, slot->digest)
+                : NULL;
+        if (p != NULL) {
+            room.cores -= p->cores;
+            room.memory_bytes -= (int64_t)p->memory_bytes;
+        }
+    }
+    return room;
+}
+
+/* The later an obstacle, the nearer the host is to taking the replica. */
+enum obstacle {
+    OBSTACLE_OTHER_HOST, /* the volumes are elsewhere, or the host's region is excluded */
+    OBSTACLE_ARCH,
+    OBSTACLE_SIZE,
+    OBSTACLE_UNREACHABLE,
+    OBSTACLE_CORDON,
+    OBSTACLE_FULL,
+    OBSTACLE_REFUSED,
+    OBSTACLE_NONE,
+};
+
+static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view *v,
+                                 const Fly__V1__AppProcess *p, const struct app_host *host)
+{
+    const Fly__V1__AppHostReport *up = host->up;
+
+    if (p->slice != 0 ? p->slice != host->slice : host->forgotten) {
+        return OBSTACLE_OTHER_HOST;
+    }
+    if (up == NULL) {
+        return p->slice != 0 || host->away_ms < APP_HEAL_MS ? OBSTACLE_UNREACHABLE
+                                                            : OBSTACLE_OTHER_HOST;
+    }
+    if (place_region_rank(app_release_of(app, p)->region, up->region) == PLACE_NO_REGION) {
+        return OBSTACLE_OTHER_HOST;
+    }
+    if (p->arch[0] != '\0' && strcmp(p->arch, up->arch) != 0) {
+        return OBSTACLE_ARCH;
+    }
+    if (up->cordoned || up->evacuating) {
+        return OBSTACLE_CORDON;
+    }
+    if (up->cores < p->cores || up->memory_bytes < p->memory_bytes) {
+        return OBSTACLE_SIZE;
+    }
+    const struct room room = room_of(app, v, host);
+    if (room.cores < p->cores || room.memory_bytes < (int64_t)p->memory_bytes) {
+        return OBSTACLE_FULL;
+    }
+    return host_refusal(host, p) != NULL ? OBSTACLE_REFUSED : OBSTACLE_NONE;
+}
+
+bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                const struct app_host *host)
+{
+    return obstacle_of(app, v, p, host) == OBSTACLE_NONE;
+}
+
+enum { CRITERIA = 5 };
+
+/* Lower values are better, and earlier criteria count more. */
+static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                  const struct app_host *host, int64_t out[static CRITERIA])
+{
+    out[0] = app_slots(app, p, host->slice, SLOTS_RUNNING);
+    out[1] = place_region_rank(app_release_of(app, p)->region, host->up->region);
+    out[2] = !app_is_keeper(app, host->slice);
+    out[3] = -room_of(app, v, host).cores;
+    out[4] = host->slice;
+}
+
+uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
+                      const Fly__V1__AppProcess *p, uint32_t except)
+{
+    int64_t best[CRITERIA] = {0};
+    uint32_t chosen = 0;
+
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        int64_t mine[CRITERIA];
+        size_t at = 0;
+        if (host->slice == except || !place_fits(app, v, p, host)) {
+            continue;
+        }
+        score(app, v, p, host, mine);
+        while (at < CRITERIA - 1 && mine[at] == best[at]) {
+            at++;
+        }
+        if (chosen == 0 || mine[at] < best[at]) {
+            memcpy(best, mine, sizeof best);
+            chosen = host->slice;
+        }
+    }
+    return chosen;
+}
+
+static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
+                             const Fly__V1__AppProcess *p, const struct app_host *host,
+                             struct app_refusal *out)
+{
+    const char *list = app_release_of(app, p)->region;
+    const char *region = list[0] == '\0' || region_is_any(list) ? "the cluster" : list;
+    const bool too_small = obstacle_of(app, v, p, host) == OBSTACLE_SIZE;
+    const struct room room = too_small
+                                 ? (struct room){host->up->cores, (int64_t)host->up->memory_bytes}
+                                 : room_of(app, v, host);
+    const long long cores = room.cores > 0 ? room.cores : 0;
+    char asked[FLY_TIME_TEXT_SIZE];
+    char most[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(p->memory_bytes, asked);
+    fly_size_format(room.memory_bytes > 0 ? (uint64_t)room.memory_bytes : 0, most);
+    if (p->slice != 0) {
+        return app_refuse(out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
+                          too_small ? FLY__V1__REASON__REASON_TOO_LARGE
+                                    : FLY__V1__REASON__REASON_REGION_FULL,
+                          "request a smaller replica, or destroy another VM on that machine",
+                          "machine %s has the app's volume and only %lld cores and %s for it, not "
+                          "%u cores and %s",
+                          host->name, cores, most, p->cores, asked);
+    }
+    if (too_small) {
+        return app_refuse(
+            out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
+            "request smaller replicas",
+            "no host in %s is large enough for %u cores and %s: the largest has %lld cores and %s",
+            region, p->cores, asked, cores, most);
+    }
+    return app_refuse(
+        out, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
+        "request fewer or smaller replicas; new replicas need capacity while the old ones still "
+        "run",
+        "no host in %s has %u cores and %s free; the most available is %lld cores and %s", region,
+        p->cores, asked, cores, most);
+}
+
+/* The host that is nearest to taking the replica; NULL: no host is a candidate. */
+static const struct app_host *nearest(const Fly__V1__App *app, const struct app_view *v,
+                                      const Fly__V1__AppProcess *p)
+{
+    const struct app_host *found = NULL;
+    enum obstacle least = OBSTACLE_OTHER_HOST;
+
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        const enum obstacle obstacle = obstacle_of(app, v, p, host);
+        const bool larger = found != NULL && obstacle == least &&
+                            ((obstacle == OBSTACLE_SIZE && host->up->cores > found->up->cores) ||
+                             (obstacle == OBSTACLE_FULL &&
+                              room_of(app, v, host).cores > room_of(app, v, found).cores));
+        if (obstacle > least || larger) {
+            found = host;
+            least = obstacle;
+        }
+    }
+    return found;
+}
+
+bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                   struct app_refusal *out)
+{
+    const Fly__V1__Reason full = FLY__V1__REASON__REASON_REGION_FULL;
+    const char *region = app_release_of(app, p)->region;
+    const struct app_host *host = nearest(app, v, p);
+
+    switch (host != NULL ? obstacle_of(app, v, p, host) : OBSTACLE_OTHER_HOST) {
+    case OBSTACLE_OTHER_HOST:
+        if (p->slice != 0) {
+            return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                              "`flyrpc volume list` shows where volumes are",
+                              "the app's volume is on machine %s, which is not in region %s",
+                              view_host(v, p->slice)->name, region);
+        }
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "`flyrpc machines` lists the hosts; add one with `flynode run --host`",
+                          "no machine in region %s runs programs", region[0] ? region : "any");
+    case OBSTACLE_ARCH:
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full,
+                          "`flyrpc machines` shows each host's architecture",
+                          "machine %s is %s, not %s", host->name, host->up->arch, p->arch);
+    case OBSTACLE_UNREACHABLE:
+        return app_refuse(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                          "try again; `flyrpc members` shows why", "host %s%s is unreachable",
+                          host->name, p->slice != 0 ? ", which has the app's volume," : "");
+    case OBSTACLE_CORDON:
+        return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_CORDONED,
+                          "`flyrpc uncordon` lets a machine take replicas again",
+                          "machine %s%s is %s", host->name,
+                          p->slice != 0 ? ", which has the app's volume," : "",
+                          host->up->cordoned ? "cordoned" : "shutting down");
+    case OBSTACLE_REFUSED:
+        return app_refuse(out, FLY_FAILED_PRECONDITION, full, NULL, "machine %s %s", host->name,
+                          host_refusal(host, p)->cause);
+    case OBSTACLE_SIZE:
+    case OBSTACLE_FULL:
+    case OBSTACLE_NONE:
+    default:
+        return explain_capacity(app, v, p, host, out);
+    }
+}

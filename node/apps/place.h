@@ -1,0 +1,39 @@
+/*
+ * place - which host gets a replica, and why none does. Pure.
+ */
+#ifndef FLY_NODE_APPS_PLACE_H
+#define FLY_NODE_APPS_PLACE_H
+
+#include "node/apps/view.h"
+#include "proto/base/status.h"
+
+/* Why a change is not made. */
+struct app_refusal {
+    enum fly_status status;
+    Fly__V1__Reason reason;
+    bool retryable;
+    const char *hint; /* static; may be NULL */
+    char text[APP_TEXT_SIZE];
+};
+
+/* Returns false. */
+__attribute__((format(printf, 5, 6))) bool app_refuse(struct app_refusal *out,
+                                                      enum fly_status status,
+                                                      Fly__V1__Reason reason, const char *hint,
+                                                      const char *format, ...);
+
+enum { PLACE_NO_REGION = 1000 };
+
+/* The position of a region in a list such as "SIN,any"; PLACE_NO_REGION: the list excludes it. */
+uint32_t place_region_rank(const char *list, const char *region);
+/* Whether the host can take one more replica of the process, beside the app's other slots. */
+bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                const struct app_host *host);
+/* The best host for one more replica, other than `except`; 0: none. Replicas spread over hosts. */
+uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
+                      const Fly__V1__AppProcess *p, uint32_t except);
+/* Explains why place_choose found no host. Returns false. */
+bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                   struct app_refusal *out);
+
+#endif

@@ -1,0 +1,221 @@
+#include "node/apps/record.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/id.h"
+#include "proto/model/failover.h"
+
+static bool release_valid(const Fly__V1__AppRelease *release)
+{
+    uint64_t count = 0;
+
+    if (release->n_processes == 0 || release->n_processes > APP_PROCESSES_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < release->n_processes; i++) {
+        count += release->processes[i]->count;
+        if (release->processes[i]->cores == 0) {
+            return false;
+        }
+    }
+    return count <= APP_REPLICAS_MAX;
+}
+
+bool app_record_valid(const Fly__V1__App *app)
+{
+    const Fly__V1__AppRollout *rollout = app->rollout;
+
+    for (size_t i = 0; i < app->n_slots; i++) {
+        if (app->slots[i]->slice == 0 ||
+            (unsigned)app->slots[i]->state > FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST) {
+            return false;
+        }
+    }
+    return fly_name_ok(app->name) && app->owner[0] != '\0' &&
+           strlen(app->owner) < FLY_SUBJECT_SIZE && app->n_changes <= APP_CHANGES_MAX &&
+           app->n_slots <= APP_SLOTS_MAX && app->n_history <= APP_HISTORY_MAX &&
+           app->n_superseded <= APP_SUPERSEDED_MAX && app->n_discarded <= APP_DISCARDED_MAX &&
+           app->n_collaborators <= APP_COLLABORATORS_MAX && app->n_keepers <= APP_KEEPERS &&
+           (app->current == NULL || release_valid(app->current)) &&
+           (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release)));
+}
+
+int app_record_compare(const Fly__V1__App *a, const Fly__V1__App *b)
+{
+    const uint64_t keys[][2] = {
+        {a->generation, b->generation},
+        {a->revision, b->revision},
+        {a->n_changes > 0 ? a->changes[0] : 0, b->n_changes > 0 ? b->changes[0] : 0},
+        {a->step, b->step},
+        {a->step_id, b->step_id},
+    };
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        if (keys[i][0] != keys[i][1]) {
+            return keys[i][0] > keys[i][1] ? 1 : -1;
+        }
+    }
+    return 0;
+}
+
+bool app_exists(const Fly__V1__App *app)
+{
+    return app != NULL && (app->current != NULL || app->rollout != NULL);
+}
+
+bool app_has_change(const Fly__V1__App *app, uint64_t id)
+{
+    for (size_t i = 0; i < app->n_changes; i++) {
+        if (app->changes[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_has_collaborator(const Fly__V1__App *app, const char *subject)
+{
+    for (size_t i = 0; i < app->n_collaborators; i++) {
+        if (strcmp(app->collaborators[i], subject) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const Fly__V1__AppRelease *app_target(const Fly__V1__App *app)
+{
+    return app->rollout != NULL ? app->rollout->release : app->current;
+}
+
+bool app_process_is(const Fly__V1__AppProcess *p, uint32_t release, const char *digest)
+{
+    return p->release == release && strcmp(p->digest, digest) == 0;
+}
+
+static const Fly__V1__AppProcess *process_in(const Fly__V1__AppRelease *in, uint32_t release,
+                                             const char *digest)
+{
+    for (size_t i = 0; in != NULL && i < in->n_processes; i++) {
+        if (app_process_is(in->processes[i], release, digest)) {
+            return in->processes[i];
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__AppProcess *app_process_of(const Fly__V1__App *app, uint32_t release,
+                                          const char *digest)
+{
+    const Fly__V1__AppRollout *rollout = app->rollout;
+    const Fly__V1__AppProcess *p = process_in(app->current, release, digest);
+
+    if (p != NULL || rollout == NULL) {
+        return p;
+    }
+    return rollout->command != NULL && app_process_is(rollout->command, release, digest)
+               ? rollout->command
+               : process_in(rollout->release, release, digest);
+}
+
+const Fly__V1__AppProcess *app_process_named(const Fly__V1__AppRelease *release, const char *name)
+{
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        if (strcmp(release->processes[i]->name, name) == 0) {
+            return release->processes[i];
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__AppRelease *app_release_of(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return process_in(app->current, p->release, p->digest) != NULL ? app->current : app_target(app);
+}
+
+bool app_is_command(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return app->rollout != NULL && app->rollout->command != NULL &&
+           app_process_is(app->rollout->command, p->release, p->digest);
+}
+
+bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return app_release_of(app, p)->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE &&
+           p->n_volumes == 0 && !app_is_command(app, p);
+}
+
+bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess *b)
+{
+    for (size_t i = 0; i < a->n_volumes; i++) {
+        for (size_t k = 0; k < b->n_volumes; k++) {
+            if (strcmp(a->volumes[i], b->volumes[k]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+const Fly__V1__AppProcess *app_probed(const Fly__V1__App *app)
+{
+    const Fly__V1__AppRelease *next = app->rollout != NULL ? app->rollout->release : NULL;
+
+    for (size_t i = 0; next != NULL && app->current != NULL && i < next->n_processes; i++) {
+        const Fly__V1__AppProcess *p = next->processes[i];
+        if (p->probe && p->web && !p->site && p->count > 0) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+void app_labels(const Fly__V1__App *app, const Fly__V1__AppProcess *p,
+                char out[static APP_LABELS_SIZE])
+{
+    if (app_is_leased(app, p)) {
+        (void)snprintf(out, APP_LABELS_SIZE, "release=%u-%.24s," FAILOVER_LABEL "%u", p->release,
+                       p->digest, app_release_of(app, p)->failover_s);
+    } else {
+        (void)snprintf(out, APP_LABELS_SIZE, "release=%u-%.24s", p->release, p->digest);
+    }
+}
+
+bool app_slot_in(const Fly__V1__AppSlot *slot, unsigned states)
+{
+    return (states & 1U << (unsigned)slot->state) != 0;
+}
+
+uint32_t app_slots(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice,
+                   unsigned states)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < app->n_slots; i++) {
+        const Fly__V1__AppSlot *slot = app->slots[i];
+        count += (slice == 0 || slot->slice == slice) && app_slot_in(slot, states) &&
+                 (p == NULL || app_process_is(p, slot->release, slot->digest));
+    }
+    return count;
+}
+
+bool app_has_replaced(const Fly__V1__App *app, const char *vm)
+{
+    for (size_t i = 0; i < app->n_slots; i++) {
+        if (strcmp(app->slots[i]->replaces, vm) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_is_keeper(const Fly__V1__App *app, uint32_t slice)
+{
+    for (size_t i = 0; i < app->n_keepers; i++) {
+        if (app->keepers[i] == slice) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,363 @@
+#include "node/apps/rollout.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/apps/slots.h"
+#include "node/apps/verdict.h"
+
+#define PREPARE FLY__V1__APP_PHASE__APP_PHASE_PREPARE
+#define COMMAND FLY__V1__APP_PHASE__APP_PHASE_COMMAND
+#define START FLY__V1__APP_PHASE__APP_PHASE_START
+
+enum {
+    MOVE_MS = 5000,          /* a new replica's host may be gone for this long */
+    BLOCKED_MS = 15000,      /* a replica may wait for capacity for this long */
+    COMMAND_HOST_MS = 60000, /* the release command's host may be gone for this long */
+    VOLUME_HOST_MS = 600000, /* and the host of a volume, which may be rebooting */
+    COMMAND_MS = 3600000,    /* default limit of the release command */
+    START_MS = 60000,        /* default time for the new replicas to become healthy */
+    BASELINE_MS = 5000,      /* for the previous release to answer GET / */
+    LOOK_GAP_MAX_MS = 5000,  /* a longer gap means that the coordinator could not observe */
+};
+
+/* --- the end --- */
+
+void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
+                  const char *vm, const char *cause)
+{
+    Fly__V1__App *app = &d->app;
+    const uint32_t number = d->next.pb.number;
+    Fly__V1__AppEvent *event = draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED, v->wall_ms,
+                                           d->rollout.by, "release %u failed: %s", number, cause);
+
+    event->release = number;
+    event->failure = failure;
+    event->vm = (char *)(uintptr_t)vm;
+    draft_set_rollout(d, NULL);
+    draft_drop_orphans(d);
+    if (app->current == NULL && number == 1) { /* the next attempt is release 1 again */
+        app->last_number = 0;
+        app->destroyed_ms = v->wall_ms > app->destroyed_ms ? v->wall_ms : app->destroyed_ms + 1;
+    } else {
+        app->n_discarded += app->n_discarded < APP_DISCARDED_MAX;
+        memmove(d->discarded + 1, d->discarded, (app->n_discarded - 1) * sizeof d->discarded[0]);
+        d->discarded[0] = number;
+    }
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        (void)slots_repair(d, v, &d->current.processes[i], INT64_MAX);
+    }
+}
+
+void rollout_succeed(struct app_draft *d, const struct app_view *v)
+{
+    const char *what = d->rollout.what;
+    Fly__V1__AppEvent *event =
+        draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED, v->wall_ms, d->rollout.by,
+                    "deployed release %u%s%s%s", d->next.pb.number, what[0] != '\0' ? " (" : "",
+                    what, what[0] != '\0' ? ")" : "");
+
+    event->release = d->next.pb.number;
+    event->warning = d->warning;
+    draft_set_current(d, &d->next.pb);
+    draft_set_rollout(d, NULL);
+    draft_drop_orphans(d);
+    d->app.stopped = false;
+    /* Outranks every version in which a partitioned node has failed this rollout. */
+    d->app.step |= UINT32_MAX;
+}
+
+/* --- phases --- */
+
+static void drop_displaced(struct app_draft *d)
+{
+    for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
+        if (slots_displaced(&d->app, &d->current.processes[i])) {
+            draft_drop_slots_of(d, &d->current.processes[i]);
+        }
+    }
+}
+
+/* NULL: every replica has a slot. */
+static const Fly__V1__AppProcess *place_replicas(struct app_draft *d, const struct app_view *v)
+{
+    const Fly__V1__AppProcess *unplaced = NULL;
+
+    for (int pass = 0; pass < 2; pass++) { /* processes with volumes have no choice, and go first */
+        for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+            Fly__V1__AppProcess *p = &d->next.processes[i];
+            if ((p->slice != 0) == (pass == 0) && !slots_repair(d, v, p, MOVE_MS) &&
+                unplaced == NULL) {
+                unplaced = p;
+            }
+        }
+    }
+    return unplaced;
+}
+
+bool rollout_place(struct app_draft *d, const struct app_view *v, struct app_refusal *refusal)
+{
+    d->rollout.phase = START;
+    d->changed = true;
+    if (d->rollout.command != NULL) {
+        draft_drop_slots_of(d, &d->command);
+    }
+    drop_displaced(d);
+    const Fly__V1__AppProcess *unplaced = place_replicas(d, v);
+    return unplaced == NULL || place_explain(&d->app, v, unplaced, refusal);
+}
+
+static void enter_command(struct app_draft *d, const struct app_view *v)
+{
+    Fly__V1__AppProcess *command = &d->command;
+    struct app_refusal refusal;
+
+    d->rollout.phase = COMMAND;
+    d->changed = true;
+    uint32_t slice = place_choose(&d->app, v, command, 0);
+    if (slice == 0 && command->n_volumes > 0 && d->app.current != NULL) {
+        d->rollout.stops_first = true;
+        drop_displaced(d);
+        slice = place_choose(&d->app, v, command, 0);
+    }
+    if (slice == 0 || draft_add_slot(d, command, slice) == NULL) {
+        (void)place_explain(&d->app, v, command, &refusal);
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+    }
+}
+
+static void enter_start(struct app_draft *d, const struct app_view *v)
+{
+    struct app_refusal refusal;
+
+    if (!rollout_place(d, v, &refusal) && refusal.status != FLY_UNAVAILABLE) {
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+    }
+}
+
+static void leave_prepare(struct app_draft *d, const struct app_view *v)
+{
+    (d->rollout.command != NULL ? enter_command : enter_start)(d, v);
+}
+
+static bool displaces_any(const struct app_draft *d, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
+        if (app_share_a_volume(p, &d->current.processes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void rollout_begin(struct app_draft *d, const struct app_view *v)
+{
+    const Fly__V1__AppProcess *probed = app_probed(&d->app);
+    bool prepares = false;
+
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        prepares = prepares || displaces_any(d, &d->next.processes[i]);
+    }
+    d->rollout.phase = PREPARE;
+    d->rollout.compares = probed != NULL && displaces_any(d, probed);
+    if (!prepares) {
+        leave_prepare(d, v);
+    }
+}
+
+/* --- steps --- */
+
+/* What keeps a phase from its end. */
+struct delay {
+    bool paused; /* its time does not run */
+    bool failed;
+};
+
+static void await_host(struct app_draft *d, const struct app_view *v, const struct app_host *host,
+                       int64_t limit_ms, struct delay *delay)
+{
+    char cause[APP_TEXT_SIZE];
+
+    delay->paused =
+        delay->paused || host->up == NULL || (host->report != NULL && host->report->fetching);
+    if (!delay->failed && host->up == NULL && (host->forgotten || host->away_ms >= limit_ms)) {
+        (void)snprintf(cause, sizeof cause, "host %s is unreachable", host->name);
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_HOST, "", cause);
+        delay->failed = true;
+    }
+}
+
+/* Fails the rollout if the process has lacked a host for too long. Returns whether it lacks one. */
+static bool await_place(struct app_draft *d, const struct app_view *v, const Fly__V1__AppProcess *p,
+                        const struct app_timers *timers, struct delay *delay)
+{
+    struct app_refusal why = {.retryable = true};
+    bool blocked = app_slots(&d->app, p, 0, SLOTS_ACTIVE) < p->count &&
+                   d->rollout.phase != PREPARE && !place_explain(&d->app, v, p, &why);
+
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        const Fly__V1__AppRefusal *refusal = host_refusal(host, p);
+        if (refusal != NULL &&
+            (p->slice == host->slice || app_slots(&d->app, p, host->slice, SLOTS_ACTIVE) > 0)) {
+            blocked = !app_refuse(&why, refusal->transient ? FLY_UNAVAILABLE : FLY_INTERNAL,
+                                  FLY__V1__REASON__REASON_NONE, NULL, "machine %s %s", host->name,
+                                  refusal->cause);
+        }
+    }
+    const bool overdue = timers->blocked_ms != 0 && v->boot_ms - timers->blocked_ms >= BLOCKED_MS;
+    if (blocked && !delay->failed && (overdue || !why.retryable)) {
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", why.text);
+        delay->failed = true;
+    }
+    return blocked;
+}
+
+/* Waits for the hosts of some processes. */
+static struct delay await_all(struct app_draft *d, const struct app_view *v,
+                              const Fly__V1__AppProcess *processes, size_t count,
+                              struct app_timers *timers)
+{
+    struct delay delay = {.paused = false};
+    bool blocked = false;
+
+    for (size_t i = 0; i < count && !delay.failed; i++) {
+        const Fly__V1__AppProcess *p = &processes[i];
+        const int64_t limit_ms = p->slice != 0 ? VOLUME_HOST_MS : COMMAND_HOST_MS;
+        for (size_t k = 0; k < v->host_count && p->count > 0 && !delay.failed; k++) {
+            const struct app_host *host = &v->hosts[k];
+            if (p->slice == host->slice || app_slots(&d->app, p, host->slice, SLOTS_ACTIVE) > 0) {
+                await_host(d, v, host, limit_ms, &delay);
+            }
+        }
+        const bool awaits_volume = p->slice != 0 && view_host(v, p->slice)->up == NULL;
+        blocked =
+            (!delay.failed && !awaits_volume && await_place(d, v, p, timers, &delay)) || blocked;
+    }
+    timers->blocked_ms = !blocked ? 0 : timers->blocked_ms != 0 ? timers->blocked_ms : v->boot_ms;
+    return delay;
+}
+
+static struct delay step_prepare(struct app_draft *d, const struct app_view *v,
+                                 struct app_timers *timers)
+{
+    const struct delay delay = await_all(d, v, d->next.processes, d->next.pb.n_processes, timers);
+    bool ready = !delay.failed;
+
+    for (size_t i = 0; i < d->next.pb.n_processes && ready; i++) {
+        const Fly__V1__AppProcess *p = &d->next.processes[i];
+        const struct app_host *host = view_host(v, p->slice);
+        ready = p->slice == 0 || p->count == 0 ||
+                (host->up != NULL && host->report != NULL && host->report->stored == p->release);
+    }
+    if (ready && d->rollout.compares) {
+        const uint32_t baseline = verdict_baseline(&d->app, v);
+        ready = baseline != 0 || timers->waited_ms >= BASELINE_MS;
+        d->rollout.baseline = baseline != 0 ? baseline : VERDICT_NO_RESPONSE;
+    }
+    if (ready) {
+        leave_prepare(d, v);
+    } else if (!delay.failed) {
+        d->rollout.baseline = 0;
+    }
+    return delay;
+}
+
+static struct delay step_command(struct app_draft *d, const struct app_view *v,
+                                 struct app_timers *timers)
+{
+    const uint32_t limit_ms =
+        d->rollout.command_timeout_ms != 0 ? d->rollout.command_timeout_ms : COMMAND_MS;
+    const Fly__V1__Vm *vm = NULL;
+    char cause[2 * APP_TEXT_SIZE];
+    char how[APP_TEXT_SIZE];
+
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        vm = app_process_is(&d->command, r->release, r->digest) ? r->vm : vm;
+    }
+    if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPED &&
+        vm->want == FLY__V1__VM_WANT__VM_WANT_RUN) {
+        enter_start(d, v);
+        return (struct delay){.paused = true};
+    }
+    if (vm != NULL && app_vm_exited(vm)) {
+        app_vm_describe(vm, how);
+        (void)snprintf(cause, sizeof cause, "the release command %s", how);
+    } else if (timers->waited_ms >= limit_ms) {
+        (void)snprintf(cause, sizeof cause, "the release command did not finish within %u s",
+                       (limit_ms + 999) / 1000);
+    } else {
+        return await_all(d, v, &d->command, 1, timers);
+    }
+    rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_COMMAND, vm != NULL ? vm->id : "", cause);
+    return (struct delay){.failed = true};
+}
+
+/* The old replica's own shutdown does not count against the new release. */
+static bool awaits_old_replica(const struct app_draft *d, const struct app_view *v)
+{
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        const Fly__V1__AppProcess *p = app_process_of(&d->app, r->release, r->digest);
+        if (view_state(v, r) == APP_REPLICA_STOPPING &&
+            (p == NULL || app_slots(&d->app, p, r->slice, SLOTS_RUNNING) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int64_t start_limit_ms(const Fly__V1__AppRollout *rollout)
+{
+    uint32_t start_period_ms = 0;
+
+    for (size_t i = 0; i < rollout->release->n_processes; i++) {
+        const uint32_t ms = rollout->release->processes[i]->start_period_ms;
+        start_period_ms = ms > start_period_ms ? ms : start_period_ms;
+    }
+    return rollout->timeout_ms != 0 ? rollout->timeout_ms : (int64_t)START_MS + start_period_ms;
+}
+
+static struct delay step_start(struct app_draft *d, const struct app_view *v,
+                               struct app_timers *timers)
+{
+    struct verdict verdict;
+
+    (void)place_replicas(d, v);
+    struct delay delay = await_all(d, v, d->next.processes, d->next.pb.n_processes, timers);
+    if (delay.failed) {
+        return delay;
+    }
+    verdict_judge(d, v, timers->waited_ms >= start_limit_ms(&d->rollout) ? timers->waited_ms : 0,
+                  timers, &verdict);
+    if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
+        rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
+    } else if (verdict.deployed) {
+        rollout_succeed(d, v);
+    }
+    delay.paused = delay.paused || (verdict.lacks_replicas && awaits_old_replica(d, v));
+    return delay;
+}
+
+void rollout_step(struct app_draft *d, const struct app_view *v, struct app_timers *timers)
+{
+    const struct app_timers fresh = {.generation = d->app.generation,
+                                     .destroyed_ms = d->app.destroyed_ms,
+                                     .release = d->next.pb.number,
+                                     .phase = d->rollout.phase,
+                                     .looked_ms = v->boot_ms};
+
+    if (timers->generation != fresh.generation || timers->destroyed_ms != fresh.destroyed_ms ||
+        timers->release != fresh.release || timers->phase != fresh.phase) {
+        *timers = fresh;
+    }
+    const int64_t gap_ms = v->boot_ms - timers->looked_ms;
+    const struct delay delay = fresh.phase == PREPARE   ? step_prepare(d, v, timers)
+                               : fresh.phase == COMMAND ? step_command(d, v, timers)
+                                                        : step_start(d, v, timers);
+    timers->looked_ms = v->boot_ms;
+    if (!delay.paused) {
+        timers->waited_ms += gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS;
+    }
+}

@@ -1,0 +1,189 @@
+#include "node/apps/status.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/apps/adopt.h"
+#include "node/apps/place.h"
+
+enum { CAUSE_SIZE = 2 * APP_TEXT_SIZE };
+
+/* Why a host runs fewer replicas than it has slots. Returns the state that this amounts to. */
+static enum app_replica_state explain_host(const struct app_host *host,
+                                           const Fly__V1__AppProcess *p, char *cause)
+{
+    const Fly__V1__AppRefusal *refusal = host_refusal(host, p);
+
+    if (host->up == NULL) {
+        (void)snprintf(cause, CAUSE_SIZE, "host %s is unreachable%s", host->name,
+                       p->n_volumes > 0 ? ", and has the volume" : "");
+        return APP_REPLICA_UNKNOWN;
+    }
+    if (refusal != NULL) {
+        (void)snprintf(cause, CAUSE_SIZE, "machine %s %s", host->name, refusal->cause);
+        return APP_REPLICA_FAILED;
+    }
+    (void)snprintf(cause, CAUSE_SIZE, "machine %s is %s", host->name,
+                   host->report != NULL && host->report->fetching ? "fetching the release"
+                                                                  : "about to start a replica");
+    return APP_REPLICA_STARTING;
+}
+
+/* Why the process has too few healthy replicas. */
+static enum app_replica_state explain(const Fly__V1__App *app, const struct app_view *v,
+                                      const Fly__V1__AppProcess *p, char *cause)
+{
+    const Fly__V1__AppReplica *first = NULL;
+    struct app_refusal refusal;
+    char how[APP_TEXT_SIZE];
+
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        const uint32_t slots = app_slots(app, p, host->slice, SLOTS_ACTIVE);
+        if (slots > 0 && (host->up == NULL || view_replicas(v, p, host->slice) < slots)) {
+            return explain_host(host, p, cause);
+        }
+    }
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (app_process_is(p, r->release, r->digest) && view_state(v, r) != APP_REPLICA_HEALTHY &&
+            app_slots(app, p, r->slice, SLOTS_ACTIVE) > 0 &&
+            (first == NULL || view_state(v, r) < view_state(v, first))) {
+            first = r;
+        }
+    }
+    if (first != NULL) {
+        app_vm_describe(first->vm, how);
+        (void)snprintf(cause, CAUSE_SIZE, "replica %s %s", first->vm->id, how);
+        return view_state(v, first);
+    }
+    if (place_choose(app, v, p, 0) != 0 || (app->rollout != NULL && p->n_volumes > 0)) {
+        (void)snprintf(cause, CAUSE_SIZE, "a replica is being replaced");
+        return APP_REPLICA_STARTING;
+    }
+    (void)place_explain(app, v, p, &refusal);
+    (void)snprintf(cause, CAUSE_SIZE, "%s", refusal.text);
+    return APP_REPLICA_FAILED;
+}
+
+static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, char *cause)
+{
+    const Fly__V1__AppRollout *rollout = app->rollout;
+    const bool starts = rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
+    char why[CAUSE_SIZE] = "";
+
+    for (size_t i = 0; i < rollout->release->n_processes && why[0] == '\0'; i++) {
+        const Fly__V1__AppProcess *p = rollout->release->processes[i];
+        if (starts && view_healthy_active(v, app, p) < p->count) {
+            (void)explain(app, v, p, why);
+        } else if (!starts && p->slice != 0 && view_host(v, p->slice)->up == NULL) {
+            (void)explain_host(view_host(v, p->slice), p, why);
+        }
+    }
+    (void)snprintf(cause, CAUSE_SIZE, "release %u: %.500s", rollout->release->number,
+                   why[0] != '\0' ? why
+                   : starts       ? "checking that the new replicas stay healthy"
+                   : rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_COMMAND
+                       ? "the release command is running"
+                       : "the hosts are preparing the release");
+}
+
+/* Returns the state of the process's most telling replica. */
+static enum app_replica_state fill_process(struct app_status *out, const Fly__V1__App *app,
+                                           const struct app_view *v, const Fly__V1__AppProcess *p)
+{
+    const size_t at = out->pb.n_processes++;
+    Fly__V1__AppProcessStatus *one = &out->processes[at];
+    const Fly__V1__AppProcess *next = app_process_named(app_target(app), p->name);
+    const uint32_t healthy =
+        view_healthy(v, p, 0) + (next != NULL && next != p ? view_healthy(v, next, 0) : 0);
+
+    *one = (Fly__V1__AppProcessStatus)FLY__V1__APP_PROCESS_STATUS__INIT;
+    one->name = p->name;
+    one->desired = app->stopped ? 0 : p->count;
+    one->healthy = healthy < one->desired ? healthy : one->desired;
+    one->cause = out->causes[at];
+    one->cause[0] = '\0';
+    out->pointers[at] = one;
+    out->pb.desired += one->desired;
+    out->pb.healthy += one->healthy;
+    return one->healthy < one->desired ? explain(app, v, p, one->cause) : APP_REPLICA_HEALTHY;
+}
+
+static void fill_hosts(struct app_status *out, const Fly__V1__App *app, const struct app_view *v)
+{
+    Fly__V1__AppStatus *pb = &out->pb;
+
+    pb->settled = app->rollout == NULL && app_slots(app, NULL, 0, SLOTS_LEAVING) == 0;
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        bool involved = app_slots(app, NULL, host->slice, SLOTS_RUNNING) > 0;
+        for (size_t k = 0; k < v->replica_count && !involved; k++) {
+            involved = v->replicas[k]->slice == host->slice;
+        }
+        if (host->up == NULL && involved && pb->n_unreachable < APP_UNREACHABLE_MAX) {
+            out->unreachable[pb->n_unreachable++] = (char *)(uintptr_t)host->name;
+        }
+        if (host->up != NULL && !app_is_unmanaged(app) &&
+            (!host_acts(host, app) || host->report->busy)) {
+            pb->settled = false;
+        }
+    }
+}
+
+static const char *idle_state(const struct app_view *v)
+{
+    for (size_t i = 0; i < v->replica_count; i++) {
+        if (view_state(v, v->replicas[i]) != APP_REPLICA_UNKNOWN &&
+            !app_vm_exited(v->replicas[i]->vm)) {
+            return "stopping";
+        }
+    }
+    return "stopped";
+}
+
+void app_status_fill(struct app_status *out, const Fly__V1__App *app, const struct app_view *v)
+{
+    static const char *const names[] = {
+        [APP_REPLICA_HEALTHY] = "running",     [APP_REPLICA_UNKNOWN] = "unknown",
+        [APP_REPLICA_UNHEALTHY] = "unhealthy", [APP_REPLICA_STARTING] = "starting",
+        [APP_REPLICA_FAILED] = "failed",       [APP_REPLICA_STOPPING] = "stopping",
+        [APP_REPLICA_STOPPED] = "stopped",
+    };
+    const Fly__V1__AppRelease *release = app->current != NULL ? app->current : app_target(app);
+    Fly__V1__AppStatus *pb = &out->pb;
+    char *cause = out->causes[APP_PROCESSES_MAX];
+    const char *state = "destroyed";
+
+    *pb = (Fly__V1__AppStatus)FLY__V1__APP_STATUS__INIT;
+    pb->app = (Fly__V1__App *)(uintptr_t)app;
+    pb->processes = out->pointers;
+    pb->unreachable = out->unreachable;
+    pb->replicas = (Fly__V1__AppReplica **)(uintptr_t)v->replicas;
+    pb->n_replicas = v->replica_count;
+    pb->cause = cause;
+    cause[0] = '\0';
+    for (size_t i = 0; i < v->replica_count; i++) {
+        Fly__V1__AppReplica *r = v->replicas[i];
+        const Fly__V1__AppProcess *p = app_process_of(app, r->release, r->digest);
+        r->process = p != NULL ? p->name : (char *)(uintptr_t) "";
+    }
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const enum app_replica_state its = fill_process(out, app, v, release->processes[i]);
+        if (cause[0] == '\0') {
+            state = names[its];
+            (void)snprintf(cause, CAUSE_SIZE, "%s", out->processes[i].cause);
+        }
+    }
+    fill_hosts(out, app, v);
+    if (app->rollout != NULL) {
+        state = app->current != NULL ? "updating" : "starting";
+        explain_rollout(app, v, cause);
+    } else if (release != NULL && pb->desired == 0) {
+        state = idle_state(v);
+        (void)snprintf(cause, CAUSE_SIZE, app->stopped ? "stopped by a user" : "scaled to 0");
+    } else if (pb->healthy > 0 && pb->healthy < pb->desired) {
+        state = "degraded";
+    }
+    pb->state = (char *)(uintptr_t)state;
+}

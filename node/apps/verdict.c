@@ -1,0 +1,198 @@
+#include "node/apps/verdict.h"
+
+#include <stdio.h>
+
+enum {
+    OBSERVE_MS = 1000,  /* new replicas must stay healthy for this long */
+    WARM_UP_MS = 10000, /* for 502 and 503, which servers send while they start */
+    PROBE_MS = 6000,    /* for a host to report a response */
+};
+
+uint32_t verdict_baseline(const Fly__V1__App *app, const struct app_view *v)
+{
+    const Fly__V1__AppProcess *probed = app_probed(app);
+    const Fly__V1__AppProcess *old =
+        probed != NULL ? app_process_named(app->current, probed->name) : NULL;
+    bool awaited = false;
+    bool answered = false;
+
+    for (size_t i = 0; old != NULL && old->web && i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (!app_process_is(old, r->release, r->digest) ||
+            view_state(v, r) != APP_REPLICA_HEALTHY) {
+            continue;
+        }
+        if (r->http_status > VERDICT_NO_RESPONSE) {
+            return r->http_status;
+        }
+        awaited = true;
+        answered = answered || r->http_status != 0;
+    }
+    return awaited && !answered ? 0 : VERDICT_NO_RESPONSE;
+}
+
+/* The new replicas on reachable hosts. */
+struct tally {
+    uint32_t desired;
+    uint32_t present;
+    uint32_t good;
+    uint32_t restarts;
+    bool observes;              /* a process must prove that it keeps running */
+    const Fly__V1__Vm *crashed; /* each of these is any one such replica */
+    const Fly__V1__Vm *waiting;
+    const Fly__V1__Vm *restarted;
+    const Fly__V1__AppReplica *worst; /* by its HTTP status */
+};
+
+static void count_replica(struct app_draft *d, const struct app_view *v,
+                          const Fly__V1__AppProcess *p, const Fly__V1__AppReplica *r,
+                          struct tally *t)
+{
+    const enum app_replica_state state = view_state(v, r);
+    const bool finished = state == APP_REPLICA_STOPPED && !p->checked && d->app.current == NULL &&
+                          r->vm->want == FLY__V1__VM_WANT__VM_WANT_RUN;
+
+    t->restarts += r->vm->restarts;
+    t->restarted = r->vm->restarts > 0 ? r->vm : t->restarted;
+    if (finished) {
+        (void)snprintf(d->warning, sizeof d->warning, "replica %s has already exited, with code 0",
+                       r->vm->id);
+        t->good++;
+    } else if (app_vm_given_up(r->vm) || state == APP_REPLICA_UNKNOWN) {
+        return;
+    } else if (state >= APP_REPLICA_FAILED || (!p->checked && r->vm->restarts > 0)) {
+        t->crashed = r->vm;
+    } else if (state != APP_REPLICA_HEALTHY) {
+        t->waiting = r->vm;
+    } else {
+        t->good++;
+    }
+    t->present++;
+    if (p == app_probed(&d->app) && (t->worst == NULL || r->http_status > t->worst->http_status)) {
+        t->worst = r;
+    }
+}
+
+static struct tally count_all(struct app_draft *d, const struct app_view *v)
+{
+    struct tally t = {.desired = 0};
+
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
+        const Fly__V1__AppProcess *p = &d->next.processes[i];
+        const uint32_t before = t.good;
+        t.desired += p->count;
+        t.observes =
+            t.observes || (p->count > 0 && !p->site && (!p->checked || d->app.current != NULL));
+        for (size_t k = 0; k < v->replica_count; k++) {
+            const Fly__V1__AppReplica *r = v->replicas[k];
+            const uint32_t slots = app_process_is(p, r->release, r->digest)
+                                       ? app_slots(&d->app, p, r->slice, SLOTS_ACTIVE)
+                                       : 0;
+            /* a surplus replica that its host is stopping has not crashed */
+            const bool surplus = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP && slots > 0 &&
+                                 (view_replicas(v, p, r->slice) > slots ||
+                                  !host_acts(view_host(v, r->slice), &d->app) ||
+                                  view_host(v, r->slice)->report->busy);
+            if (slots > 0 && !surplus) {
+                count_replica(d, v, p, r, &t);
+            }
+        }
+        t.good = t.good - before > p->count ? before + p->count : t.good;
+    }
+    return t;
+}
+
+static void fail_for(struct verdict *out, Fly__V1__AppFailure failure, const Fly__V1__Vm *vm,
+                     const char *suffix)
+{
+    char how[APP_TEXT_SIZE];
+
+    app_vm_describe(vm, how);
+    out->failure = failure;
+    out->vm = vm->id;
+    (void)snprintf(out->cause, sizeof out->cause, "replica %s %s%s", vm->id, how, suffix);
+}
+
+static void fail_overdue(const struct tally *t, int64_t waited_ms, struct verdict *out)
+{
+    if (t->waiting == NULL) {
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HOST;
+        (void)snprintf(out->cause, sizeof out->cause,
+                       "the hosts started only %u of %u replicas within %lld s", t->present,
+                       t->desired, (long long)waited_ms / 1000);
+    } else if (t->waiting->restarts > 0) {
+        fail_for(out, FLY__V1__APP_FAILURE__APP_FAILURE_CRASH, t->waiting, "");
+    } else {
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT;
+        out->vm = t->waiting->id;
+        (void)snprintf(out->cause, sizeof out->cause,
+                       "replica %s did not become healthy within %lld s", t->waiting->id,
+                       (long long)waited_ms / 1000);
+    }
+}
+
+/* Returns whether the answers to GET / allow the release. */
+static bool judge_http(struct app_draft *d, const struct app_view *v, const struct tally *t,
+                       int64_t healthy_for_ms, struct verdict *out)
+{
+    const uint32_t status = t->worst->http_status;
+    Fly__V1__AppRollout *rollout = &d->rollout;
+
+    if (status < 500) {
+        return status != 0 || healthy_for_ms >= PROBE_MS;
+    }
+    if (!rollout->compares) {
+        rollout->compares = true;
+        d->changed = true;
+        return false;
+    }
+    const uint32_t baseline =
+        rollout->baseline != 0 ? rollout->baseline : verdict_baseline(&d->app, v);
+    if (baseline == 0 && healthy_for_ms < (int64_t)2 * PROBE_MS) {
+        return false;
+    }
+    if (baseline <= VERDICT_NO_RESPONSE || baseline >= 500) {
+        (void)snprintf(d->warning, sizeof d->warning,
+                       "replica %s answers GET / with %u; the previous release did no better",
+                       t->worst->vm->id, status);
+        return true;
+    }
+    const int64_t warm_up_ms = (int64_t)app_probed(&d->app)->start_period_ms + WARM_UP_MS;
+    if (healthy_for_ms >= (status == 502 || status == 503 ? warm_up_ms : OBSERVE_MS)) {
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HTTP;
+        out->vm = t->worst->vm->id;
+        (void)snprintf(
+            out->cause, sizeof out->cause,
+            "the new release answers GET / with %u, but the previous release answered %u", status,
+            baseline);
+    }
+    return false;
+}
+
+void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdue_ms,
+                   struct app_timers *timers, struct verdict *out)
+{
+    const Fly__V1__AppFailure crash = FLY__V1__APP_FAILURE__APP_FAILURE_CRASH;
+    const struct tally t = count_all(d, v);
+    const bool complete = t.present >= t.desired;
+
+    *out = (struct verdict){.vm = "", .lacks_replicas = !complete};
+    if (t.crashed != NULL) {
+        fail_for(out, crash, t.crashed, "");
+    } else if (timers->healthy_ms != 0 && complete && t.restarts > timers->restarts) {
+        fail_for(out, crash, t.restarted, " right after its start");
+    } else if (t.good < t.desired) {
+        timers->healthy_ms = 0;
+        if (overdue_ms > 0) {
+            fail_overdue(&t, overdue_ms, out);
+        }
+    } else {
+        if (timers->healthy_ms == 0) {
+            timers->healthy_ms = v->boot_ms;
+            timers->restarts = t.restarts;
+        }
+        const int64_t healthy_for_ms = v->boot_ms - timers->healthy_ms;
+        out->deployed = (t.worst == NULL || judge_http(d, v, &t, healthy_for_ms, out)) &&
+                        (!t.observes || healthy_for_ms >= OBSERVE_MS);
+    }
+}
