@@ -80,6 +80,7 @@ static void on_sweep(struct loop_timer *timer)
     unlock(a);
     if (settled) {
         releases_sweep(a);
+        repack_close(a);
         folders_sweep(a);
         layers_sweep(a);
         images_sweep(a);
@@ -98,6 +99,14 @@ static void answer(struct agent *a, const struct job *job)
         volumes_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_RELEASES) {
         releases_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_STAGE) {
+        stage_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_FOLDER_GET) {
+        repack_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_FOLDER_PUT) {
+        struct agent_told told = {.error.status = FLY_OK};
+        (void)folders_take(a, &job->upload, &told.have, &told.error);
+        a->hooks.told(a->hooks.user, job->ticket, &told);
     } else {
         images_answer(a, job->question == AGENT_IMAGES_PRUNE, job->ticket);
     }
@@ -265,6 +274,7 @@ static void release(struct agent *a)
         next = at->next;
         free(FLY_CONTAINER(at, struct job, link));
     }
+    repack_close(a);
     folders_close(a);
     layers_close(a);
     volumes_close(a);

@@ -66,8 +66,18 @@ enum agent_question {
     AGENT_VOLUMES,       /* `bytes`: a packed fly.v1.ChangeVolumeRequest */
     AGENT_RELEASES,      /* `bytes`: a packed fly.v1.SliceReleasesRequest */
     AGENT_LOGS,          /* `bytes`: a packed fly.v1.AgentLogRequest */
+    AGENT_STAGE,         /* `bytes`: a packed fly.v1.StagedWorkload; fails as agent_store does */
+    AGENT_FOLDER_GET,    /* `bytes`: a packed fly.v1.FolderRequest */
+    AGENT_FOLDER_PUT,    /* as agent_upload */
 };
-enum { AGENT_QUESTION_LAST = AGENT_LOGS };
+enum {
+    AGENT_QUESTION_LAST = AGENT_FOLDER_PUT,
+    /* Of a question or an answer: a workload with its variables, and the fields around them. */
+    AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,
+};
+
+/* `have` in an answer to AGENT_STAGE that says NOT_FOUND. */
+enum { AGENT_LACKS_FOLDER = 1, AGENT_LACKS_LAYER };
 
 struct agent_told {
     struct fly_error error;

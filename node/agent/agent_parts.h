@@ -95,6 +95,10 @@ struct folders {
     struct child_run removes;
 };
 
+/* repack.c */
+enum { REPACKS_MAX = 8 }; /* directories whose index is in memory */
+struct repack;
+
 /* layers.c */
 struct layers {
     struct folder dir;
@@ -130,6 +134,7 @@ struct agent {
     struct folder workloads;
     struct folder vms;
     struct folders folders;
+    struct repack *repacks[REPACKS_MAX]; /* the most recently used first */
     struct layers layers;
     struct volumes volumes;
     struct retained_logs logs;
@@ -221,11 +226,28 @@ enum fly_status folders_take(struct agent *a, const struct agent_upload *part, u
  * stays for AGENT_UNUSED_S; else NOT_FOUND. RESOURCE_EXHAUSTED: too little disk is free. */
 enum fly_status folders_check(struct agent *a, const char *subject, struct fly_bytes description,
                               struct fly_error *error);
+/* Whether the subject uploaded the directory. It then stays for AGENT_UNUSED_S. */
+bool folders_sent(struct agent *a, const char *subject, const struct fly_workload *digest);
+/* Lets the subject's workloads use a directory that is here. */
+enum fly_status folders_grant(struct agent *a, const char *subject,
+                              const struct fly_workload *digest, struct fly_error *error);
 /* Removes what no description names, and what was left unfinished. */
 void folders_sweep(struct agent *a);
 /* Whether the disk has room for `what`, which is so large. RESOURCE_EXHAUSTED: it has not. */
 enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *what,
                                    struct fly_error *error);
+
+/* --- repack.c: archives of directories, for other hosts --- */
+
+/* AGENT_FOLDER_GET: `question` is a packed fly.v1.FolderRequest. */
+void repack_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
+/* Frees the indexes that are in memory. */
+void repack_close(struct agent *a);
+
+/* --- stage.c: workloads without a VM --- */
+
+/* AGENT_STAGE: `question` is a packed fly.v1.StagedWorkload. */
+void stage_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
 
 /* --- layers.c: what images are made of --- */
 
@@ -263,6 +285,9 @@ bool releases_find(struct agent *a, struct releases *out);
 void releases_free(struct releases *of);
 /* Whether the description is one of the last of its app, and stays though no VM has it. */
 bool releases_keep(const struct releases *of, const struct fly_workload *workload);
+/* Whether a stored release of the app uses the directory. */
+bool releases_use_folder(struct agent *a, const char *owner, const char *app,
+                         const struct fly_workload *folder);
 /* Removes descriptions that neither a VM nor an app has. */
 void releases_sweep(struct agent *a);
 /* AGENT_RELEASES: `question` is a packed fly.v1.SliceReleasesRequest. */
@@ -288,6 +313,9 @@ bool volumes_holder(struct agent *a, const char *owner, const char *name,
  * is free for new ones. */
 enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_bytes description,
                               struct fly_error *error);
+/* RESOURCE_EXHAUSTED: too little disk is free for those of its volumes that do not exist yet. */
+enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
+                                   struct fly_error *error);
 /* The VM has them from now on, whether they were made yet or not. */
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error);

@@ -1,9 +1,11 @@
 /*
  * folders - what users sent for their VMs, below `folders` in the state folder:
  *
- *   HEX/          a folder, by the digest of its archive (proto/model/archive.h); VMs see it at
- * /app HEX-SUBJECT   empty: this subject sent all of it, and may name it new-N/        as far as an
- * archive has come gone/         being removed
+ *   HEX/          a folder, by the digest of its archive (proto/model/archive.h); a VM's /app
+ *   HEX-SUBJECT   empty: this subject sent all of it, and may name it
+ *   HEX.index     the archive without the contents of its files, from which repack.c restores it
+ *   new-N/        as far as an archive has come
+ *   gone/         being removed
  *
  * An archive is unpacked while it comes, and is itself kept nowhere. One that was broken off, by
  * the death of this process too, begins anew: its sender is told how many bytes are here.
@@ -57,13 +59,16 @@ static void name_of(const char *subject, const struct fly_workload *digest,
     (void)snprintf(out + HEX_SIZE, NAME_SIZE - HEX_SIZE, "-%s", subject);
 }
 
-/* The subject sent all of it; then it is young again. */
-static bool is_sent(struct agent *a, const char *subject, const struct fly_workload *digest)
+bool folders_sent(struct agent *a, const char *subject, const struct fly_workload *digest)
 {
     char name[NAME_SIZE];
 
     name_of(subject, digest, name);
     bool sent = utimensat(a->folders.dir.fd, name, NULL, 0) == 0;
+    memcpy(name + HEX_SIZE, UNPACK_INDEX, sizeof UNPACK_INDEX);
+    if (sent) {
+        (void)utimensat(a->folders.dir.fd, name, NULL, 0);
+    }
     name[HEX_SIZE] = '\0';
     return sent && utimensat(a->folders.dir.fd, name, NULL, 0) == 0;
 }
@@ -95,7 +100,7 @@ enum fly_status folders_check(struct agent *a, const char *subject, struct fly_b
 
     if (status == FLY_OK && workload->folder.len != 0) {
         memcpy(folder.bytes, workload->folder.data, sizeof folder.bytes);
-        status = is_sent(a, subject, &folder)
+        status = folders_sent(a, subject, &folder)
                      ? FLY_OK
                      : fly_error_set(error, FLY_NOT_FOUND,
                                      "the VM's uploaded directory is not on this host");
@@ -163,7 +168,7 @@ static enum fly_status check_count(struct agent *a, const struct agent_upload *o
     uint32_t own = 0;
 
     while (list != NULL && (entry = readdir(list)) != NULL) {
-        bool marker = strlen(entry->d_name) > HEX_SIZE;
+        bool marker = strlen(entry->d_name) > HEX_SIZE && entry->d_name[HEX_SIZE] == '-';
         all += marker;
         own += marker && strcmp(entry->d_name + HEX_SIZE + 1, of->subject) == 0;
     }
@@ -223,6 +228,18 @@ static enum fly_status refuse_disk(struct fly_error *error)
                          "cannot write the directory to the host's disk: %s", strerror(errno));
 }
 
+enum fly_status folders_grant(struct agent *a, const char *subject,
+                              const struct fly_workload *digest, struct fly_error *error)
+{
+    const struct folder *dir = &a->folders.dir;
+    char name[NAME_SIZE];
+
+    name_of(subject, digest, name);
+    const int marker = openat(dir->fd, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const bool ok = marker >= 0 && close(marker) == 0 && fsync(dir->fd) == 0;
+    return ok && folders_sent(a, subject, digest) ? FLY_OK : refuse_disk(error);
+}
+
 /* All of it came: the folder appears whole, and the subject may name it. */
 static enum fly_status finish(struct agent *a, struct upload *u, struct fly_error *error)
 {
@@ -236,13 +253,13 @@ static enum fly_status finish(struct agent *a, struct upload *u, struct fly_erro
                              "the uploaded directory does not match its digest: upload it again");
     }
     name_of(u->of.subject, &digest, name);
+    memcpy(name + HEX_SIZE, UNPACK_INDEX, sizeof UNPACK_INDEX);
+    bool ok = unpack_keep_index(&u->unpack, dir->fd, name);
     name[HEX_SIZE] = '\0';
-    bool ok = syncfs(u->root) == 0 && (renameat(dir->fd, u->fresh, dir->fd, name) == 0 ||
-                                       errno == ENOTEMPTY || errno == EEXIST); /* another's */
-    name[HEX_SIZE] = '-';
-    int marker = ok ? openat(dir->fd, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
-    ok = marker >= 0 && close(marker) == 0 && fsync(dir->fd) == 0;
-    return ok && is_sent(a, u->of.subject, &digest) ? FLY_OK : refuse_disk(error);
+    ok = ok && syncfs(u->root) == 0 &&
+         (renameat(dir->fd, u->fresh, dir->fd, name) == 0 || errno == ENOTEMPTY ||
+          errno == EEXIST); /* another's */
+    return ok ? folders_grant(a, u->of.subject, &digest, error) : refuse_disk(error);
 }
 
 static enum fly_status take(struct agent *a, struct upload *u, const struct agent_upload *part,
@@ -270,7 +287,7 @@ enum fly_status folders_take(struct agent *a, const struct agent_upload *part, u
     struct upload *u = find(a, part);
     enum fly_status status = FLY_OK;
 
-    if (is_sent(a, part->subject, &part->digest)) {
+    if (folders_sent(a, part->subject, &part->digest)) {
         *have = part->size;
         return FLY_OK;
     }

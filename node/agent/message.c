@@ -136,6 +136,10 @@ static bool get_upload(struct fly_reader *r, struct agent_upload *upload, size_t
 static void put_question(struct fly_writer *w, const struct message *m)
 {
     fly_put_u8(w, (uint8_t)m->question);
+    if (m->question == AGENT_FOLDER_PUT) {
+        put_upload(w, &m->upload);
+        return;
+    }
     fly_put_bytes(w, m->upload.digest.bytes, sizeof m->upload.digest.bytes);
     fly_put_u64(w, m->upload.size);
     fly_put_u64(w, m->upload.offset);
@@ -145,13 +149,18 @@ static void put_question(struct fly_writer *w, const struct message *m)
 static bool get_question(struct fly_reader *r, struct message *m)
 {
     m->question = fly_get_u8(r);
+    if (m->question == AGENT_FOLDER_PUT) {
+        return get_upload(r, &m->upload, ARCHIVE_PIECE_MAX);
+    }
     fly_get_copy(r, m->upload.digest.bytes, sizeof m->upload.digest.bytes);
     m->upload.size = fly_get_u64(r);
     m->upload.offset = fly_get_u64(r);
     m->upload.bytes.size = fly_reader_left(r);
     m->upload.bytes.data = fly_get_bytes(r, m->upload.bytes.size);
     return m->question >= AGENT_LAYER_PUT && (int)m->question <= AGENT_QUESTION_LAST &&
-           m->upload.size <= WORKLOAD_LAYER_MAX && m->upload.bytes.size <= ARCHIVE_PIECE_MAX;
+           m->upload.size <= WORKLOAD_LAYER_MAX &&
+           m->upload.bytes.size <=
+               (m->question == AGENT_STAGE ? AGENT_BYTES_MAX : ARCHIVE_PIECE_MAX);
 }
 
 static void put_told(struct fly_writer *w, const struct message *m)
@@ -169,7 +178,7 @@ static bool get_told(struct fly_reader *r, struct message *m)
     get_error(r, &m->error);
     m->upload.bytes.size = fly_reader_left(r);
     m->upload.bytes.data = fly_get_bytes(r, m->upload.bytes.size);
-    return m->upload.bytes.size <= ARCHIVE_PIECE_MAX;
+    return m->upload.bytes.size <= AGENT_BYTES_MAX;
 }
 
 /* Behind its `size` bytes come the variables. */

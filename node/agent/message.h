@@ -23,7 +23,7 @@
 enum {
     MESSAGE_VERSION = 2,
     MESSAGE_STORE_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX,
-    MESSAGE_SIZE_MAX = MESSAGE_STORE_MAX + 1024, /* and the largest part of an archive is smaller */
+    MESSAGE_SIZE_MAX = AGENT_BYTES_MAX + 1024, /* and the largest part of an archive is smaller */
     MESSAGE_ADDRESS_SIZE = 64,
 };
 

@@ -3,6 +3,8 @@
  * descriptions, and with these their folders, images and variables. So an app can go back without
  * anybody's files.
  *
+ * The processes of a release share its number, and stay or go together.
+ *
  * Nothing is written for it: a description says which release it is, and the file of one that was
  * dropped has a time of long ago.
  */
@@ -18,12 +20,14 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
+#include "proto/model/archive.h"
 #include "proto/model/retention.h"
 #include "proto/model/software.h"
 #include "proto/model/workload.h"
 
 enum {
-    TOLD_MAX = 100, /* in one answer */
+    TOLD_MAX = 400,     /* in one answer */
+    FIELD_OVERHEAD = 8, /* bytes around an entry of an answer */
     DROPPED_S = 1,
 };
 
@@ -38,13 +42,17 @@ struct release {
     char arch[FLY_ARCH_SIZE];
     char address[WORKLOAD_ADDRESS_MAX + 1];
     char branch[WORKLOAD_SOURCE_MAX + 1];
+    char process[WORKLOAD_PROCESS_MAX + 1]; /* "": the main process */
+    struct fly_workload folder;
     uint8_t made_of[FLY_WORKLOAD_SIZE];
     uint32_t number;
     uint32_t cores;
     uint64_t memory_bytes;
     int64_t time_ms;
     bool used; /* by a VM */
-    bool kept;
+    bool dropped;
+    bool kept; /* by retention */
+    bool live; /* a VM uses a process of its release */
 };
 
 static void add(void *user, const struct fly_workload *digest, const Fly__V1__Workload *w,
@@ -64,7 +72,7 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
                           .cores = of->cores,
                           .memory_bytes = of->memory_bytes,
                           .time_ms = of->time_ms,
-                          .kept = info->st_mtim.tv_sec != DROPPED_S};
+                          .dropped = info->st_mtim.tv_sec == DROPPED_S};
     (void)fly_copy_string(r->owner, sizeof r->owner, w->owner);
     (void)fly_copy_string(r->app, sizeof r->app, of->app);
     (void)fly_copy_string(r->digest, sizeof r->digest, of->digest);
@@ -73,6 +81,10 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
     (void)fly_copy_string(r->arch, sizeof r->arch, of->arch);
     (void)fly_copy_string(r->address, sizeof r->address, of->address);
     (void)fly_copy_string(r->branch, sizeof r->branch, of->branch);
+    (void)fly_copy_string(r->process, sizeof r->process, of->process);
+    if (w->folder.len > 0) {
+        memcpy(r->folder.bytes, w->folder.data, sizeof r->folder.bytes);
+    }
     if (of->made_of.len > 0) {
         memcpy(r->made_of, of->made_of.data, of->made_of.len);
     }
@@ -86,8 +98,10 @@ static int by_app(const void *a, const void *b)
 
     order = order != 0 ? order : strcmp(x->app, y->app);
     order = order != 0 ? order : (x->number < y->number) - (x->number > y->number);
+    order = order != 0 ? order : strcmp(x->process, y->process);
     /* concurrent deploys may store two releases under one number: the one that runs counts */
-    return order != 0 ? order : y->used - x->used;
+    order = order != 0 ? order : y->used - x->used;
+    return order != 0 ? order : (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
 }
 
 static bool same_app(const struct release *a, const struct release *b)
@@ -95,10 +109,31 @@ static bool same_app(const struct release *a, const struct release *b)
     return strcmp(a->owner, b->owner) == 0 && strcmp(a->app, b->app) == 0;
 }
 
+static bool same_release(const struct release *a, const struct release *b)
+{
+    return same_app(a, b) && a->number == b->number;
+}
+
+/* Decides for all workloads of one release. Its main process comes first. */
+static void retain(struct retention *retention, struct release *first, const struct release *end)
+{
+    const struct release *lead = NULL;
+    bool live = false;
+
+    for (const struct release *r = first; r < end; r++) {
+        lead = lead == NULL && !r->dropped ? r : lead;
+        live = live || r->used;
+    }
+    const bool kept = lead != NULL && retention_keeps(retention, lead->made_of);
+    for (struct release *r = first; r < end; r++) {
+        r->kept = kept && !r->dropped;
+        r->live = live && !r->dropped;
+    }
+}
+
 bool releases_find(struct agent *a, struct releases *out)
 {
     struct retention retention = {0};
-    const struct release *last = NULL;
 
     *out = (struct releases){.count = 0};
     const bool all = store_each(a, add, out);
@@ -108,18 +143,14 @@ bool releases_find(struct agent *a, struct releases *out)
     if (out->count > 0) {
         qsort(out->list, out->count, sizeof out->list[0], by_app);
     }
-    for (size_t i = 0; i < out->count; i++) {
-        struct release *r = &out->list[i];
-        if (last != NULL && !same_app(last, r)) {
+    for (size_t i = 0, end = 0; i < out->count; i = end) {
+        while (end < out->count && same_release(&out->list[i], &out->list[end])) {
+            end++;
+        }
+        if (i > 0 && !same_app(&out->list[i - 1], &out->list[i])) {
             retention = (struct retention){0};
-            last = NULL;
         }
-        if (r->kept) {
-            r->kept = last != NULL && last->number == r->number
-                          ? last->kept
-                          : retention_keeps(&retention, r->made_of);
-            last = r;
-        }
+        retain(&retention, &out->list[i], &out->list[end]);
     }
     return all;
 }
@@ -132,11 +163,28 @@ void releases_free(struct releases *of)
 bool releases_keep(const struct releases *of, const struct fly_workload *workload)
 {
     for (size_t i = 0; i < of->count; i++) {
-        if (of->list[i].kept && memcmp(&of->list[i].workload, workload, sizeof *workload) == 0) {
+        if ((of->list[i].kept || of->list[i].live) &&
+            memcmp(&of->list[i].workload, workload, sizeof *workload) == 0) {
             return true;
         }
     }
     return false;
+}
+
+bool releases_use_folder(struct agent *a, const char *owner, const char *app,
+                         const struct fly_workload *folder)
+{
+    struct releases all = {.count = 0};
+    bool used = false;
+
+    (void)store_each(a, add, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct release *r = &all.list[i];
+        used = used || (strcmp(r->owner, owner) == 0 && strcmp(r->app, app) == 0 &&
+                        memcmp(&r->folder, folder, sizeof *folder) == 0);
+    }
+    releases_free(&all);
+    return used;
 }
 
 void releases_sweep(struct agent *a)
@@ -171,6 +219,20 @@ static bool is_meant(const struct release *r, const char *subject, const char *a
            (app[0] == '\0' || strcmp(r->app, app) == 0);
 }
 
+static bool is_selected(const struct release *r, const Fly__V1__DropReleasesRequest *which)
+{
+    for (size_t i = 0; i < which->n_except; i++) {
+        if (strcmp(r->digest, which->except[i]) == 0) {
+            return false;
+        }
+    }
+    return is_meant(r, which->subject, which->app) &&
+           (which->number != 0 ? r->number == which->number
+                               : which->below == 0 || r->number < which->below) &&
+           (which->digest[0] == '\0' || strcmp(r->digest, which->digest) == 0) &&
+           (which->until_ms == 0 || r->time_ms <= which->until_ms);
+}
+
 static void drop(struct agent *a, const struct releases *of,
                  const Fly__V1__DropReleasesRequest *which)
 {
@@ -179,11 +241,10 @@ static void drop(struct agent *a, const struct releases *of,
 
     for (size_t i = 0; i < of->count; i++) {
         struct release *r = &of->list[i];
-        if (is_meant(r, which->subject, which->app) &&
-            (which->number != 0 ? r->number == which->number
-                                : which->below == 0 || r->number < which->below)) {
+        if (is_selected(r, which)) {
             fly_hex_encode(r->workload.bytes, sizeof r->workload.bytes, name);
-            r->kept = utimensat(a->workloads.fd, name, long_ago, 0) != 0 && r->kept;
+            r->dropped = utimensat(a->workloads.fd, name, long_ago, 0) == 0 || r->dropped;
+            r->kept = r->kept && !r->dropped;
         }
     }
 }
@@ -193,6 +254,7 @@ struct answer {
     Fly__V1__HostRelease list[TOLD_MAX];
     Fly__V1__HostRelease *pointers[TOLD_MAX];
     Fly__V1__Release releases[TOLD_MAX];
+    const struct release *first[TOLD_MAX]; /* from which each entry was made */
     uint8_t workload[WORKLOAD_BYTES_MAX];
     uint8_t env[ENV_SEALED_MAX];
 };
@@ -204,6 +266,9 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     if (software < SOFTWARE_GRACEFUL_STOP) {
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;
+    }
+    if (software < SOFTWARE_APPS) {
+        w->release->process = (char *)(uintptr_t) "";
     }
     if (software < SOFTWARE_HEALTH_SETTINGS && w->check != NULL) {
         if (w->check->n_headers > 0) { /* the HTTP check would fail without them */
@@ -237,6 +302,7 @@ static bool put_whole(struct agent *a, const struct release *r, const Fly__V1__R
     one->env.data = out->env;
     Fly__V1__Workload readable = *w;
     if (!downgrade(&readable, ask->software)) {
+        one->env.len = 0;
         return false;
     }
     one->workload =
@@ -244,12 +310,13 @@ static bool put_whole(struct agent *a, const struct release *r, const Fly__V1__R
     return true;
 }
 
-static Fly__V1__HostRelease *put(struct answer *out, struct release *r)
+static Fly__V1__HostRelease *put(struct answer *out, struct release *r, bool with_process)
 {
     const size_t at = out->reply.n_releases++;
     Fly__V1__HostRelease *one = &out->list[at];
 
     out->pointers[at] = one;
+    out->first[at] = r;
     fly__v1__host_release__init(one);
     fly__v1__release__init(&out->releases[at]);
     one->release = &out->releases[at];
@@ -265,32 +332,60 @@ static Fly__V1__HostRelease *put(struct answer *out, struct release *r)
     one->release->arch = r->arch;
     one->release->address = r->address;
     one->release->branch = r->branch;
+    if (with_process) {
+        one->release->process = r->process;
+    }
     one->release->made_of = (ProtobufCBinaryData){sizeof r->made_of, r->made_of};
     return one;
+}
+
+static bool is_asked_for(const struct release *r, const Fly__V1__ReleasesRequest *ask)
+{
+    if (!is_meant(r, ask->subject, ask->app) || (ask->number != 0 && ask->number != r->number)) {
+        return false;
+    }
+    /* A host that fetched a process must find it, even if it stores enough newer releases. */
+    return ask->number != 0 && ask->digest[0] != '\0'
+               ? !r->dropped && strcmp(r->digest, ask->digest) == 0
+               : r->kept;
+}
+
+/* The entry of the answer that already stands for `r`; NULL: `r` needs its own. */
+static Fly__V1__HostRelease *find_entry(struct answer *out, const struct release *r,
+                                        bool per_process)
+{
+    for (size_t i = out->reply.n_releases; i-- > 0 && same_release(out->first[i], r);) {
+        if (!per_process || strcmp(out->first[i]->digest, r->digest) == 0) {
+            return &out->list[i];
+        }
+    }
+    return NULL;
 }
 
 static void fill(struct agent *a, const struct releases *of, const Fly__V1__ReleasesRequest *ask,
                  struct answer *out)
 {
-    const struct release *last = NULL;
-    Fly__V1__HostRelease *one = NULL;
+    const bool knows_processes = ask->software >= SOFTWARE_APPS;
+    bool whole = false;
+    size_t size = 0;
 
     for (size_t i = 0; i < of->count; i++) {
         struct release *r = &of->list[i];
-        if (!r->kept || !is_meant(r, ask->subject, ask->app) ||
-            (ask->number != 0 && ask->number != r->number)) {
+        if (!is_asked_for(r, ask)) {
             continue;
         }
-        if (last == NULL || !same_app(last, r) || last->number != r->number) {
-            if (out->reply.n_releases == TOLD_MAX) {
+        Fly__V1__HostRelease *one = find_entry(out, r, knows_processes && ask->number == 0);
+        if (one == NULL) {
+            if (out->reply.n_releases == TOLD_MAX || size > ARCHIVE_PIECE_MAX || whole) {
                 break;
             }
-            one = put(out, r);
-            last = r;
+            one = put(out, r, knows_processes);
+            size += fly__v1__host_release__get_packed_size(one) + FIELD_OVERHEAD;
         }
         one->vms += store_uses(a, &r->workload);
-        if (ask->number != 0 && one->workload.len == 0) {
-            (void)put_whole(a, r, ask, out, one);
+        if (ask->number != 0 && !whole && out->reply.n_releases == 1 &&
+            (ask->digest[0] != '\0' || r->process[0] == '\0')) {
+            whole = put_whole(a, r, ask, out, one);
         }
     }
 }

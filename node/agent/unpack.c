@@ -26,6 +26,12 @@ static bool enter(struct unpack *u, int from, const char *name)
 bool unpack_begin(struct unpack *u, int fd)
 {
     *u = (struct unpack){.at = -1, .file = -1};
+    const int index = openat(fd, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+    if (index >= 0) {
+        u->index = fdopen(index, "w");
+        FLY_CHECK(u->index != NULL);
+    }
     return enter(u, fd, ".") && fchmod(u->at, 0755) == 0;
 }
 
@@ -44,14 +50,44 @@ void unpack_end(struct unpack *u)
         (void)close(u->at);
     }
     u->at = -1;
+    if (u->index != NULL) {
+        (void)fclose(u->index);
+    }
+    u->index = NULL;
+}
+
+bool unpack_index_put(FILE *index, enum archive_kind kind, const char *name, uint64_t size,
+                      const char *target)
+{
+    uint8_t head[ARCHIVE_HEAD_SIZE + ARCHIVE_NAME_MAX];
+    const size_t head_size = archive_put(kind, name, size, head);
+
+    return fwrite(head, 1, head_size, index) == head_size &&
+           (kind != ARCHIVE_LINK || fwrite(target, 1, size, index) == size);
+}
+
+bool unpack_keep_index(struct unpack *u, int dir, const char *name)
+{
+    char path[32];
+
+    if (u->index == NULL) {
+        return true;
+    }
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(u->index));
+    (void)unlinkat(dir, name, 0); /* a crash may have left an incomplete one */
+    return fflush(u->index) == 0 && linkat(AT_FDCWD, path, dir, name, AT_SYMLINK_FOLLOW) == 0;
 }
 
 /* Its modes are the archive's, whatever this process's umask is. False: errno. */
 static bool put_entry(struct unpack *u)
 {
     const struct archive_reader *r = &u->reader;
+    const uint64_t size = r->kind == ARCHIVE_LINK ? strlen(r->target) : r->left;
 
     close_file(u);
+    if (u->index != NULL && !unpack_index_put(u->index, r->kind, r->name, size, r->target)) {
+        return false;
+    }
     switch (r->kind) {
     case ARCHIVE_FOLDER:
         return mkdirat(u->at, r->name, 0755) == 0 && enter(u, u->at, r->name) &&

@@ -74,6 +74,18 @@ static bool is_there(const struct agent *a, const char *owner, const char *name)
     return folder_has(&a->volumes.dir, path);
 }
 
+enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
+                                   struct fly_error *error)
+{
+    uint64_t fresh = 0;
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        fresh += is_there(a, w->owner, w->volumes[i]->name) ? 0 : workload_volume(w->volumes[i]);
+    }
+    return fresh > 0 ? folders_check_disk(a, fresh + workload_disk(w), "the VM's volumes", error)
+                     : FLY_OK;
+}
+
 enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_bytes description,
                               struct fly_error *error)
 {
@@ -81,7 +93,6 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
     const Fly__V1__Workload *w = NULL;
     struct volume_holder holder;
-    uint64_t fresh = 0;
     enum fly_status status = workload_check(description, &arena, &w, NULL, error);
 
     if (status != FLY_OK || (w->n_volumes == 0 && w->release == NULL)) {
@@ -95,10 +106,8 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
         if (!w->volumes[i]->shared && volumes_holder(a, subject, w->volumes[i]->name, &holder)) {
             return fly_error_set(error, FLY_ALREADY_EXISTS, "%s", holder.name);
         }
-        fresh += is_there(a, subject, w->volumes[i]->name) ? 0 : workload_volume(w->volumes[i]);
     }
-    return fresh > 0 ? folders_check_disk(a, fresh + workload_disk(w), "the VM's volumes", error)
-                     : FLY_OK;
+    return volumes_check_disk(a, w, error);
 }
 
 static uint32_t count_entries(const struct folder *folder)

@@ -9,8 +9,10 @@
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/front_failover.h"
+#include "node/front/apps/release_fetch.h"
 #include "node/front/auth/auth.h"
 #include "node/front/auth/key_holder.h"
+#include "node/front/core/front_timers.h"
 #include "node/front/core/steps.h"
 #include "node/front/deploys/jobs.h"
 #include "node/front/launch/front_quota.h"
@@ -119,6 +121,10 @@ struct front *front_create(const struct front_config *config)
     fly_list_init(&f->queries);
     fly_list_init(&f->readers);
     fly_list_init(&f->key_searches);
+    fly_list_init(&f->timers);
+    fly_list_init(&f->file_fetches);
+    fly_list_init(&f->release_fetches);
+    fly_list_init(&f->stagings);
     f->directs = front_slots_make(TICKET_DESTROY, FRONT_DIRECTS_MAX);
     f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
@@ -140,6 +146,7 @@ void front_destroy(struct front *f)
     if (f == NULL) {
         return;
     }
+    front_timers_flush(f);
     FLY_CHECK(front_idle(f));
     history_store_destroy(f->history);
     watch_batches_destroy(f->batches);
@@ -193,6 +200,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = hosts_ms < due_ms ? hosts_ms : due_ms;
     due_ms = f->execs_due_ms < due_ms ? f->execs_due_ms : due_ms;
     due_ms = front_tokens_deadline(f) < due_ms ? front_tokens_deadline(f) : due_ms;
+    due_ms = front_timers_deadline(f) < due_ms ? front_timers_deadline(f) : due_ms;
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
     due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
@@ -207,6 +215,7 @@ void front_turn(struct front *f, struct owner_now now)
     if (f->config.fetch != NULL) {
         fetch_tick(f->config.fetch, now.boot_ms);
     }
+    front_timers_turn(f, now.boot_ms);
     front_tokens_turn(f, now);
     key_holder_turn(f, now.boot_ms);
     deploy_jobs_turn(f, now.boot_ms);
@@ -249,6 +258,7 @@ void front_abandon(struct front *f, struct owner_now now)
     front_launch_abandon(f, now);
     front_query_abandon(f);
     front_work_abandon(f->work);
+    release_fetch_abandon(f);
     front_served_abandon(f);
     front_destroy_abandon(f, now);
     front_tokens_abandon(f, now);

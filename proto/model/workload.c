@@ -312,7 +312,15 @@ static enum fly_status check_links(const Fly__V1__Workload *w, struct fly_error 
 static enum fly_status check_release(const Fly__V1__Release *release, struct fly_error *error)
 {
     const char *digest = release->digest;
+    const char *process = release->process;
 
+    if (strlen(process) > WORKLOAD_PROCESS_MAX ||
+        process[strspn(process, "abcdefghijklmnopqrstuvwxyz0123456789-_")] != '\0') {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid process name '%.64s': use at most %d lower-case letters, "
+                             "digits, - and _",
+                             process, WORKLOAD_PROCESS_MAX);
+    }
     return fly_name_ok(release->app) && release->number != 0 && digest[0] != '\0' &&
                    digest[strspn(digest, "0123456789abcdef")] == '\0' &&
                    strlen(digest) <= WORKLOAD_DIGEST_MAX &&

@@ -31,7 +31,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (m.kind == MESSAGE_WANT) {
         check_vm(&m.step.vm);
     }
-    FLY_CHECK(m.upload.bytes.size <= ARCHIVE_PIECE_MAX);
+    FLY_CHECK(m.upload.bytes.size <= (m.kind == MESSAGE_TOLD || m.question == AGENT_STAGE
+                                          ? AGENT_BYTES_MAX
+                                          : ARCHIVE_PIECE_MAX));
     FLY_CHECK(m.kind != MESSAGE_UPLOAD || fly_name_ok(m.upload.subject));
     FLY_CHECK(m.kind != MESSAGE_BEGIN ||
               (strchr(m.place.region, '/') == NULL && strchr(m.place.bind, '/') == NULL));

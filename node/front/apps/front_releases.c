@@ -3,8 +3,9 @@
 #include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
+#include "proto/model/software.h"
 
-enum { QUESTION_MAX = 512 };
+enum { QUESTION_MAX = 4096 };
 
 static const ProtobufCMessage *make_request(uint32_t slice, const void *what)
 {
@@ -58,9 +59,10 @@ static bool make(struct question *out, struct rpc_call *call, const struct gate_
         out->ask.subject = out->drop.subject;
     }
     out->q.ask = &out->ask;
-    if (fly__v1__slice_releases_request__get_packed_size(&out->q) > sizeof out->packed ||
-        (drop != NULL && drop->app[0] == '\0')) {
-        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT, "invalid app name",
+    const bool unnamed = drop != NULL && drop->app[0] == '\0';
+    if (unnamed || fly__v1__slice_releases_request__get_packed_size(&out->q) > sizeof out->packed) {
+        rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
+                           unnamed ? "invalid app name" : "the request is limited to 4 KB",
                            (struct fly_bytes){.size = 0});
         return false;
     }
@@ -76,6 +78,14 @@ static uint32_t scope_of(const Fly__V1__SliceReleasesRequest *q)
                                                    : TOKEN_SCOPE_READ;
 }
 
+/* An older host would ignore these fields, and return or drop the wrong workloads. */
+static bool selects_processes(const Fly__V1__SliceReleasesRequest *q)
+{
+    return q->ask->digest[0] != '\0' ||
+           (q->drop != NULL &&
+            (q->drop->n_except > 0 || q->drop->digest[0] != '\0' || q->drop->until_ms != 0));
+}
+
 static void front_releases(struct front *f, const struct front_request *in)
 {
     const ProtobufCMessage *request = rpc_call_request(in->call);
@@ -85,7 +95,8 @@ static void front_releases(struct front *f, const struct front_request *in)
 
     if (make(&question, in->call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
              drops ? (const Fly__V1__DropReleasesRequest *)request : NULL) &&
-        front_scope(f, in->call, user, scope_of(&question.q), in->now)) {
+        front_scope(f, in->call, user, scope_of(&question.q), in->now) &&
+        (!selects_processes(&question.q) || front_hosts_agree(f, in->call, SOFTWARE_APPS))) {
         (void)front_round(f, in->call, &kind, &question.q, &question.about, front_round_answer,
                           NULL);
     }

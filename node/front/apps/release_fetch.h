@@ -5,6 +5,7 @@
 #ifndef FLY_NODE_FRONT_APPS_RELEASE_FETCH_H
 #define FLY_NODE_FRONT_APPS_RELEASE_FETCH_H
 
+#include "node/images/fetch.h"
 #include "proto/base/status.h"
 
 struct front;
@@ -24,5 +25,12 @@ typedef void release_fetched(struct front *f, uint64_t context, const struct fly
  * A process that this host already stores completely needs no call to another host. */
 void release_fetch(struct front *f, const struct release_key *key, release_fetched *done,
                    uint64_t context);
+/* The node shuts down: calls `done` for every fetch in progress. */
+void release_fetch_abandon(struct front *f);
+
+/* Asks this host's agent for a stored process, with its variables sealed for `env_key`. `done` gets
+ * a packed ReleasesReply. False: the agent cannot be asked now. */
+bool release_read(struct front *f, const struct release_key *key, const uint8_t *env_key,
+                  fetch_done *done, void *user, uint64_t ticket);
 
 #endif

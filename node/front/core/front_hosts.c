@@ -179,7 +179,8 @@ static const char *package_of(const char *program)
 }
 
 /* Another region with a host that suits; "": none is known. */
-static const char *region_with(const struct front *f, const struct launch *l, const char *program)
+static const char *region_with(const struct front *f, const char *tried, const char *arch,
+                               const char *program)
 {
     uint32_t count = 0;
     const struct host_facts *all = hosts_all(f->config.hosts, &count);
@@ -188,8 +189,7 @@ static const char *region_with(const struct front *f, const struct launch *l, co
         const struct gossip_member *m =
             all[i].slice != 0 ? directory_host(f->config.directory, all[i].slice) : NULL;
         if (m != NULL && m->meta.runs && directory_serves(m) &&
-            strcmp(m->meta.region, launch_region(l)->code) != 0 &&
-            suits(&all[i], l->spec.arch, program)) {
+            strcmp(m->meta.region, tried) != 0 && suits(&all[i], arch, program)) {
             return m->meta.region;
         }
     }
@@ -201,27 +201,26 @@ static const char *others_of(const struct host_lack *lack)
     return lack->others ? ", and no other machine in the region is suitable" : "";
 }
 
-static void say_arch(const struct front *f, const struct launch *l, const struct host_lack *lack,
-                     struct refusal *r)
+static void say_arch(const struct front *f, const struct host_lack *lack, const char *tried,
+                     const char *arch, struct refusal *r)
 {
-    const char *region = region_with(f, l, NULL);
+    const char *region = region_with(f, tried, arch, NULL);
     char hint[REFUSAL_TEXT_SIZE] = "`flyrpc machines` shows each host's architecture";
 
     if (region[0] != '\0') {
         (void)snprintf(hint, sizeof hint, "region %s has a host with that architecture", region);
     }
     refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_REGION_FULL, false, hint,
-                "machine %s is %s, not %s%s", lack->machine, lack->what, l->spec.arch,
-                others_of(lack));
+                "machine %s is %s, not %s%s", lack->machine, lack->what, arch, others_of(lack));
 }
 
-static void say_program(const struct front *f, const struct launch *l, const struct host_lack *lack,
-                        struct refusal *r)
+static void say_program(const struct front *f, const struct host_lack *lack, const char *tried,
+                        const char *arch, struct refusal *r)
 {
     const char *slash = strrchr(lack->what, '/');
     const char *program = slash != NULL ? slash + 1 : lack->what;
     const char *package = package_of(program);
-    const char *region = region_with(f, l, program);
+    const char *region = region_with(f, tried, arch, program);
     char hint[REFUSAL_TEXT_SIZE];
 
     int used = package != NULL
@@ -241,6 +240,18 @@ static void say_volume(const struct host_lack *lack, struct refusal *r)
                 "destroy that VM, or use another volume; see `flyrpc volume list`",
                 "VM %s is using the volume on machine %s: a volume attaches to one VM at a time",
                 lack->what, lack->machine);
+}
+
+void front_hosts_say_lack(const struct front *f, const struct host_lack *lack, const char *region,
+                          const char *arch, struct refusal *r)
+{
+    if (lack->kind == HOST_LACKS_VOLUME) {
+        say_volume(lack, r);
+    } else if (lack->kind == HOST_LACKS_PROGRAM) {
+        say_program(f, lack, region, arch, r);
+    } else {
+        say_arch(f, lack, region, arch, r);
+    }
 }
 
 static void say_memory(const struct launch_spec *spec, const struct host_lack *lack,
@@ -302,9 +313,9 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     } else if (room->lack.kind == HOST_LACKS_MEMORY) {
         say_memory(spec, &room->lack, hint, r);
     } else if (room->lack.kind == HOST_LACKS_PROGRAM) {
-        say_program(f, l, &room->lack, r);
+        say_program(f, &room->lack, region, spec->arch, r);
     } else if (room->lack.kind == HOST_LACKS_ARCH) {
-        say_arch(f, l, &room->lack, r);
+        say_arch(f, &room->lack, region, spec->arch, r);
     } else if (room->fits_empty) {
         fly_size_format(room->memory_free_max_bytes, most);
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,

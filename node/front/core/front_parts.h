@@ -54,9 +54,20 @@ struct direct_table {
 
 struct watch_batches;
 
+/* What the records of apps share with collaborators (node/front/apps/app_access.h). */
+struct front_sharing {
+    /* Whether the VM is a replica or a one-off run of an app that the user may change. */
+    bool (*vm)(const struct front *f, const struct gate_peer *user, const char *owner,
+               const char *name, const char *labels);
+    /* Whether such an app of another user has the volume. `owner` or `name` NULL: any. */
+    bool (*volume)(const struct front *f, const struct gate_peer *user, const char *owner,
+                   const char *name);
+};
+
 struct front {
     struct front_config config;
     const struct launch_parts *parts;
+    const struct front_sharing *sharing;
     struct host *host; /* NULL: this node owns no slice */
     struct gate gate;
     struct fly_rng rng;
@@ -82,7 +93,11 @@ struct front {
     uint64_t reader_next_id;
     struct front_work *work; /* queues */
     struct deploy_jobs *deploys;
-    const char *own_url; /* of this node's RPC server; NULL: it does not listen yet */
+    const char *own_url;             /* of this node's RPC server; NULL: it does not listen yet */
+    struct fly_list timers;          /* front_timers.c */
+    struct fly_list file_fetches;    /* file_fetch.c */
+    struct fly_list release_fetches; /* release_fetch.c */
+    struct fly_list stagings;        /* stage_host.c */
     struct sweep sweep;
     struct fly_list successions; /* front_failover.c */
     uint32_t succession_count;
@@ -205,6 +220,9 @@ bool front_has_host(const struct front *f, const char *region);
 bool front_slice_runs(const struct front *f, uint32_t slice);
 /* Why none of the region that was tried last took it. */
 void front_hosts_say(const struct front *f, const struct launch *l, struct refusal *r);
+/* Why a host of `region` lacks a program, a volume or the architecture `arch`. */
+void front_hosts_say_lack(const struct front *f, const struct host_lack *lack, const char *region,
+                          const char *arch, struct refusal *r);
 /* It said good-bye, or what it owned was declared lost. */
 bool front_host_is_gone(const struct front *f, const struct gossip_member *m);
 /* A node that is older, and that may come back; NULL: there is none. */

@@ -16,25 +16,33 @@
 static uint8_t memory[ENV_ARENA_SIZE] __attribute__((aligned(16)));
 static uint8_t box[ENV_SEALED_MAX];
 
-static enum fly_status take_out(const struct front *f, const struct rpc_call *call,
-                                struct fly_bytes *workload, struct fly_bytes *env,
-                                struct fly_error *error)
+enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
+                                struct env_launch launch, struct fly_bytes *workload,
+                                struct fly_bytes *env, struct fly_error *error)
 {
-    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
     const struct identity *identity = f->config.identity;
-    struct env_launch launch = {.subject = front_user(call)->subject};
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
     struct seal_ring ring;
 
     seal_ring_derive(&ring, &identity->group, SEAL_ENV, identity->record.id);
     launch.cluster_key = ring.keys[0];
+    enum fly_status status = env_take_out(packed, &launch, &arena, workload, env, error);
+    seal_ring_wipe(&ring);
+    return status;
+}
+
+static enum fly_status take_out(const struct front *f, const struct rpc_call *call,
+                                struct fly_bytes *workload, struct fly_bytes *env,
+                                struct fly_error *error)
+{
+    const Fly__V1__RunRequest *q = (const Fly__V1__RunRequest *)rpc_call_request(call);
+    struct env_launch launch = {.subject = front_user(call)->subject};
+
     if (q->launch != NULL) {
         launch.key = (struct fly_bytes){q->launch->key.data, q->launch->key.len};
     }
-    enum fly_status status = env_take_out((struct fly_bytes){q->workload.data, q->workload.len},
-                                          &launch, &arena, workload, env, error);
-    seal_ring_wipe(&ring);
-    return status;
+    return front_env_split(f, (struct fly_bytes){q->workload.data, q->workload.len}, launch,
+                           workload, env, error);
 }
 
 bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload)
@@ -62,15 +70,21 @@ static const uint8_t *key_of(const struct front *f, uint32_t slice)
     return memcmp(key, none, sizeof none) != 0 ? key : NULL;
 }
 
+struct fly_bytes front_env_seal(const struct front *f, uint32_t slice, struct fly_bytes env)
+{
+    const uint8_t *key = key_of(f, slice);
+
+    return env.size > 0 && key != NULL && crypto_box_seal(box, env.data, env.size, key) == 0
+               ? (struct fly_bytes){box, env.size + ENV_SEAL_SIZE}
+               : (struct fly_bytes){.size = 0};
+}
+
 void front_env_describe(const struct front *f, const struct rpc_call *call, uint32_t slice,
                         struct owner_call *c)
 {
-    const uint8_t *key = key_of(f, slice);
     struct fly_bytes env;
     struct fly_error error;
 
     FLY_CHECK(take_out(f, call, &c->description, &env, &error) == FLY_OK); /* as it was before */
-    if (env.size > 0 && key != NULL && crypto_box_seal(box, env.data, env.size, key) == 0) {
-        c->env = (struct fly_bytes){box, env.size + ENV_SEAL_SIZE};
-    }
+    c->env = front_env_seal(f, slice, env);
 }

@@ -57,19 +57,6 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
 
 /* --- with volumes --- */
 
-static void refuse_volumes(struct rpc_call *call, const struct fly_error *why)
-{
-    bool silent = why->status == FLY_UNAVAILABLE;
-
-    front_refuse(call, why->status,
-                 silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
-                        : FLY__V1__REASON__REASON_INVALID_SPEC,
-                 silent,
-                 silent ? "try again; if that host is permanently lost, use `flyrpc slice forget`"
-                        : "`flyrpc volume list` shows where volumes are",
-                 "%s", why->text);
-}
-
 /* Of the regions only the first that has them is left, with their host. False: `error` says what
  * the first one lacks. */
 static bool place_by_volumes(struct launch_spec *spec, const Fly__V1__Workload *workload,
@@ -117,7 +104,7 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
         }
         front_launch_begin(f, call, spec, host_now());
     } else {
-        refuse_volumes(call, &error);
+        front_volumes_refuse(call, &error);
     }
     free(spec);
 }
@@ -207,7 +194,7 @@ void front_run(struct front *f, const struct front_request *in)
             return;
         }
         if (needs.workload->n_volumes > 0) {
-            front_volumes_tell(f, in->call, on_volumes, copy_spec(&spec));
+            front_volumes_of(f, in->call, in->user->subject, on_volumes, copy_spec(&spec));
             return;
         }
         front_hosts_choose(f, &spec, needs.program);

@@ -80,6 +80,13 @@ bool front_launch_regions(struct front *f, struct rpc_call *call, const char *li
 /* Why nobody took it. */
 void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r);
 
+/* env_take_out with the cluster's key. The results are valid until the next workload is split. */
+enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
+                                struct env_launch launch, struct fly_bytes *workload,
+                                struct fly_bytes *env, struct fly_error *error);
+/* Seals variables for the host of a slice; valid until the next call. Empty: there are none, or
+ * the host has not announced its key. */
+struct fly_bytes front_env_seal(const struct front *f, uint32_t slice, struct fly_bytes env);
 /* The workload of a Run without its variables. False: refused here. */
 bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload);
 /* The same for the owner of a slice, with the variables sealed if it has a host. */

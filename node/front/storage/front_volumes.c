@@ -116,11 +116,25 @@ static void front_slice_volumes(struct front *f, const struct front_request *in)
     }
 }
 
-void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done, void *user)
+void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why)
+{
+    bool silent = why->status == FLY_UNAVAILABLE;
+
+    front_refuse(call, why->status,
+                 silent ? FLY__V1__REASON__REASON_OWNER_UNREACHABLE
+                        : FLY__V1__REASON__REASON_INVALID_SPEC,
+                 silent,
+                 silent ? "try again; if that host is permanently lost, use `flyrpc slice forget`"
+                        : "`flyrpc volume list` shows where volumes are",
+                 "%s", why->text);
+}
+
+void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner, round_done *done,
+                      void *user)
 {
     Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
 
-    q.subject = (char *)(uintptr_t)front_user(call)->subject;
+    q.subject = (char *)(uintptr_t)owner;
     if (!ask_all(f, call, &q, done, user)) {
         free(user);
     }

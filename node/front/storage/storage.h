@@ -9,7 +9,10 @@
 /* What became of a part. */
 void front_uploaded(struct front *f, uint64_t ticket, const struct agent_told *told);
 
-/* All volumes of the call's user. If it is refused here, `user` is freed. */
-void front_volumes_tell(struct front *f, struct rpc_call *call, round_done *done, void *user);
+/* All volumes of `owner` that the caller may see. If it is refused here, `user` is freed. */
+void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner, round_done *done,
+                      void *user);
+/* Refuses the call with the error of volumes_place. */
+void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why);
 
 #endif

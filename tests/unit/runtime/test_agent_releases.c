@@ -20,6 +20,7 @@
 #include "fly/v1/slice.pb-c.h"
 #include "node/agent/agent_parts.h"
 #include "proto/base/id.h"
+#include "proto/model/software.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/state_folder.h"
 
@@ -45,8 +46,8 @@ static void name_of(const struct fly_workload *digest, char out[static 2 * FLY_W
 }
 
 /* Stores a release as a launch does; nobody touched it for an hour. */
-static struct fly_workload store(const char *owner, const char *app, uint32_t number,
-                                 const char *secret)
+static struct fly_workload store_process(const char *owner, const char *app, uint32_t number,
+                                         const char *secret, char *process, char *release_digest)
 {
     static const char *const words[] = {"true"};
     const struct timespec hour_ago[2] = {{.tv_sec = time(NULL) - 3600},
@@ -66,7 +67,9 @@ static struct fly_workload store(const char *owner, const char *app, uint32_t nu
 
     release.app = (char *)(uintptr_t)app;
     release.number = number;
-    release.digest = "0123456789abcdef";
+    release.digest = release_digest;
+    release.process = process;
+    release.time_ms = (int64_t)number * 1000;
     release.source = "of a test";
     w.command = (char **)(uintptr_t)words;
     w.n_command = 1;
@@ -93,6 +96,12 @@ static struct fly_workload store(const char *owner, const char *app, uint32_t nu
     name_of(&digest, name);
     assert_int_equal(utimensat(agent.workloads.fd, name, hour_ago, 0), 0);
     return digest;
+}
+
+static struct fly_workload store(const char *owner, const char *app, uint32_t number,
+                                 const char *secret)
+{
+    return store_process(owner, app, number, secret, "", "0123456789abcdef");
 }
 
 static bool is_there(const struct fly_workload *digest, const char *end)
@@ -208,6 +217,107 @@ static void test_whole(void **state)
     fly__v1__workload__free_unpacked(with, NULL);
 }
 
+static void ask_app(char *app, uint32_t number, char *digest, uint32_t software,
+                    Fly__V1__DropReleasesRequest *drop)
+{
+    uint8_t packed[512];
+    Fly__V1__SliceReleasesRequest q = FLY__V1__SLICE_RELEASES_REQUEST__INIT;
+    Fly__V1__ReleasesRequest which = FLY__V1__RELEASES_REQUEST__INIT;
+
+    which.app = app;
+    which.number = number;
+    which.digest = digest;
+    which.software = software;
+    q.ask = &which;
+    q.drop = drop;
+    releases_answer(
+        &agent, (struct fly_bytes){packed, fly__v1__slice_releases_request__pack(&q, packed)}, 1);
+}
+
+static void expect_workload(const char *digest, const char *process)
+{
+    assert_int_equal(reply->n_releases, 1);
+    const ProtobufCBinaryData packed = reply->releases[0]->workload;
+    Fly__V1__Workload *w = fly__v1__workload__unpack(NULL, packed.len, packed.data);
+    assert_non_null(w->release);
+    assert_string_equal(w->release->digest, digest);
+    assert_string_equal(w->release->process, process);
+    fly__v1__workload__free_unpacked(w, NULL);
+}
+
+static void test_processes(void **state)
+{
+    struct fly_workload web[6];
+    struct fly_workload worker[6];
+
+    (void)state;
+    for (uint32_t i = 1; i < 6; i++) {
+        worker[i] = store_process("ann", "mail", i, NULL, "worker", "bb");
+        web[i] = store_process("ann", "mail", i, NULL, "", "aa");
+    }
+    struct agent_vm vm = {.id = 8, .turn = 1, .want = VM_WANT_RUN, .workload = worker[1]};
+    assert_true(agent_core_want(agent.core, &vm, 0));
+
+    ask_app("mail", 0, "", 0, NULL);
+    assert_int_equal(reply->n_releases, 3);
+    assert_string_equal(reply->releases[2]->release->digest, "aa");
+    ask_app("mail", 0, "", SOFTWARE_APPS, NULL);
+    assert_int_equal(reply->n_releases, 6);
+    assert_string_equal(reply->releases[0]->release->process, "");
+    assert_string_equal(reply->releases[1]->release->process, "worker");
+    ask_app("mail", 4, "", SOFTWARE_APPS, NULL);
+    expect_workload("aa", "");
+    ask_app("mail", 4, "bb", SOFTWARE_APPS, NULL);
+    expect_workload("bb", "worker");
+    ask_app("mail", 4, "bb", 0, NULL);
+    expect_workload("bb", "");
+    ask_app("mail", 2, "aa", SOFTWARE_APPS, NULL); /* stored, but beyond retention */
+    expect_workload("aa", "");
+    ask_app("mail", 4, "cc", SOFTWARE_APPS, NULL);
+    assert_int_equal(reply->n_releases, 0);
+
+    releases_sweep(&agent);
+    for (uint32_t i = 1; i < 6; i++) {
+        assert_int_equal(is_there(&web[i], ""), i != 2);
+        assert_int_equal(is_there(&worker[i], ""), i != 2);
+    }
+}
+
+static void test_drop_selection(void **state)
+{
+    Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;
+    char *stay[] = {"aa", "bb"};
+
+    (void)state;
+    for (uint32_t i = 1; i < 3; i++) {
+        (void)store_process("ann", "wiki", i, NULL, "", "aa");
+        (void)store_process("ann", "wiki", i, NULL, "worker", "bb");
+        (void)store_process("ann", "wiki", i, NULL, "", "cc");
+    }
+    drop.app = "wiki";
+    drop.number = 2;
+    drop.except = stay;
+    drop.n_except = 2;
+    ask_app("wiki", 2, "cc", SOFTWARE_APPS, &drop);
+    assert_int_equal(reply->n_releases, 0);
+    ask_app("wiki", 0, "", SOFTWARE_APPS, NULL);
+    assert_int_equal(reply->n_releases, 5);
+
+    drop.number = 0;
+    drop.n_except = 0;
+    drop.digest = "aa";
+    ask_app("wiki", 0, "", SOFTWARE_APPS, &drop);
+    assert_int_equal(reply->n_releases, 3);
+    ask_app("wiki", 2, "", 0, NULL); /* a worker is not returned as the main process */
+    assert_int_equal(reply->releases[0]->workload.len, 0);
+
+    drop.digest = "";
+    drop.until_ms = 1000;
+    ask_app("wiki", 0, "", SOFTWARE_APPS, &drop);
+    assert_int_equal(reply->n_releases, 1);
+    assert_int_equal(reply->releases[0]->release->number, 2);
+}
+
 static int set_up(void **state)
 {
     struct fly_error error;
@@ -236,9 +346,9 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_kept),
-        cmocka_unit_test(test_dropped),
-        cmocka_unit_test(test_whole),
+        cmocka_unit_test(test_kept),           cmocka_unit_test(test_dropped),
+        cmocka_unit_test(test_whole),          cmocka_unit_test(test_processes),
+        cmocka_unit_test(test_drop_selection),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
