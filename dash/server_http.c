@@ -216,6 +216,8 @@ static int on_writable(struct lws *wsi, struct server_peer *peer)
         return 1;
     }
     peer->call = NULL;
+    upload_discard_rest(call);
+    upload_free(call);
     http_call_free(call);
     return -1;
 }
@@ -225,6 +227,7 @@ static void on_gone(struct server_peer *peer)
     if (peer != NULL && peer->call != NULL) {
         struct http_call *call = peer->call;
         peer->call = NULL;
+        upload_free(call);
         http_call_free(call);
     }
 }

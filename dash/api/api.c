@@ -9,7 +9,6 @@
 #include "dash/api/ask.h"
 #include "dash/api/autospawn_run.h"
 #include "dash/api/sse.h"
-#include "dash/api/works.h"
 #include "proto/base/check.h"
 
 /* `rest` is what stands for {id}, "" where the pattern has none. False: another path. */
@@ -125,7 +124,7 @@ static void on_tick(void *user)
     struct api *api = user;
 
     sse_tick(api->sse);
-    works_tick(api->works);
+    changes_tick(api->changes);
     if (api->spawner != NULL) {
         api_spawner_tick(api->spawner);
     }
@@ -156,7 +155,7 @@ struct api *api_create(const struct dash_config *config, struct dash_state *stat
         .user = api,
     });
     api->sse = sse_create(api);
-    api->works = works_create(api);
+    api->changes = changes_create(api);
     fly_list_init(&api->asks);
     api->spawner = config->autospawn != NULL ? api_spawner_create(api, seed) : NULL;
     actions_start(api->actions);
@@ -169,9 +168,8 @@ void api_destroy(struct api *api)
         return;
     }
     sse_stop(api->sse);
-    works_stop(api->works);
     actions_destroy(api->actions);
-    works_destroy(api->works);
+    changes_destroy(api->changes);
     asks_free(api);
     sse_destroy(api->sse);
     api_spawner_destroy(api->spawner);

@@ -28,8 +28,8 @@ enum {
 };
 
 struct api_spawner;
+struct changes;
 struct sse;
-struct works;
 
 struct api {
     const struct dash_config *config;
@@ -39,7 +39,7 @@ struct api {
     struct limits *limits;
     struct limits_near *near;
     struct sse *sse;
-    struct works *works;
+    struct changes *changes;
     struct fly_list asks;        /* calls about queues, under way */
     unsigned logins;             /* invites that become tokens now */
     struct api_spawner *spawner; /* NULL: none */
@@ -95,6 +95,8 @@ bool api_params(struct http_call *call, const struct api_param *params, size_t c
 /* A whole number of a parameter that came; else *out stays. False: answered. */
 bool api_param_number(struct http_call *call, const char *name, const char *text, uint64_t min,
                       uint64_t max, uint64_t *out);
+/* A duration of a parameter that came: "30s", "5m", or seconds alone. False: answered. */
+bool api_param_time(struct http_call *call, const char *name, const char *text, uint64_t *ms);
 /* Makes upper-case. False: it is no region code; answered. */
 bool api_region(struct http_call *call, char *code);
 /* An id or the beginning of one, made lower-case. False: it is none; answered. */
@@ -120,7 +122,17 @@ void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
 void api_scale_app(struct api *api, struct http_call *call, const char *rest);
 void api_restart_app(struct api *api, struct http_call *call, const char *rest);
 void api_destroy_app(struct api *api, struct http_call *call, const char *rest);
+void api_get_app(struct api *api, struct http_call *call, const char *rest);
+void api_stop_app(struct api *api, struct http_call *call, const char *rest);
+void api_start_app(struct api *api, struct http_call *call, const char *rest);
+void api_cancel_rollout(struct api *api, struct http_call *call, const char *rest);
+void api_share_app(struct api *api, struct http_call *call, const char *rest);
+void api_set_env(struct api *api, struct http_call *call, const char *rest);
+void api_set_secrets(struct api *api, struct http_call *call, const char *rest);
+void api_deploy_archive(struct api *api, struct http_call *call, const char *rest);
+void api_upload_archive(struct api *api, struct http_call *call, const char *rest);
 void api_get_change(struct api *api, struct http_call *call, const char *rest);
+void api_cancel_change(struct api *api, struct http_call *call, const char *rest);
 void api_get_history(struct api *api, struct http_call *call, const char *rest);
 
 void api_put_job(struct api *api, struct http_call *call, const char *rest);
@@ -144,6 +156,13 @@ bool api_take_turn(struct api *api, struct http_call *call);
 
 /* shape_vm, with the older field names of the HTTP API added. */
 json_t *api_vm(const Fly__V1__Vm *vm);
+
+/* --- app changes that are in progress or have ended recently (apps/changes.c) --- */
+
+struct changes *changes_create(struct api *api);
+void changes_tick(struct changes *changes);
+/* After actions_destroy. Responds to the requests that still wait. */
+void changes_destroy(struct changes *changes);
 
 /* --- the cap on VMs (api_cap.c) --- */
 

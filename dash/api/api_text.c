@@ -200,6 +200,28 @@ bool api_param_number(struct http_call *call, const char *name, const char *text
     return true;
 }
 
+bool api_param_time(struct http_call *call, const char *name, const char *text, uint64_t *ms)
+{
+    char *end = NULL;
+    int64_t parsed = 0;
+
+    if (text[0] == '\0') {
+        return true;
+    }
+    const unsigned long long seconds = strtoull(text, &end, 10);
+    if (*end == '\0' && text[0] != '-' && seconds <= 366 * 24 * 3600) {
+        *ms = seconds * 1000;
+        return true;
+    }
+    if (!fly_duration_parse(text, &parsed) || parsed < 0) {
+        api_refuse_input(call, "use a duration such as 30s or 5m",
+                         "invalid duration for %s: '%.40s'", name, text);
+        return false;
+    }
+    *ms = (uint64_t)parsed;
+    return true;
+}
+
 bool api_region(struct http_call *call, char *code)
 {
     for (char *c = code; *c != '\0'; c++) {

@@ -12,7 +12,7 @@
 #include "proto/base/id.h"
 #include "proto/model/vmid.h"
 
-void api_submit(struct http_call *call, struct task *task)
+bool api_submit(struct http_call *call, struct task *task)
 {
     task->call = http_defer(call);
     if (!task_submit(task)) {
@@ -24,7 +24,9 @@ void api_submit(struct http_call *call, struct task *task)
                                                .retry_after_ms = 1000});
         api_key_forget(task);
         task_destroy(task);
+        return false;
     }
+    return true;
 }
 
 static void forward_ended(struct task *task)

@@ -17,29 +17,6 @@ enum { NUMBER_SIZE = 24, HEADERS_SIZE = 512 };
 
 #define TYPE_BYTES "application/octet-stream"
 
-/* "30s", "5m", or seconds alone. False: answered. */
-static bool take_time(struct http_call *call, const char *name, const char *text, uint64_t *ms)
-{
-    char *end = NULL;
-    int64_t parsed = 0;
-
-    if (text[0] == '\0') {
-        return true;
-    }
-    const unsigned long long seconds = strtoull(text, &end, 10);
-    if (*end == '\0' && text[0] != '-' && seconds <= 366 * 24 * 3600) {
-        *ms = seconds * 1000;
-        return true;
-    }
-    if (!fly_duration_parse(text, &parsed) || parsed < 0) {
-        api_refuse_input(call, "use a duration such as 30s or 5m",
-                         "invalid duration for %s: '%.40s'", name, text);
-        return false;
-    }
-    *ms = (uint64_t)parsed;
-    return true;
-}
-
 static bool take_lease(struct http_call *call, const char *text, uint64_t *lease)
 {
     char *end = NULL;
@@ -85,7 +62,7 @@ void api_put_job(struct api *api, struct http_call *call, const char *rest)
     uint64_t delay_ms = 0;
 
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
-        !take_time(call, "delay", delay, &delay_ms) ||
+        !api_param_time(call, "delay", delay, &delay_ms) ||
         !api_param_number(call, "attempts", attempts, 1, 255, &count)) {
         return;
     }
@@ -119,7 +96,7 @@ static void about(struct api *api, struct http_call *call, const char *id, Fly__
     const bool waits = kind == FLY__V1__WORK_KIND__WORK_KIND_GET;
     uint64_t wait_ms = 0;
 
-    if (!api_params(call, params, waits ? 1 : 0) || !take_time(call, "wait", wait, &wait_ms)) {
+    if (!api_params(call, params, waits ? 1 : 0) || !api_param_time(call, "wait", wait, &wait_ms)) {
         return;
     }
     struct ask *ask = ask_create(api, call, kind, ended);
@@ -202,7 +179,8 @@ void api_lease_job(struct api *api, struct http_call *call, const char *rest)
     uint64_t lease_ms = 0;
 
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
-        !take_time(call, "wait", wait, &wait_ms) || !take_time(call, "for", lease, &lease_ms)) {
+        !api_param_time(call, "wait", wait, &wait_ms) ||
+        !api_param_time(call, "for", lease, &lease_ms)) {
         return;
     }
     struct ask *ask = ask_create(api, call, FLY__V1__WORK_KIND__WORK_KIND_LEASE, tell_lease);
@@ -223,7 +201,7 @@ void api_extend_lease(struct api *api, struct http_call *call, const char *rest)
     uint64_t lease_ms = 0;
 
     if (!api_params(call, params, FLY_ARRAY_COUNT(params)) ||
-        !take_time(call, "for", time, &lease_ms) || !take_lease(call, lease, &id)) {
+        !api_param_time(call, "for", time, &lease_ms) || !take_lease(call, lease, &id)) {
         return;
     }
     struct ask *ask = ask_create(api, call, FLY__V1__WORK_KIND__WORK_KIND_EXTEND, tell_job);

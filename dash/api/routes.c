@@ -4,6 +4,7 @@
 
 enum {
     CHANGES_APPS = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY,
+    DEPLOYS_APPS = CHANGES_APPS | TOKEN_SCOPE_EXEC,
 };
 
 static json_t *status_json(const ProtobufCMessage *message)
@@ -96,14 +97,24 @@ const struct api_route api_routes[] = {
     {HTTP_DELETE, "/v1/vms/{id}/logs", TOKEN_SCOPE_RUN, "deleteLog", delete_log},
     {HTTP_GET, "/v1/vms/{id}/stats", TOKEN_SCOPE_READ, "getStats", api_get_stats},
     {HTTP_GET, "/v1/apps", TOKEN_SCOPE_READ, "listApps", api_list_apps},
-    {HTTP_POST, "/v1/apps", CHANGES_APPS | TOKEN_SCOPE_EXEC, "deployApp", api_deploy_app},
-    {HTTP_POST, "/v1/apps/plan", CHANGES_APPS | TOKEN_SCOPE_EXEC, "planApp", api_plan_app},
+    {HTTP_POST, "/v1/apps", DEPLOYS_APPS, "deployApp", api_deploy_app},
+    {HTTP_POST, "/v1/apps/plan", DEPLOYS_APPS, "planApp", api_plan_app},
+    {HTTP_GET, "/v1/apps/{name}", TOKEN_SCOPE_READ, "getApp", api_get_app},
+    {HTTP_PUT, "/v1/apps/{name}/archive", DEPLOYS_APPS, "deployArchive", api_deploy_archive},
+    {HTTP_POST, "/v1/apps/{name}/env", CHANGES_APPS, "setEnv", api_set_env},
+    {HTTP_POST, "/v1/apps/{name}/secrets", CHANGES_APPS, "setSecrets", api_set_secrets},
+    {HTTP_POST, "/v1/apps/{name}/stop", CHANGES_APPS, "stopApp", api_stop_app},
+    {HTTP_POST, "/v1/apps/{name}/start", CHANGES_APPS, "startApp", api_start_app},
+    {HTTP_POST, "/v1/apps/{name}/cancel", CHANGES_APPS, "cancelRollout", api_cancel_rollout},
+    {HTTP_POST, "/v1/apps/{name}/collaborators", CHANGES_APPS, "shareApp", api_share_app},
     {HTTP_GET, "/v1/apps/{name}/releases", TOKEN_SCOPE_READ, "listReleases", api_list_releases},
     {HTTP_POST, "/v1/apps/{name}/rollback", CHANGES_APPS, "rollbackApp", api_rollback_app},
     {HTTP_POST, "/v1/apps/{name}/scale", CHANGES_APPS, "scaleApp", api_scale_app},
     {HTTP_POST, "/v1/apps/{name}/restart", TOKEN_SCOPE_RUN, "restartApp", api_restart_app},
     {HTTP_DELETE, "/v1/apps/{name}", TOKEN_SCOPE_DESTROY, "destroyApp", api_destroy_app},
     {HTTP_GET, "/v1/changes/{id}", TOKEN_SCOPE_READ, "getChange", api_get_change},
+    {HTTP_DELETE, "/v1/changes/{id}", TOKEN_SCOPE_RUN, "cancelChange", api_cancel_change},
+    {HTTP_PUT, "/v1/changes/{id}/archive", DEPLOYS_APPS, "uploadArchive", api_upload_archive},
     {HTTP_GET, "/v1/events", TOKEN_SCOPE_WATCH, "watchEvents", api_watch},
     {HTTP_GET, "/v1/history", TOKEN_SCOPE_WATCH, "listHistory", api_get_history},
     {HTTP_GET, "/v1/members", TOKEN_SCOPE_READ, "listMembers", api_get_members},

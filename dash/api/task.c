@@ -73,8 +73,8 @@ static void run_call(struct task *task, struct session *session)
                        ? session_need(session, SOFTWARE_LIST_FILTERS >> 8, left_ms, &task->failure)
                        : FLY_OK;
     if (task->status == FLY_OK) {
-        task->status = session_call_again(session, task->method, task->request, left_ms,
-                                          &task->reply, &task->failure);
+        task->status = (task->once ? session_call : session_call_again)(
+            session, task->method, task->request, left_ms, &task->reply, &task->failure);
     }
 }
 
@@ -87,6 +87,8 @@ static void on_run(struct action *action, struct session *session, struct failur
         task->failure = *failure;
         *failure = (struct failure){0};
         task->status = task->failure.status != FLY_OK ? task->failure.status : FLY_UNAVAILABLE;
+    } else if (task->run != NULL) {
+        task->run(task, session);
     } else if (task->method == NULL) {
         run_launch(task, session);
     } else {

@@ -17,6 +17,7 @@ struct task {
     struct action action;
     struct api *api;
     void (*ended)(struct task *task);
+    void (*run)(struct task *task, struct session *session); /* instead of the one call, or NULL */
     void *user;
     uint64_t call; /* of http_defer; 0: nobody waits */
     int64_t until_ms;
@@ -27,6 +28,7 @@ struct task {
     ProtobufCMessage *request;       /* owned */
     shape_reply *to_json;            /* for api_forward */
     bool changes;                    /* for api_forward */
+    bool once;                       /* the request is not safe to repeat */
     uint32_t limit;                  /* for an `ended` that shortens the reply */
 
     /* a launch, which takes several calls */
@@ -59,8 +61,9 @@ struct task *task_create(struct api *api, const char *token, const struct rpc_me
 void task_destroy(struct task *task);
 /* False: too many wait; nothing will come, the task is still the caller's. */
 bool task_submit(struct task *task);
-/* The call is answered when the task ends; at once, with 503, if too many wait. */
-void api_submit(struct http_call *call, struct task *task);
+/* The call is answered when the task ends; at once, with 503, if too many wait: then the
+ * task is destroyed, and the result is false. */
+bool api_submit(struct http_call *call, struct task *task);
 /* Sends a copy of the request to an edge with the caller's token, and answers with the reply as
  * JSON or with the edge's error. Every HTTP method but GET counts as a change. */
 void api_forward(struct api *api, struct http_call *call, const struct rpc_method *method,

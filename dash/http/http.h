@@ -4,7 +4,7 @@
  * thread".
  *
  * A request is handed over whole: path decoded and without the query, body at most HTTP_BODY_MAX,
- * or HTTP_LARGE_MAX where jobs are put and answered.
+ * or HTTP_LARGE_MAX for jobs and app settings. Only an archive is read later (upload.h).
  * It is answered at once, or later: its id then finds it again, or not, when the browser has gone.
  */
 #ifndef FLY_DASH_HTTP_H
@@ -21,6 +21,7 @@
 enum {
     HTTP_BODY_MAX = 16 * 1024,
     HTTP_LARGE_MAX = 1000000,
+    HTTP_UPLOAD_MAX = 256 * 1024 * 1024,
     HTTP_PATH_MAX = 256,
     HTTP_QUERY_MAX = 2048, /* cursors are long */
     HTTP_REMOTE_SIZE = 64,
@@ -40,6 +41,7 @@ const char *http_path(const struct http_call *call);
 bool http_param(const struct http_call *call, const char *name, char *out, size_t size);
 /* The n-th parameter's name; NULL past the end. For telling unknown ones. */
 const char *http_param_name(const struct http_call *call, uint32_t n);
+/* Empty for an upload. */
 struct fly_bytes http_body(const struct http_call *call);
 /* "idempotency-key", "last-event-id", "if-none-match", "accept-encoding"; "" when it did not come.
  */

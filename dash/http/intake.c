@@ -55,6 +55,13 @@ static void hang_up(struct arrival *a)
     (void)close(a->fd);
 }
 
+static void linger(struct arrival *a)
+{
+    (void)shutdown(a->fd, SHUT_WR);
+    a->refused = true;
+    a->deadline_ms = server_now_ms(a->server) + LINGER_MS;
+}
+
 static void refuse(struct arrival *a, const struct request_fault *fault)
 {
     size_t size = 0;
@@ -63,9 +70,7 @@ static void refuse(struct arrival *a, const struct request_fault *fault)
     atomic_fetch_add(&a->server->refused, 1);
     (void)send(a->fd, answer, size, MSG_NOSIGNAL); /* small: the first of a connection fits */
     free(answer);
-    (void)shutdown(a->fd, SHUT_WR);
-    a->refused = true;
-    a->deadline_ms = server_now_ms(a->server) + LINGER_MS;
+    linger(a);
 }
 
 /* What libwebsockets must know: who wants a WebSocket, and the key to answer. */
@@ -159,6 +164,10 @@ static void take_body(struct arrival *a)
     struct request_fault fault;
     size_t size = whole->size - a->head_size;
 
+    if (whole->request.upload) {
+        hand_on(a);
+        return;
+    }
     enum request_body body =
         request_take_body(&whole->request, whole->bytes + a->head_size, &size, &fault);
     whole->size = a->head_size + size;
@@ -198,7 +207,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     }
 }
 
-void intake_open(struct server *server, int fd, const char *remote)
+static struct arrival *arrive(struct server *server, int fd, const char *remote)
 {
     struct arrival *a = calloc(1, sizeof *a);
 
@@ -213,6 +222,17 @@ void intake_open(struct server *server, int fd, const char *remote)
     FLY_CHECK(uv_poll_init(&server->loop, &a->poll, fd) == 0);
     a->poll.data = a;
     FLY_CHECK(uv_poll_start(&a->poll, UV_READABLE, on_readable) == 0);
+    return a;
+}
+
+void intake_open(struct server *server, int fd, const char *remote)
+{
+    (void)arrive(server, fd, remote);
+}
+
+void intake_discard(struct server *server, int fd)
+{
+    linger(arrive(server, fd, ""));
 }
 
 void intake_tick(struct server *server, int64_t now_ms)

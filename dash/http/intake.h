@@ -1,7 +1,8 @@
 /*
- * intake - requests on their way in. Each is read whole, with its body, and refused if it can be
- * none. libwebsockets then gets the connection with a few fixed words in the place of what was sent
- * (dash/http/request.h says why), and the call it makes of them takes the request over.
+ * intake - requests on their way in. Each is read whole, with its body unless that is an archive,
+ * and refused if it can be none. libwebsockets then gets the connection with a few fixed words in
+ * the place of what was sent (dash/http/request.h says why), and the call it makes of them takes
+ * the request over.
  *
  * On the dash's thread. Shell.
  */
@@ -14,6 +15,9 @@ struct server;
 
 /* Takes over a connection that has just begun; `remote` is its address. */
 void intake_open(struct server *server, int fd, const char *remote);
+/* Takes over a connection whose response has been sent, and discards its input for a few seconds.
+ * Closing it with unread input would reset it, and the client could lose the response. */
+void intake_discard(struct server *server, int fd);
 /* Every second: who does not say what they want. */
 void intake_tick(struct server *server, int64_t now_ms);
 /* Hangs up on all; their memory goes when the loop has turned once more. */

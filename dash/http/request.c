@@ -278,6 +278,10 @@ static bool take_length(struct request *out, struct request_fault *fault)
                       "the body must use either Content-Length or Transfer-Encoding: chunked, with "
                       "no other coding");
     }
+    if (coding[0] != '\0' && out->upload) {
+        return refuse(fault, 411, "INVALID_ARGUMENT", "upload a file instead of a pipe",
+                      "an archive requires a Content-Length header");
+    }
     out->chunk = coding[0] != '\0' ? CHUNK_SIZE : CHUNK_NONE;
     for (; *length != '\0'; length++) {
         if (*length < '0' || *length > '9') {
@@ -323,9 +327,16 @@ size_t request_head_size(const char *bytes, size_t size)
 
 size_t request_body_max(const char *head)
 {
-    return strncmp(head, "POST /v1/work/", 14) == 0 || strncmp(head, "PUT /v1/work/", 13) == 0
+    return strncmp(head, "POST /v1/work/", 14) == 0 || strncmp(head, "PUT /v1/work/", 13) == 0 ||
+                   strncmp(head, "POST /v1/apps", 13) == 0
                ? HTTP_LARGE_MAX
                : HTTP_BODY_MAX;
+}
+
+static bool is_upload(const struct request *r)
+{
+    return r->method == HTTP_PUT && strcmp(strrchr(r->path, '/'), "/archive") == 0 &&
+           (strncmp(r->path, "/v1/apps/", 9) == 0 || strncmp(r->path, "/v1/changes/", 12) == 0);
 }
 
 bool request_read(struct request *out, char *head, size_t size, struct request_fault *fault)
@@ -350,6 +361,8 @@ bool request_read_large(struct request *out, char *head, size_t size, size_t bod
     if (!take_first(out, line, fault)) {
         return false;
     }
+    out->upload = is_upload(out);
+    out->body_max = out->upload ? HTTP_UPLOAD_MAX : body_max;
     while (head < end && (line = next_line(&head, end)) != NULL && line[0] != '\0') {
         if (!take_line(out, line, fault)) {
             return false;

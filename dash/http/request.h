@@ -47,6 +47,7 @@ enum request_chunk { CHUNK_NONE, CHUNK_SIZE, CHUNK_END, CHUNK_TRAILER, CHUNK_DON
 struct request {
     enum http_method method;
     bool head;        /* HEAD: as GET, without the body */
+    bool upload;      /* an archive: its handler reads the body (upload.h) */
     const char *path; /* decoded, without empty parts, "." and ".." */
     struct target_query query;
     const char *fields[REQUEST_FIELDS]; /* "" when it did not come */
@@ -73,7 +74,7 @@ enum request_body { REQUEST_BODY_MORE, REQUEST_BODY_WHOLE, REQUEST_BODY_REFUSED 
  * The words around chunks are taken out of them, which makes *size less. */
 enum request_body request_take_body(struct request *request, char *body, size_t *size,
                                     struct request_fault *fault);
-/* How long a body may be, by how the head begins: data of jobs may be HTTP_LARGE_MAX. */
+/* How long a body may be, by how the head begins: jobs and app settings may be HTTP_LARGE_MAX. */
 size_t request_body_max(const char *head);
 /* As request_read, for a body of that many bytes. */
 bool request_read_large(struct request *out, char *head, size_t size, size_t body_max,

@@ -142,7 +142,8 @@ const char *http_param_name(const struct http_call *call, uint32_t n)
 
 struct fly_bytes http_body(const struct http_call *call)
 {
-    return (struct fly_bytes){.data = call->arrival.body, .size = call->arrival.request.body_size};
+    const struct request *request = &call->arrival.request;
+    return (struct fly_bytes){call->arrival.body, request->upload ? 0 : request->body_size};
 }
 
 const char *http_header(const struct http_call *call, const char *name)

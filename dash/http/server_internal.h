@@ -16,6 +16,7 @@
 
 struct api;
 struct dash_state;
+struct http_upload;
 struct live;
 struct live_browser;
 struct signouts;
@@ -124,6 +125,7 @@ struct http_call {
     int64_t deadline_ms; /* for the answer to be read; 0: there is none yet */
     struct server_identity *identity; /* NULL: nobody */
     uint64_t signout;                 /* its number, while that is being stored; 0: none */
+    struct http_upload *upload;       /* NULL: no handler has begun to read one */
 
     /* the answer */
     uint8_t *out_head; /* LWS_PRE bytes, then out_head_size; NULL once sent */
@@ -206,6 +208,11 @@ void server_refuse_method(struct http_call *call, const char *allowed);
 char *server_refusal(const struct request_fault *fault, size_t *size);
 /* Sends all of a small answer at once: where nothing else is on its way (an upgrade refused). */
 int server_reply_now(struct http_call *call);
+
+/* --- upload.c --- */
+/* Once the response has been sent: discards the part of an upload that nobody read. */
+void upload_discard_rest(struct http_call *call);
+void upload_free(struct http_call *call);
 
 /* --- server_fleet.c --- */
 void server_fleet(struct http_call *call);

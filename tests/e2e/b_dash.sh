@@ -142,6 +142,17 @@ kill "$reader" 2>/dev/null
 sed -n 's/^id: *//p' "$tmp/events" | sed -n 2p >"$tmp/second"
 expect_equal "$(sed -n 's/^id: *//p' "$tmp/again" | head -n 1)" "$(cat "$tmp/second")" "the first cursor behind it"
 
+step "a VM is not an app, and another site cannot change apps with the cookie"
+dash GET /v1/apps
+expect_json '. == []'
+call DELETE /v1/apps/shop -H "Cookie: $cookie" -H "Origin: http://evil.example"
+http_error 403 PERMISSION_DENIED
+dash DELETE /v1/apps/shop
+http_is 202
+dash GET "/v1/changes/$(json_get .change)?wait=15s"
+http_error 422 NOT_FOUND
+expect_json '.ended and .exit_code == 1 and .result.error.code == "NOT_FOUND"'
+
 step "signed out is out"
 call DELETE /v1/session -H "Cookie: $cookie" -H "Origin: $dash_url"
 [ "$http" = 200 ] || [ "$http" = 204 ] || fail "HTTP status $http"

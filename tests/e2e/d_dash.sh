@@ -96,6 +96,10 @@ if [ "$long" != cut ]; then
     dash GET /v1/members
     http_is 200
     expect_json '[.members[] | select(.state == "alive") | .name] | sort == ["d1","e1","p1","p2"]'
+    dash GET /v1/apps
+    expect_json '. == []'
+    dash GET /v1/apps/shop
+    http_error 404 NOT_FOUND
     dash POST /v1/vms --data '{"region":"DEN","cores":2,"memory":2000000000}'
     http_is 201
     owners_say "$machines" >"$tmp/truth" || fail "the owners do not answer"

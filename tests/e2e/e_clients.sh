@@ -35,13 +35,17 @@ class Client {
         var regions = HttpRequest.newBuilder(URI.create(url + "regions")).header("Authorization", token);
         var launch = HttpRequest.newBuilder(URI.create(url + "vms")).header("Authorization", token)
             .expectContinue(true).POST(HttpRequest.BodyPublishers.ofString(args[0]));
+        var archive = HttpRequest.newBuilder(URI.create(url + "apps/shop/archive")).header("Authorization", token)
+            .PUT(HttpRequest.BodyPublishers.ofByteArray(new byte[5000000]));
         System.out.print(client.send(regions.build(), BodyHandlers.ofString()).statusCode());
         System.out.print(" " + client.send(launch.build(), BodyHandlers.ofString()).statusCode());
+        // The token lacks scopes, so the server responds before it has read the archive.
+        System.out.print(" " + client.send(archive.build(), BodyHandlers.ofString()).statusCode());
     }
 }
 JAVA
 expect_exit 0 java "$tmp/Client.java" "$vm"
-expect_equal "$(cat "$out")" "200 201" "its answers"
+expect_equal "$(cat "$out")" "200 201 403" "its answers"
 
 step "Node's fetch"
 expect_exit 0 node -e '

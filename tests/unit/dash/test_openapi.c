@@ -3,8 +3,10 @@
  * and what the handlers really answer, against the schemas that the file names for them.
  */
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
 #include "dash/api/api.h"
 #include "dash/api/api_internal.h"
+#include "dash/api/apps/progress.h"
 #include "tests/unit/support/api_fixture.h"
 
 /* The server's own; it answers them before the api is asked. */
@@ -364,13 +366,59 @@ static void test_running(void **state)
     json_decref(doc);
 }
 
+/* An app with every optional part, and a change. */
+static void test_apps(void **state)
+{
+    Fly__V1__AppProcess process = FLY__V1__APP_PROCESS__INIT;
+    Fly__V1__AppProcessStatus observed = FLY__V1__APP_PROCESS_STATUS__INIT;
+    Fly__V1__AppSchedule schedule = FLY__V1__APP_SCHEDULE__INIT;
+    Fly__V1__AppRelease release = FLY__V1__APP_RELEASE__INIT;
+    Fly__V1__AppRollout rollout = FLY__V1__APP_ROLLOUT__INIT;
+    Fly__V1__AppFollow follow = FLY__V1__APP_FOLLOW__INIT;
+    Fly__V1__AppEvent event = FLY__V1__APP_EVENT__INIT;
+    Fly__V1__App app = FLY__V1__APP__INIT;
+    Fly__V1__Vm vm = FLY__V1__VM__INIT;
+    Fly__V1__AppReplica replica = FLY__V1__APP_REPLICA__INIT;
+    Fly__V1__AppStatus status = FLY__V1__APP_STATUS__INIT;
+    Fly__V1__GetAppReply reply = FLY__V1__GET_APP_REPLY__INIT;
+    Fly__V1__Deploy deploy = FLY__V1__DEPLOY__INIT;
+    json_t *doc = load();
+    const json_t *schemas = json_object_get(json_object_get(doc, "components"), "schemas");
+
+    (void)state;
+    release.n_processes = release.n_schedules = app.n_history = 1;
+    release.processes = (Fly__V1__AppProcess *[]){&process};
+    release.schedules = (Fly__V1__AppSchedule *[]){&schedule};
+    app.history = (Fly__V1__AppEvent *[]){&event};
+    app.current = rollout.release = &release;
+    app.rollout = &rollout;
+    app.follow = &follow;
+    replica.vm = &vm;
+    status.n_processes = status.n_replicas = 1;
+    status.processes = (Fly__V1__AppProcessStatus *[]){&observed};
+    status.replicas = (Fly__V1__AppReplica *[]){&replica};
+    status.state = "updating";
+    status.app = &app;
+    reply.status = &status;
+    const struct {
+        const char *schema;
+        json_t *value;
+    } rows[] = {{"AppSummary", shape_app_summary(&status)},
+                {"App", shape_app(&reply.base)},
+                {"AppChange", progress_of_deploy(&deploy)}};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        check_value(doc, json_object_get(schemas, rows[i].schema), rows[i].value, rows[i].schema);
+        json_decref(rows[i].value);
+    }
+    json_decref(doc);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_routes),
-        cmocka_unit_test(test_answers),
-        cmocka_unit_test(test_codes),
-        cmocka_unit_test(test_running),
+        cmocka_unit_test(test_routes), cmocka_unit_test(test_answers),
+        cmocka_unit_test(test_codes),  cmocka_unit_test(test_running),
+        cmocka_unit_test(test_apps),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,6 +26,8 @@
 
 #include "client/lib/session/session.h"
 #include "dash/dash.h"
+#include "fly/v1/apps.rpc.h"
+#include "fly/v1/deploys.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -48,6 +50,7 @@ struct edge_vm {
     bool destroyed;
     Fly__V1__VmWant want;
     bool useless;
+    char labels[64];
 };
 
 enum edge_launch { EDGE_TAKES, EDGE_REFUSES, EDGE_SILENT };
@@ -76,6 +79,8 @@ struct api_edge {
     bool refuse_watch;
     unsigned cancels;
     unsigned settled; /* calls of Cancel */
+    /* With the lock, for Apps and Deploys. NULL: the edge is too old for them. */
+    void (*on_apps)(struct rpc_call *call);
 };
 
 static void edge_refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reason reason,
@@ -132,6 +137,7 @@ static void edge_vm_fill(Fly__V1__Vm *out, struct edge_vm *vm)
     out->destroyed_at_ms = vm->destroyed ? INT64_C(1790000001000) : 0;
     out->subject = "tester";
     out->want = vm->want;
+    out->labels = vm->labels;
     out->key = (ProtobufCBinaryData){FLY_KEY_SIZE, vm->key.bytes};
 }
 
@@ -394,6 +400,17 @@ static void edge_on_history(struct rpc_call *call)
     rpc_call_reply(call, &reply.base);
 }
 
+static void edge_on_apps(struct api_edge *edge, struct rpc_call *call)
+{
+    (void)pthread_mutex_lock(&edge->lock);
+    if (edge->on_apps != NULL) {
+        edge->on_apps(call);
+    } else {
+        rpc_call_fail(call, FLY_UNIMPLEMENTED, "unknown method", (struct fly_bytes){0});
+    }
+    (void)pthread_mutex_unlock(&edge->lock);
+}
+
 static void edge_on_call(void *user, struct rpc_call *call)
 {
     const struct rpc_method *method = rpc_call_method(call);
@@ -420,6 +437,8 @@ static void edge_on_call(void *user, struct rpc_call *call)
         edge_on_history(call);
     } else if (method == &rpc_edge_watch || method == &rpc_edge_logs) {
         edge_on_watch(edge, call);
+    } else if (method != &rpc_edge_regions) {
+        edge_on_apps(edge, call);
     } else {
         edge_refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
                     NULL);
@@ -446,9 +465,11 @@ static void edge_on_cancel(void *user, struct rpc_call *call)
 static void edge_listen(struct api_edge *edge, const char *url)
 {
     static const struct rpc_method *const methods[] = {
-        &rpc_edge_launch,  &rpc_edge_regions, &rpc_edge_list,   &rpc_edge_status,
-        &rpc_edge_destroy, &rpc_edge_watch,   &rpc_edge_cancel, &rpc_edge_run,
-        &rpc_edge_want,    &rpc_edge_logs,    &rpc_edge_stats,  &rpc_edge_history};
+        &rpc_edge_launch,   &rpc_edge_regions,   &rpc_edge_list,   &rpc_edge_status,
+        &rpc_edge_destroy,  &rpc_edge_watch,     &rpc_edge_cancel, &rpc_edge_run,
+        &rpc_edge_want,     &rpc_edge_logs,      &rpc_edge_stats,  &rpc_edge_history,
+        &rpc_edge_releases, &rpc_apps_list,      &rpc_apps_get,    &rpc_apps_change,
+        &rpc_deploys_start, &rpc_deploys_upload, &rpc_deploys_get};
     struct fly_error error = {.text = ""};
     const struct rpc_server_config config = {
         .urls = &url,

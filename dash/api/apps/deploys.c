@@ -1,0 +1,247 @@
+#include "dash/api/apps/deploys.h"
+
+#include "dash/api/apps/changes.h"
+#include "dash/api/apps/input.h"
+#include "dash/api/apps/upgrade.h"
+#include "fly/v1/deploys.rpc.h"
+#include "proto/base/check.h"
+
+struct variables {
+    Fly__V1__DeployVariable items[INPUT_ITEMS_MAX];
+    Fly__V1__DeployVariable *list[INPUT_ITEMS_MAX];
+};
+
+/* Returns their number. The strings stay the body's. */
+static size_t take_variables(const json_t *body, const char *field, struct variables *out)
+{
+    json_t *object = json_object_get(body, field);
+    const char *name = NULL;
+    const json_t *value = NULL;
+    size_t count = 0;
+
+    json_object_foreach(object, name, value)
+    {
+        fly__v1__deploy_variable__init(&out->items[count]);
+        out->items[count].name = (char *)(uintptr_t)name;
+        out->items[count].value = (char *)(uintptr_t)json_string_value(value);
+        out->list[count] = &out->items[count];
+        count++;
+    }
+    return count;
+}
+
+static bool deploys_enabled(const struct api *api, struct http_call *call)
+{
+    if (api->vms != NULL) {
+        api_refuse(call,
+                   &(struct api_refusal){
+                       .status = 403,
+                       .code = "QUOTA",
+                       .message = "this dashboard has a VM limit, so app deployment is disabled",
+                       .hint = "use flyrpc deploy instead"});
+    }
+    return api->vms == NULL;
+}
+
+bool deploys_admit(struct api *api, struct http_call *call)
+{
+    return deploys_enabled(api, call) && api_take_turn(api, call);
+}
+
+struct task *deploys_create_start(struct api *api, const struct http_call *call,
+                                  const Fly__V1__StartDeployRequest *request,
+                                  void (*ended)(struct task *task))
+{
+    struct task *task =
+        task_create(api, http_token(call), &rpc_deploys_start, &request->base, ended);
+
+    task->once = true;
+    return task;
+}
+
+static void on_started(struct task *task)
+{
+    struct http_call *call = http_find(task->api->server, task->call);
+
+    if (call != NULL && task->status != FLY_OK) {
+        upgrade_refuse_failure(task->api, call, &task->failure, true);
+    } else if (call != NULL) {
+        changes_started(task->api, call, ((const Fly__V1__Deploy *)task->reply.message)->id);
+    }
+    task_destroy(task);
+}
+
+void deploys_start(struct api *api, struct http_call *call,
+                   const Fly__V1__StartDeployRequest *request)
+{
+    if (request->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN || upgrade_check(api, call)) {
+        api_submit(call, deploys_create_start(api, call, request, on_started));
+    }
+}
+
+static void start_deploy(struct api *api, struct http_call *call, const json_t *body,
+                         Fly__V1__DeployAction action)
+{
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    uint32_t count = (uint32_t)input_number(body, "copies");
+    struct variables env;
+    struct variables secrets;
+    char *volumes[INPUT_ITEMS_MAX];
+    char *command[INPUT_ITEMS_MAX];
+
+    request.action = action;
+    request.app = input_text(body, "name");
+    request.archive_size = input_number(body, "archive_size");
+    request.image = input_text(body, "image");
+    request.git_url = input_text(body, "source");
+    request.branch = input_text(body, "branch");
+    request.follow = json_is_true(json_object_get(body, "follow"));
+    request.n_env = take_variables(body, "env", &env);
+    request.env = env.list;
+    request.n_secrets = take_variables(body, "secrets", &secrets);
+    request.secrets = secrets.list;
+    request.n_volumes = input_texts(body, "volumes", volumes);
+    request.volumes = volumes;
+    request.n_count = input_has(body, "copies");
+    request.count = &count;
+    request.cores = (uint32_t)input_number(body, "cores");
+    request.memory_bytes = input_number(body, "memory_mb") * INPUT_MB;
+    request.port = (uint32_t)input_number(body, "port");
+    request.health = input_text(body, "health");
+    request.region = input_text(body, "region");
+    request.failover = input_text(body, "failover");
+    request.n_command = input_texts(body, "command", command);
+    request.command = command;
+    request.worker = json_is_true(json_object_get(body, "worker"));
+    deploys_start(api, call, &request);
+}
+
+static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployAction action)
+{
+    static const struct input_field fields[] = {
+        {"source", .type = INPUT_TEXT},
+        {"image", .type = INPUT_TEXT},
+        {"archive_size", INPUT_NUMBER, 1, HTTP_UPLOAD_MAX},
+        {"branch", .type = INPUT_TEXT},
+        {"follow", .type = INPUT_BOOLEAN},
+        {"name", .type = INPUT_TEXT},
+        {"env", .type = INPUT_VARIABLES},
+        {"secrets", .type = INPUT_VARIABLES},
+        {"volumes", .type = INPUT_TEXTS},
+        {"copies", INPUT_NUMBER, 1, INPUT_COPIES_MAX},
+        {"cores", INPUT_NUMBER, 1, INPUT_CORES_MAX},
+        {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
+        {"port", INPUT_NUMBER, 1, UINT16_MAX},
+        {"health", .type = INPUT_TEXT},
+        {"region", .type = INPUT_TEXT},
+        {"failover", .type = INPUT_TEXT},
+        {"command", .type = INPUT_TEXTS},
+        {"worker", .type = INPUT_BOOLEAN},
+    };
+    json_t *body = changes_params(call) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
+
+    if (body == NULL) {
+        return;
+    }
+    const bool archive = input_has(body, "archive_size");
+    if (input_has(body, "source") + input_has(body, "image") + archive != 1) {
+        api_refuse_input(call, "source is a git URL",
+                         "the body must have exactly one of source, image and archive_size");
+    } else if (archive && http_param_name(call, 0) != NULL) {
+        api_refuse_input(call, "add wait to PUT /v1/changes/{id}/archive instead",
+                         "wait cannot be combined with archive_size");
+    } else {
+        start_deploy(api, call, body, action);
+    }
+    json_decref(body);
+}
+
+void api_deploy_app(struct api *api, struct http_call *call, const char *rest)
+{
+    (void)rest;
+    if (deploys_admit(api, call)) {
+        deploy(api, call, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY);
+    }
+}
+
+void api_plan_app(struct api *api, struct http_call *call, const char *rest)
+{
+    (void)rest;
+    if (deploys_enabled(api, call)) {
+        deploy(api, call, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN);
+    }
+}
+
+static void act(struct api *api, struct http_call *call, const char *app,
+                Fly__V1__DeployAction action, const struct input_field *fields, size_t count)
+{
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    json_t *body = changes_input(call, app, fields, count);
+
+    if (body != NULL) {
+        request.action = action;
+        request.app = (char *)(uintptr_t)app;
+        request.release = (uint32_t)input_number(body, "release");
+        deploys_start(api, call, &request);
+    }
+    json_decref(body);
+}
+
+void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
+{
+    static const struct input_field fields[] = {{"release", INPUT_NUMBER, 1, UINT32_MAX}};
+
+    act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK, fields, 1);
+}
+
+void api_restart_app(struct api *api, struct http_call *call, const char *rest)
+{
+    act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART, NULL, 0);
+}
+
+static void set_variables(struct api *api, struct http_call *call, const char *app, bool secret)
+{
+    static const struct input_field fields[] = {{"set", .type = INPUT_VARIABLES},
+                                                {"unset", .type = INPUT_TEXTS}};
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    json_t *body = changes_input(call, app, fields, FLY_ARRAY_COUNT(fields));
+    struct variables set;
+    char *names[INPUT_ITEMS_MAX];
+
+    if (body == NULL) {
+        return;
+    }
+    const size_t count = take_variables(body, "set", &set);
+    request.app = (char *)(uintptr_t)app;
+    request.n_names = input_texts(body, "unset", names);
+    request.names = names;
+    if (secret) {
+        request.action = count > 0 ? FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS
+                                   : FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS;
+        request.n_secrets = count;
+        request.secrets = set.list;
+    } else {
+        request.action = count > 0 ? FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV
+                                   : FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV;
+        request.n_env = count;
+        request.env = set.list;
+    }
+    if ((count > 0) == (request.n_names > 0)) {
+        api_refuse_input(call,
+                         "for example {\"set\":{\"NAME\":\"value\"}} or {\"unset\":[\"NAME\"]}",
+                         "the body must have either set or unset, with at least one name");
+    } else {
+        deploys_start(api, call, &request);
+    }
+    json_decref(body);
+}
+
+void api_set_env(struct api *api, struct http_call *call, const char *rest)
+{
+    set_variables(api, call, rest, false);
+}
+
+void api_set_secrets(struct api *api, struct http_call *call, const char *rest)
+{
+    set_variables(api, call, rest, true);
+}

@@ -1,0 +1,367 @@
+#include "dash/api/apps/edit.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/output/exits.h"
+#include "client/lib/output/shape.h"
+#include "client/lib/output/shape_app.h"
+#include "dash/api/apps/progress.h"
+#include "dash/api/apps/upgrade.h"
+#include "dash/api/task.h"
+#include "fly/v1/apps.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum {
+    BUSY_MS = 600000,   /* for a rollout that is in the way */
+    SETTLE_MS = 120000, /* for the hosts, in addition to the app's start period */
+    LINES_MAX = 50,
+};
+
+enum step { STEP_READ, STEP_SEND, STEP_WATCH };
+
+struct edit {
+    struct api *api;
+    char id[EDIT_ID_SIZE];
+    char subject[TOKEN_SUBJECT_SIZE];
+    char token[TOKEN_TEXT_MAX + 1];
+    Fly__V1__ChangeAppRequest *request;
+    enum step step;
+    bool calling; /* a task is in progress */
+    bool cancelled;
+    int64_t began_ms;
+    int64_t deadline_ms;
+    struct rpc_reply before; /* of Apps.Get */
+    uint64_t generation;     /* of the record after the change */
+    uint64_t revision;
+
+    Fly__V1__DeployState state;
+    int64_t ended_ms;
+    int exit_code;
+    json_t *said;
+    json_t *result;
+};
+
+static const Fly__V1__AppStatus *status_in(const struct rpc_reply *reply)
+{
+    const Fly__V1__GetAppReply *got = (const Fly__V1__GetAppReply *)reply->message;
+
+    return got != NULL && got->status != NULL && got->status->app != NULL ? got->status : NULL;
+}
+
+static void say(struct edit *edit, const char *text)
+{
+    json_t *line = shape_text(text);
+
+    if (json_equal(line, json_array_get(edit->said, json_array_size(edit->said) - 1))) {
+        json_decref(line);
+        return;
+    }
+    if (json_array_size(edit->said) == LINES_MAX) {
+        (void)json_array_remove(edit->said, 0);
+    }
+    (void)json_array_append_new(edit->said, line);
+}
+
+static void end(struct edit *edit, int code, json_t *result)
+{
+    edit->state = code == EXIT_DONE          ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_SUCCEEDED
+                  : code == EXIT_INTERRUPTED ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED
+                                             : FLY__V1__DEPLOY_STATE__DEPLOY_STATE_FAILED;
+    edit->exit_code = code;
+    edit->result = result;
+    edit->ended_ms = fly_clock_boot_ms();
+    explicit_bzero(edit->token, sizeof edit->token);
+    rpc_reply_fini(&edit->before);
+}
+
+static void fail(struct edit *edit, int code, const struct failure *failure)
+{
+    say(edit, failure->message);
+    end(edit, code, shape_error(failure));
+}
+
+static void fail_text(struct edit *edit, int code, enum fly_status status, const char *message)
+{
+    struct failure failure = {.status = status};
+
+    (void)fly_copy_string(failure.message, sizeof failure.message, message);
+    fail(edit, code, &failure);
+}
+
+static void fail_call(struct edit *edit, const struct failure *failure)
+{
+    const bool lost = edit->step == STEP_SEND && failure->sent &&
+                      failure->reason == FLY__V1__REASON__REASON_NONE &&
+                      (failure->status == FLY_DEADLINE_EXCEEDED ||
+                       failure->status == FLY_UNAVAILABLE || failure->status == FLY_CANCELLED);
+
+    if (lost) {
+        fail_text(edit, EXIT_TRY_AGAIN, failure->status,
+                  "the cluster did not respond, and may have accepted the change: check the app");
+    } else {
+        fail(edit,
+             upgrade_required(failure) ? EXIT_TRY_AGAIN
+                                       : exit_code(failure->status, failure->reason),
+             failure);
+    }
+}
+
+/* --- watching --- */
+
+/* How many replicas of `a` are not in `b`. */
+static int count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b)
+{
+    int count = 0;
+
+    for (size_t i = 0; i < a->n_replicas; i++) {
+        const Fly__V1__Vm *vm = a->replicas[i]->vm;
+        bool shared = vm == NULL;
+        for (size_t k = 0; k < b->n_replicas && !shared; k++) {
+            shared = b->replicas[k]->vm != NULL && strcmp(b->replicas[k]->vm->id, vm->id) == 0;
+        }
+        count += !shared;
+    }
+    return count;
+}
+
+static json_t *result_of(const struct edit *edit, const Fly__V1__AppStatus *after)
+{
+    const Fly__V1__AppStatus *before = status_in(&edit->before);
+
+    if (edit->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
+        return json_pack("{s:s,s:i}", "name", edit->request->name, "destroyed",
+                         count_only_in(before, after));
+    }
+    return api_merge(shape_app_summary(after),
+                     json_pack("{s:i,s:i,s:I}", "started", count_only_in(after, before), "ended",
+                               count_only_in(before, after), "elapsed_ms",
+                               (json_int_t)(fly_clock_boot_ms() - edit->began_ms)));
+}
+
+static void describe(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE])
+{
+    if (status->desired == 0) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "waiting for the replicas to stop");
+    } else {
+        (void)snprintf(out, RPC_TEXT_SIZE, "%u of %u replicas are healthy%s%s", status->healthy,
+                       status->desired, status->cause[0] != '\0' ? ": " : "", status->cause);
+    }
+}
+
+static void give_up(struct edit *edit, int code, enum fly_status status, const char *why)
+{
+    char message[2 * RPC_TEXT_SIZE];
+
+    (void)snprintf(message, sizeof message, "the change was accepted, but is not complete: %s",
+                   why);
+    fail_text(edit, code, status, message);
+}
+
+static void on_watched(struct edit *edit, const struct task *task)
+{
+    const Fly__V1__AppChange change = edit->request->change;
+    const Fly__V1__AppStatus *status = task->status == FLY_OK ? status_in(&task->reply) : NULL;
+    const bool late = fly_clock_boot_ms() >= edit->deadline_ms;
+    const bool starts = change == FLY__V1__APP_CHANGE__APP_CHANGE_SCALE ||
+                        change == FLY__V1__APP_CHANGE__APP_CHANGE_START;
+    char line[RPC_TEXT_SIZE];
+
+    if (status == NULL) {
+        if (late) {
+            give_up(edit, EXIT_TRY_AGAIN, FLY_UNAVAILABLE, "the app's status is unavailable");
+        }
+        return;
+    }
+    const bool current =
+        status->app->generation > edit->generation ||
+        (status->app->generation == edit->generation && status->app->revision >= edit->revision);
+    const bool settled =
+        current && (status->settled || change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS);
+    describe(status, line);
+    if (settled && (!starts || status->healthy >= status->desired)) {
+        for (size_t i = 0; i < status->n_unreachable; i++) {
+            (void)snprintf(line, sizeof line, "%s is unreachable, and applies the change later",
+                           status->unreachable[i]);
+            say(edit, line);
+        }
+        end(edit, EXIT_DONE, result_of(edit, status));
+    } else if (late || (settled && strcmp(status->state, "failed") == 0)) {
+        give_up(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, line);
+    } else {
+        say(edit, line);
+    }
+}
+
+/* --- reading and sending --- */
+
+static int64_t start_period_ms(const Fly__V1__App *app)
+{
+    int64_t longest = 0;
+
+    for (size_t i = 0; app != NULL && app->current != NULL && i < app->current->n_processes; i++) {
+        const int64_t period = app->current->processes[i]->start_period_ms;
+        longest = period > longest ? period : longest;
+    }
+    return longest;
+}
+
+static void on_sent(struct edit *edit, const struct task *task)
+{
+    if (task->status == FLY_OK) {
+        const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)task->reply.message)->app;
+        edit->generation = app != NULL ? app->generation : 0;
+        edit->revision = app != NULL ? app->revision : 0;
+        edit->deadline_ms = fly_clock_boot_ms() + SETTLE_MS + start_period_ms(app);
+        edit->step = STEP_WATCH;
+    } else if (task->failure.reason == FLY__V1__REASON__REASON_BUSY &&
+               fly_clock_boot_ms() < edit->deadline_ms) {
+        edit->step = STEP_READ;
+    } else {
+        fail_call(edit, &task->failure);
+    }
+}
+
+static void on_read(struct edit *edit, struct task *task)
+{
+    const Fly__V1__AppChange change = edit->request->change;
+    const Fly__V1__AppStatus *status = task->status == FLY_OK ? status_in(&task->reply) : NULL;
+    const bool rolling =
+        status != NULL && status->app->rollout != NULL && status->app->rollout->release != NULL;
+    const bool waits = change == FLY__V1__APP_CHANGE__APP_CHANGE_SCALE ||
+                       change == FLY__V1__APP_CHANGE__APP_CHANGE_STOP ||
+                       change == FLY__V1__APP_CHANGE__APP_CHANGE_START;
+
+    if (edit->cancelled) {
+        fail_text(edit, EXIT_INTERRUPTED, FLY_CANCELLED, "the change was cancelled");
+    } else if (task->status != FLY_OK) {
+        fail_call(edit, &task->failure);
+    } else if (status == NULL ||
+               (status->app->current == NULL && !rolling && !upgrade_pending(edit->api))) {
+        fail_text(edit, EXIT_ERROR, FLY_NOT_FOUND, "there is no app with this name");
+    } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling) {
+        fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
+    } else if (waits && rolling && fly_clock_boot_ms() < edit->deadline_ms) {
+        say(edit, "waiting for the rollout that is in progress");
+    } else {
+        rpc_reply_fini(&edit->before);
+        rpc_reply_move(&edit->before, &task->reply);
+        edit->step = STEP_SEND;
+    }
+}
+
+static void on_task(struct task *task)
+{
+    struct edit *edit = task->user;
+
+    edit->calling = false;
+    if (edit->step == STEP_READ) {
+        on_read(edit, task);
+    } else if (edit->step == STEP_SEND) {
+        on_sent(edit, task);
+    } else {
+        on_watched(edit, task);
+    }
+    task_destroy(task);
+}
+
+static struct task *next_task(const struct edit *edit)
+{
+    const Fly__V1__AppStatus *before = status_in(&edit->before);
+    Fly__V1__GetAppRequest get = FLY__V1__GET_APP_REQUEST__INIT;
+    Fly__V1__ChangeAppRequest change = *edit->request;
+
+    get.name = change.name;
+    if (before != NULL) {
+        get.owner = change.owner = before->app->owner;
+    }
+    if (before == NULL || edit->step != STEP_SEND) {
+        return task_create(edit->api, edit->token, &rpc_apps_get, &get.base, on_task);
+    }
+    if (change.change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL) {
+        change.number = before->app->rollout->release->number;
+    }
+    return task_create(edit->api, edit->token, &rpc_apps_change, &change.base, on_task);
+}
+
+void edit_tick(struct edit *edit)
+{
+    if (edit->calling || edit->ended_ms != 0) {
+        return;
+    }
+    if (edit->cancelled && edit->step == STEP_SEND) {
+        edit->step = STEP_READ;
+    }
+    struct task *task = next_task(edit);
+    task->user = edit;
+    edit->calling = task_submit(task);
+    if (!edit->calling) { /* the queue is full: the next tick tries again */
+        task_destroy(task);
+    }
+}
+
+struct edit *edit_create(struct api *api, const struct http_call *call,
+                         const Fly__V1__ChangeAppRequest *request)
+{
+    struct edit *edit = calloc(1, sizeof *edit);
+    uint8_t *packed = malloc(fly__v1__change_app_request__get_packed_size(request) + 1);
+
+    FLY_CHECK(edit != NULL && packed != NULL);
+    const size_t size = fly__v1__change_app_request__pack(request, packed);
+    edit->request = fly__v1__change_app_request__unpack(NULL, size, packed);
+    free(packed);
+    edit->said = json_array();
+    FLY_CHECK(edit->request != NULL && edit->said != NULL);
+    edit->request->any_revision = true;
+    randombytes_buf(&edit->request->id, sizeof edit->request->id);
+    edit->request->id |= 1; /* never 0 */
+    (void)snprintf(edit->id, sizeof edit->id, "%016" PRIx64, edit->request->id);
+    (void)fly_copy_string(edit->subject, sizeof edit->subject, http_who(call)->subject);
+    (void)fly_copy_string(edit->token, sizeof edit->token, http_token(call));
+    edit->api = api;
+    edit->state = FLY__V1__DEPLOY_STATE__DEPLOY_STATE_RUNNING;
+    edit->began_ms = fly_clock_boot_ms();
+    edit->deadline_ms = edit->began_ms + BUSY_MS;
+    edit_tick(edit);
+    return edit;
+}
+
+void edit_destroy(struct edit *edit)
+{
+    explicit_bzero(edit->token, sizeof edit->token);
+    fly__v1__change_app_request__free_unpacked(edit->request, NULL);
+    rpc_reply_fini(&edit->before);
+    json_decref(edit->said);
+    json_decref(edit->result);
+    free(edit);
+}
+
+void edit_cancel(struct edit *edit)
+{
+    edit->cancelled = true;
+}
+
+const char *edit_id(const struct edit *edit)
+{
+    return edit->id;
+}
+
+const char *edit_subject(const struct edit *edit)
+{
+    return edit->subject;
+}
+
+int64_t edit_ended_ms(const struct edit *edit)
+{
+    return edit->ended_ms;
+}
+
+json_t *edit_progress(const struct edit *edit)
+{
+    return progress_json(edit->id, edit->state, edit->exit_code, json_incref(edit->said),
+                         json_incref(edit->result));
+}

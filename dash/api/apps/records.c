@@ -1,0 +1,140 @@
+/* records - the routes that change an app's record without creating a release. */
+#include "dash/api/apps/changes.h"
+#include "dash/api/apps/deploys.h"
+#include "proto/base/check.h"
+
+static Fly__V1__ChangeAppRequest request_for(const char *app, Fly__V1__AppChange change)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    request.name = (char *)(uintptr_t)app;
+    request.change = change;
+    return request;
+}
+
+static void change_without_body(struct api *api, struct http_call *call, const char *app,
+                                Fly__V1__AppChange change)
+{
+    const Fly__V1__ChangeAppRequest request = request_for(app, change);
+    json_t *body = changes_input(call, app, NULL, 0);
+
+    if (body != NULL) {
+        changes_edit(api, call, &request);
+    }
+    json_decref(body);
+}
+
+void api_stop_app(struct api *api, struct http_call *call, const char *rest)
+{
+    change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_STOP);
+}
+
+void api_start_app(struct api *api, struct http_call *call, const char *rest)
+{
+    change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_START);
+}
+
+void api_cancel_rollout(struct api *api, struct http_call *call, const char *rest)
+{
+    change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL);
+}
+
+void api_destroy_app(struct api *api, struct http_call *call, const char *rest)
+{
+    change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY);
+}
+
+void api_share_app(struct api *api, struct http_call *call, const char *rest)
+{
+    static const struct input_field fields[] = {{"add", .type = INPUT_TEXTS},
+                                                {"remove", .type = INPUT_TEXTS}};
+    Fly__V1__ChangeAppRequest request =
+        request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS);
+    json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
+    char *added[INPUT_ITEMS_MAX];
+    char *removed[INPUT_ITEMS_MAX];
+
+    if (body == NULL) {
+        return;
+    }
+    request.n_add = input_texts(body, "add", added);
+    request.add = added;
+    request.n_remove = input_texts(body, "remove", removed);
+    request.remove = removed;
+    if (request.n_add + request.n_remove == 0) {
+        api_refuse_input(call, "for example {\"add\":[\"ci\"]}",
+                         "the body must name at least one user in add or remove");
+    } else {
+        changes_edit(api, call, &request);
+    }
+    json_decref(body);
+}
+
+/* `counts` maps process names to counts. The name "" is the main process. */
+static void scale_counts(struct api *api, struct http_call *call, const char *app, json_t *counts)
+{
+    Fly__V1__ChangeAppRequest request = request_for(app, FLY__V1__APP_CHANGE__APP_CHANGE_SCALE);
+    Fly__V1__AppCount items[INPUT_ITEMS_MAX];
+    Fly__V1__AppCount *list[INPUT_ITEMS_MAX];
+    const char *process = NULL;
+    const json_t *count = NULL;
+
+    request.counts = list;
+    json_object_foreach(counts, process, count)
+    {
+        Fly__V1__AppCount *item = &items[request.n_counts];
+        fly__v1__app_count__init(item);
+        item->process = (char *)(uintptr_t)process;
+        item->count = (uint32_t)json_integer_value(count);
+        list[request.n_counts++] = item;
+    }
+    changes_edit(api, call, &request);
+}
+
+/* Another size is a new release. */
+static void scale_size(struct api *api, struct http_call *call, const char *app, const json_t *body)
+{
+    Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    uint32_t count = (uint32_t)input_number(body, "copies");
+
+    request.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE;
+    request.app = (char *)(uintptr_t)app;
+    request.n_count = input_has(body, "copies");
+    request.count = &count;
+    request.cores = (uint32_t)input_number(body, "cores");
+    request.memory_bytes = input_number(body, "memory_mb") * INPUT_MB;
+    deploys_start(api, call, &request);
+}
+
+void api_scale_app(struct api *api, struct http_call *call, const char *rest)
+{
+    static const struct input_field fields[] = {{"copies", INPUT_NUMBER, 0, INPUT_COPIES_MAX},
+                                                {"processes", INPUT_COUNTS, 0, INPUT_COPIES_MAX},
+                                                {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
+                                                {"cores", INPUT_NUMBER, 1, INPUT_CORES_MAX}};
+    json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
+
+    if (body == NULL) {
+        return;
+    }
+    json_t *processes = json_object_get(body, "processes");
+    if (processes != NULL && json_object_size(body) > 1) {
+        api_refuse_input(call, "send two requests",
+                         "processes cannot be combined with copies, memory_mb or cores");
+    } else if (input_has(body, "memory_mb") || input_has(body, "cores")) {
+        scale_size(api, call, rest, body);
+    } else if (input_has(body, "copies")) {
+        json_t *counts = json_pack("{s:O}", "", json_object_get(body, "copies"));
+        FLY_CHECK(counts != NULL);
+        scale_counts(api, call, rest, counts);
+        json_decref(counts);
+    } else if (json_object_size(processes) > 0) {
+        scale_counts(api, call, rest, processes);
+    } else {
+        /* Without settings, the route restores the declared counts. */
+        const Fly__V1__ChangeAppRequest request =
+            request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_START);
+        changes_edit(api, call, &request);
+    }
+    json_decref(body);
+}
