@@ -9,7 +9,7 @@
   import More from './parts/More.svelte'
   import NavIcon from './parts/NavIcon.svelte'
   import Shape from './parts/Shape.svelte'
-  import { appsOf } from './lib/apps'
+  import { apps } from './lib/apps.svelte'
   import { count } from './lib/format'
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
@@ -114,7 +114,15 @@
   const many = $derived<Partial<Record<View, number>>>({
     machines: live.machines,
     members: live.members.length,
-    ...(vms.loaded ? { apps: appsOf(vms.all).length, vms: vms.all.length } : {}),
+    ...(apps.loaded ? { apps: apps.all.length } : {}),
+    ...(vms.loaded ? { vms: vms.all.length } : {}),
+  })
+  // the menu's count of apps is read again when an app gets its first replica or loses its last
+  const appsWithReplicas = $derived(vms.loaded ? apps.replicas.size : null)
+  $effect(() => {
+    if (appsWithReplicas !== null && live.link === 'live') {
+      untrack(() => void apps.refresh())
+    }
   })
   /** On a small screen these are tabs, and the others stand behind "More". */
   const TABS: readonly View[] = ['overview', 'apps', 'vms', 'machines']

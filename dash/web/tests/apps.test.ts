@@ -1,31 +1,40 @@
 import { expect, test } from 'vitest'
 import type { Vm } from '../src/core/types'
-import { appsOf } from '../src/lib/apps'
+import { appOf, appsOf, replicasByName, variablesOf } from '../src/lib/apps'
 
-const program = { url: 'http://h:1/', nameUrl: '', node: 'n', healthy: true, exitCode: null, signal: null, reason: '', restarts: 0 }
-function vm(name: string, release: number, createdMs: number, state = 'started', more: Partial<Vm> = {}): Vm {
-  return {
-    id: `${name}${createdMs}`, name, region: 'SIN', machine: 'm', cores: 1, memory: 1e9, state, slice: '000001', createdMs,
-    destroyedMs: 0, subject: 'ann', release, program, ...more,
-  }
-}
+const running = { name: 'a', state: 'running', desired: 2, healthy: 2, stopped: false, rollout: null, url: 'http://h:1/' }
 
-test('VMs of one name with a release are an app, and others are none', () => {
-  const apps = appsOf([vm('shop', 2, 5), vm('shop', 2, 6), vm('by-hand', 0, 7)])
-  expect(apps.map((app) => [app.name, app.release, app.copies.length, app.look.word, app.url])).toEqual([
-    ['shop', 2, 2, 'running', 'http://h:1/'],
-  ])
+test.each([
+  [{}, 'ok', 'running'],
+  [{ state: 'degraded', healthy: 1 }, 'warn', 'degraded'],
+  [{ state: 'failed', healthy: 0 }, 'bad', 'failed'],
+  [{ state: 'updating', rollout: { release: 4 } }, 'busy', 'deploying release 4'],
+  [{ state: 'stopped', stopped: true, desired: 0 }, 'idle', 'stopped'],
+  [{ state: 'stopped', desired: 0 }, 'idle', 'scaled to 0'],
+  [{ state: 'stopping', desired: 0 }, 'busy', 'stopping'],
+  [{ state: 'from-a-newer-node' }, 'warn', 'from-a-newer-node'],
+])('the state of %j', (more, tone, word) => {
+  expect(appOf({ ...running, ...more }).look).toEqual({ tone, word })
 })
 
-test('while releases change the latest counts, and the unwell come first', () => {
-  const down = { program: { ...program, healthy: false, exitCode: 3 } }
-  const apps = appsOf([
-    vm('a', 1, 1), vm('a', 2, 9, 'creating'), vm('b', 1, 2, 'failed', down), vm('c', 1, 3), vm('c', 1, 4, 'failed', down), vm('d', 4, 5),
-  ])
-  expect(apps.map((app) => [app.name, app.release, app.look.tone, app.look.word])).toEqual([
-    ['b', 1, 'bad', 'down'],
-    ['c', 1, 'warn', '1 of 2 healthy'],
-    ['a', 2, 'busy', 'updating'],
-    ['d', 4, 'ok', 'running'],
-  ])
+test('only a web address becomes a link', () => {
+  expect(appOf(running).url).toBe('http://h:1/')
+  expect(appOf({ ...running, url: 'javascript:alert(1)' }).url).toBe('')
+})
+
+test('apps that need attention come first', () => {
+  const list = [{ name: 'b' }, { name: 'd', state: 'failed' }, { name: 'a', state: 'stopped' }, { name: 'c', state: 'unknown' }]
+  expect(appsOf({ list: list.map((one) => ({ ...running, ...one })) }).map((app) => app.name)).toEqual(['d', 'c', 'a', 'b'])
+})
+
+test('only VMs with a release are replicas, and the latest release is first', () => {
+  const vm = (name: string, release: number) => ({ name, release, createdMs: 1 }) as Vm
+  const replicas = replicasByName([vm('shop', 1), vm('by-hand', 0), vm('shop', 2)])
+  expect([...replicas].map(([name, list]) => [name, list.map((one) => one.release)])).toEqual([['shop', [2, 1]]])
+})
+
+test('variables keep their values exactly, and errors do not repeat them', () => {
+  expect(variablesOf('Secrets', 'A=x=y \n\n B=\n')).toEqual({ A: 'x=y ', B: '' })
+  expect(() => variablesOf('Secrets', 'A=1\nhunter2')).toThrow(/^Secrets: line 2 must have the form NAME=value\.$/)
+  expect(() => variablesOf('Secrets', 'A=1\nA=2')).toThrow('line 2 repeats the name A')
 })

@@ -79,3 +79,9 @@ test('news: a run that reaches the end of what was heard has no number', () => {
   expect(told([change(64, 'machine_cordoned'), ...came])).toEqual(['m64 was cordoned', 'Many machines joined'])
   expect(told(came)).toEqual(['63 machines joined'])
 })
+
+test('news: the end of a replica is not the end of its app', () => {
+  const changes = ['api', 'photos'].map((name, i) => change(9 - i, 'vm_destroyed', { vm: name, name }))
+  const lines = news(changes, [], () => '', 9, (name) => name === 'api').map((one) => `${one.name} ${one.did}`)
+  expect(lines).toEqual(['A replica of api was removed', 'photos was destroyed'])
+})

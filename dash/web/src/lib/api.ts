@@ -113,7 +113,7 @@ function numberOrNull(from: Json, name: string): number | null {
 }
 
 /** Names below localhost lead a browser to its own machine. */
-function foundHere(url: string): boolean {
+export function foundHere(url: string): boolean {
   return /^https?:\/\//.test(url) && (!new URL(url).hostname.endsWith('.localhost') || /^(127\.|localhost$|\[::1\]$)/.test(location.hostname))
 }
 

@@ -1,66 +1,105 @@
 /*
- * apps - what was deployed, out of the VMs: those of one name that carry a release are the copies of an app. Pure.
+ * apps - an element of GET /v1/apps as the pages show it. Pure.
  */
 import type { Vm } from '../core/types'
-import { vmLook, type Look } from './status'
-import { vmTrouble } from './trouble'
+import { foundHere, isObject, number, text, type Json } from './api'
+import type { Look, Tone } from './status'
 
 export interface App {
   readonly name: string
-  readonly subject: string
-  /** The latest. */
+  readonly owner: string
+  readonly collaborators: readonly string[]
+  /** The live release, or the first one while it is being deployed. */
   readonly release: number
-  /** Of all releases; those of the latest first. */
-  readonly copies: readonly Vm[]
+  readonly desired: number
+  readonly healthy: number
+  /** The declared replica count of the main process, even while the app is stopped. */
+  readonly count: number
+  readonly stopped: boolean
+  /** The release that is being rolled out, or 0. */
+  readonly rollout: number
   readonly look: Look
-  /** Why it is unwell; "": it is not. */
-  readonly why: string
-  /** http: or https:, or "": it answers no requests. */
+  /** Why fewer replicas are healthy than desired, or what a rollout waits for. May be empty. */
+  readonly cause: string
+  /** An http: or https: address. May be empty. */
   readonly url: string
-  readonly changedMs: number
 }
 
-function appOf(copies: readonly Vm[]): App | null {
-  const sorted = [...copies].sort((a, b) => b.release - a.release || a.createdMs - b.createdMs)
-  const [first] = sorted
-  if (first === undefined) {
-    return null
+const TONES: Readonly<Record<string, Tone>> = {
+  running: 'ok',
+  updating: 'busy',
+  starting: 'busy',
+  stopping: 'busy',
+  stopped: 'idle',
+  failed: 'bad',
+  unhealthy: 'bad',
+}
+
+function listOf(from: Json, name: string): unknown[] {
+  const value: unknown = from[name]
+  return Array.isArray(value) ? value : []
+}
+
+function lookOf(from: Json, rollout: number): Look {
+  const state = text(from, 'state')
+  if (rollout !== 0) {
+    return { tone: 'busy', word: `deploying release ${rollout}` }
   }
-  const latest = sorted.filter((vm) => vm.release === first.release)
-  const well = latest.filter((vm) => vm.state === 'started' && vmTrouble(vm) === null)
-  const unwell = latest.map(vmTrouble).find((one) => one !== null)
-  const look: Look =
-    sorted.length > latest.length
-      ? { tone: 'busy', word: 'updating' }
-      : well.length === latest.length
-        ? { tone: 'ok', word: 'running' }
-        : unwell === undefined
-          ? { tone: 'busy', word: vmLook(latest.find((vm) => vm.state !== 'started')?.state ?? '').word }
-          : well.length > 0
-            ? { tone: 'warn', word: `${well.length} of ${latest.length} healthy` }
-            : { tone: unwell.tone, word: unwell.word }
+  if (number(from, 'desired') === 0 && from['stopped'] !== true && (state === 'stopped' || state === 'running')) {
+    return { tone: 'idle', word: 'scaled to 0' }
+  }
+  return { tone: TONES[state] ?? 'warn', word: state }
+}
+
+export function appOf(from: Json): App {
+  const rollout = isObject(from['rollout']) ? number(from['rollout'], 'release') : 0
+  const [main] = listOf(from, 'processes')
   return {
-    name: first.name,
-    subject: first.subject,
-    release: first.release,
-    copies: sorted,
-    look,
-    why: unwell?.why ?? '',
-    url: well.find((vm) => vm.program?.url)?.program?.url ?? '',
-    changedMs: Math.max(...latest.map((vm) => vm.createdMs)),
+    name: text(from, 'name'),
+    owner: text(from, 'owner'),
+    collaborators: listOf(from, 'collaborators').map(String),
+    release: number(from, 'release'),
+    desired: number(from, 'desired'),
+    healthy: number(from, 'healthy'),
+    count: isObject(main) ? number(main, 'count') : number(from, 'desired'),
+    stopped: from['stopped'] === true,
+    rollout,
+    look: lookOf(from, rollout),
+    cause: text(from, 'cause'),
+    url: foundHere(text(from, 'url')) ? text(from, 'url') : '',
   }
 }
 
-/** The unwell first, then those that changed last. */
-export function appsOf(vms: readonly Vm[]): App[] {
-  const byName = new Map<string, Vm[]>()
-  for (const vm of vms) {
-    if (vm.release > 0) {
-      byName.set(vm.name, [...(byName.get(vm.name) ?? []), vm])
-    }
-  }
+/** Apps that need attention come first. The others stay in the order of their names. */
+export function appsOf(answer: Json): App[] {
   const order = { bad: 0, warn: 1, busy: 2, ok: 2, idle: 2, shut: 2 }
-  return [...byName.values()]
-    .flatMap((copies) => appOf(copies) ?? [])
-    .sort((a, b) => order[a.look.tone] - order[b.look.tone] || b.changedMs - a.changedMs || (a.name < b.name ? -1 : 1))
+  return listOf(answer, 'list')
+    .filter(isObject)
+    .map(appOf)
+    .sort((a, b) => order[a.look.tone] - order[b.look.tone] || (a.name < b.name ? -1 : 1))
+}
+
+/** The replicas of each app name, those of the latest release first. */
+export function replicasByName(vms: readonly Vm[]): Map<string, Vm[]> {
+  const byName = new Map<string, Vm[]>()
+  for (const vm of vms.filter((one) => one.release > 0).sort((a, b) => b.release - a.release || a.createdMs - b.createdMs)) {
+    byName.set(vm.name, [...(byName.get(vm.name) ?? []), vm])
+  }
+  return byName
+}
+
+/** Parses lines of NAME=value. The error never repeats a line, which may hold a secret. */
+export function variablesOf(label: string, lines: string): Record<string, string> {
+  const variables = new Map<string, string>()
+  lines.split('\n').forEach((line, i) => {
+    const [, name, value] = /^\s*([A-Za-z_]\w*)=(.*)$/.exec(line) ?? []
+    if (name !== undefined && variables.has(name)) {
+      throw new Error(`${label}: line ${i + 1} repeats the name ${name}.`)
+    } else if (name !== undefined) {
+      variables.set(name, value ?? '')
+    } else if (line.trim() !== '') {
+      throw new Error(`${label}: line ${i + 1} must have the form NAME=value.`)
+    }
+  })
+  return Object.fromEntries(variables)
 }

@@ -36,13 +36,13 @@ const VMS: Readonly<Record<string, string>> = {
   failed: 'failed',
 }
 
-function ofVm(change: Change, who: string): News {
+function ofVm(change: Change, who: string, replica: boolean): News {
   const destroyed = change.type === 'vm_destroyed'
-  const did = destroyed ? 'was destroyed' : (VMS[change.state] ?? change.state)
+  const did = destroyed ? (replica ? 'was removed' : 'was destroyed') : (VMS[change.state] ?? change.state)
   return {
     key: `${change.slice}:${change.seq}`,
     tone: changeLook(change.type, change.state).tone,
-    name: change.name || change.vm,
+    name: replica ? `A replica of ${change.name}` : change.name || change.vm,
     did: destroyed ? did : `${did} on ${change.machine}`,
     href: `/vm/${change.vm}`,
     who: change.by !== '' || (change.state !== 'started' && change.state !== 'creating') ? change.by : who,
@@ -59,6 +59,7 @@ export function news(
   members: readonly Member[],
   whoLaunched: (vm: string) => string,
   most: number,
+  isApp: (name: string) => boolean = () => false,
 ): News[] {
   const found: News[] = members
     .filter((member) => member.state === 'dead' && member.sinceMs > 0)
@@ -78,7 +79,7 @@ export function news(
     if (machines === undefined) {
       if (change.vm !== '' && !told.has(change.vm)) {
         told.add(change.vm)
-        found.push(ofVm(change, whoLaunched(change.vm)))
+        found.push(ofVm(change, whoLaunched(change.vm), isApp(change.name)))
       }
       continue
     }

@@ -1,15 +1,16 @@
 <!-- AppPage - one app: how it is, its copies with what they take and print, and the releases behind it. -->
 <script lang="ts">
-  import { tick, untrack } from 'svelte'
+  import { onMount, tick, untrack } from 'svelte'
   import { changeApp, deleteLog, oneVm, type AppChange } from '../lib/api'
-  import { appsOf } from '../lib/apps'
-  import { age, plural, stamp } from '../lib/format'
+  import { apps } from '../lib/apps.svelte'
+  import { plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
   import { vms } from '../lib/vms.svelte'
   import Log from '../parts/Log.svelte'
   import Releases from '../parts/Releases.svelte'
   import Shape from '../parts/Shape.svelte'
+  import StopStart from '../parts/StopStart.svelte'
   import Usage from '../parts/Usage.svelte'
   import VmTable from '../parts/VmTable.svelte'
 
@@ -27,16 +28,21 @@
   let now = $state.raw<AppChange | null>(null)
   let failed = $state('')
 
-  const app = $derived(appsOf(vms.all).find((one) => one.name === name))
-  const mine = $derived(live.has('run') && (app?.subject === live.who?.subject || live.has('admin')))
-  const may = $derived(mine && ['launch', 'read', 'destroy'].every((scope) => live.has(scope)))
+  onMount(() => apps.watch())
+
+  // as in the API, the name means the user's own app before another user's
+  const namesakes = $derived(apps.all.filter((one) => one.name === name))
+  const app = $derived(namesakes.find((one) => one.owner === live.who?.subject) ?? namesakes[0])
+  const replicas = $derived(apps.replicas.get(name)?.filter((vm) => vm.subject === app?.owner) ?? [])
+  const mine = $derived(app !== undefined && apps.mayUse(app))
+  const may = $derived(app !== undefined && apps.mayChange(app))
   let chosen = $state('')
-  const shown = $derived(app?.copies.find((vm) => vm.id === chosen) ?? app?.copies[0])
+  const shown = $derived(replicas.find((vm) => vm.id === chosen) ?? replicas[0])
 
   // by its name it stays the same address from release to release
   let named = $state('')
   $effect(() => {
-    const id = app?.copies[0]?.id
+    const id = replicas[0]?.id
     if (id !== undefined) {
       void oneVm(id).then(
         (vm) => (named = vm.program?.nameUrl ?? ''),
@@ -57,12 +63,13 @@
     } catch (thrown) {
       failed = thrown instanceof Error ? thrown.message : String(thrown)
     }
+    await apps.refresh()
     doing = ''
     vms.refresh()
   }
   async function ask(what: 'size' | 'destroy' | 'log'): Promise<void> {
     asks = what
-    copies = app?.copies.filter((vm) => vm.release === app.release).length ?? 1
+    copies = app?.count ?? 1
     memory = null
     await tick() // the first of its fields has the focus
     question.showModal()
@@ -99,13 +106,16 @@
     <p class="is">
       <span class="tag" role="status" data-state={app.look.word}><Shape tone={app.look.tone} />{app.look.word}</span>
       {#if url !== ''}<a href={url} target="_blank" rel="noreferrer" data-url>{url.replace(/^https?:\/\/|\/$/g, '')}</a>{/if}
-      <span class="muted numbers" title={stamp(app.changedMs)}>release {app.release}, {age(live.now - app.changedMs)} ago by {app.subject}</span>
+      <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
     </p>
     {#if may}
       <div class="tools">
         <button class="button" disabled={doing !== ''} onclick={() => void change('Restarting replicas one at a time…', 'POST', '/restart')}>Restart</button>
         <button class="button" disabled={doing !== ''} onclick={() => void ask('size')}>Scale…</button>
-        <button class="button danger" disabled={doing !== ''} onclick={() => void ask('destroy')}>Destroy…</button>
+        <StopStart {app} busy={doing !== ''} onchange={(action) => void change(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `/${action}`)} />
+        {#if app.owner === live.who?.subject || live.has('admin')}
+          <button class="button danger" disabled={doing !== ''} onclick={() => void ask('destroy')}>Destroy…</button>
+        {/if}
       </div>
     {/if}
   {/if}
@@ -118,28 +128,29 @@
     <p class="note bad" data-failed>{failed}</p>
     {#if now !== null && now.said.length > 0}<pre class="last small">{now.said.slice(-20).join('\n')}</pre>{/if}
   {/if}
+  {#if apps.error !== ''}<p class="note warn">The app's status could not be updated: {apps.error}</p>{/if}
 </div>
 
 {#if app === undefined}
   <p class="muted gap">
-    {#if !vms.loaded}Loading apps…{:else}App not found. <a href="/apps">All apps</a>{/if}
+    {#if !apps.loaded}Loading apps…{:else}App not found. <a href="/apps">All apps</a>{/if}
   </p>
 {:else}
-  {#if app.why !== ''}<p class="note warn">{app.why}</p>{/if}
+  {#if app.cause !== ''}<p class="note" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
   {#if live.who !== null && !mine}
-    <p class="muted gap">Read-only: the app belongs to {app.subject}, or your token lacks the scope "run".</p>
+    <p class="muted gap">Read-only: the app belongs to {app.owner}, or your token lacks the scope "run".</p>
   {/if}
   <section class="sect" aria-labelledby="copies-title">
-    <div class="bar"><h2 id="copies-title">Replicas</h2><span class="muted small">{plural(app.copies.length, 'replica')}</span></div>
-    <VmTable vms={app.copies} none="No replicas." full />
+    <div class="bar"><h2 id="copies-title">Replicas</h2><span class="muted small">{plural(replicas.length, 'replica')}</span></div>
+    <VmTable vms={replicas} none="No replicas." full />
   </section>
   {#if mine && shown !== undefined}
     <section class="sect" aria-labelledby="log-title">
       <div class="bar">
         <h2 id="log-title">Metrics and logs</h2>
-        {#if app.copies.length > 1}
+        {#if replicas.length > 1}
           <select class="field" aria-label="Replica" value={shown.id} onchange={(event) => (chosen = event.currentTarget.value)}>
-            {#each app.copies as vm (vm.id)}<option value={vm.id}>{vm.id} on {vm.machine}</option>{/each}
+            {#each replicas as vm (vm.id)}<option value={vm.id}>{vm.id} on {vm.machine}</option>{/each}
           </select>
         {/if}
         <a href="/v1/vms/{shown.id}/logs" download="{name}-{shown.id}.log" target="_self" data-download>Download the log</a>
@@ -177,7 +188,7 @@
       <p>This permanently deletes the replica's log. The replica keeps running.</p>
     {:else}
       <h2 id="question-title">Scale {name}</h2>
-      <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
+      <label>Replicas <input class="field" type="number" min="0" max="100" required bind:value={copies} /></label>
       <label>Memory per replica (MB) <input class="field" type="number" min="16" placeholder="unchanged" bind:value={memory} /></label>
     {/if}
     <div class="buttons">

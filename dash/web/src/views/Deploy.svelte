@@ -1,18 +1,25 @@
 <!--
-  Deploy - an app from the address of its code: each step is a question with its answer, and nothing starts
-  before the button.
+  Deploy - deploys an app from a git URL or an image. The page shows the plan first, and nothing starts before the
+  user confirms it.
 -->
 <script lang="ts">
-  import { changeApp, type AppChange } from '../lib/api'
+  import { changeApp, number, type AppChange } from '../lib/api'
+  import { variablesOf } from '../lib/apps'
   import { live } from '../lib/live.svelte'
   import { vms } from '../lib/vms.svelte'
 
   const SCOPES = ['launch', 'run', 'read', 'destroy', 'exec']
 
+  let kind = $state<'git' | 'image'>('git')
   let source = $state('')
   let branch = $state('')
   let name = $state('')
   let copies = $state(1)
+  let port = $state<number | null>(null)
+  let env = $state('')
+  let secrets = $state('')
+  let volumes = $state('')
+  let invalid = $state('')
   /** What is under way, or was last. */
   let part = $state<'none' | 'plan' | 'deploy'>('none')
   let now = $state.raw<AppChange | null>(null)
@@ -22,7 +29,12 @@
 
   const text = (value: unknown): string => (typeof value === 'string' ? value : '')
   const lacks = $derived(SCOPES.filter((scope) => !live.has(scope)))
-  const where = $derived({ source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) })
+  const where = $derived(
+    kind === 'image' ? { image: source.trim() } : { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) },
+  )
+  const example = $derived(kind === 'git' ? 'https://git.example/you/app' : 'nginx:1.27')
+  /** After a failure the settings can be corrected. */
+  const editing = $derived(part === 'plan' || (!busy && failed !== ''))
   const done = $derived(part === 'deploy' && !busy && failed === '')
   const url = $derived(text(now?.result['url']))
 
@@ -54,9 +66,25 @@
   }
   async function deploy(event: SubmitEvent): Promise<void> {
     event.preventDefault()
+    let settings: Record<string, unknown>
+    try {
+      settings = { env: variablesOf('Variables', env), secrets: variablesOf('Secrets', secrets) }
+    } catch (thrown) {
+      invalid = thrown instanceof Error ? thrown.message : String(thrown)
+      return
+    }
+    const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
+    invalid = ''
     part = 'deploy'
-    await work('/v1/apps', { ...where, name, copies })
+    if ((await work('/v1/apps', { ...where, ...settings, name, copies, volumes: mounts, ...(port === null ? {} : { port }) })) !== null) {
+      secrets = ''
+    }
     vms.refresh()
+  }
+  /** The plan described another source. */
+  function forget(): void {
+    part = 'none'
+    plan = null
   }
 </script>
 
@@ -79,20 +107,30 @@
   <p class="note warn">Your token lacks the scope "{lacks.join('", "')}". Deploy from the command line, or sign in with another token.</p>
 {/if}
 <form class="ask" onsubmit={(event) => void look(event)}>
-  <label for="source">Git repository URL</label>
+  <fieldset class="line" disabled={busy}>
+    <legend class="hidden-text">Source</legend>
+    <label><input type="radio" name="kind" value="git" bind:group={kind} onchange={forget} /> Git repository</label>
+    <label><input type="radio" name="kind" value="image" bind:group={kind} onchange={forget} /> Image</label>
+  </fieldset>
+  <label for="source">{kind === 'git' ? 'Git repository URL' : 'Image in a public registry'}</label>
   <div class="line">
     <input
       id="source"
       class="field"
-      type="url"
+      type={kind === 'git' ? 'url' : 'text'}
       required
-      pattern="https://.+"
-      placeholder="https://git.example/you/app"
+      pattern={kind === 'git' ? 'https://.+' : undefined}
+      placeholder={example}
       autocomplete="off"
+      autocapitalize="off"
       spellcheck="false"
+      readonly={busy}
       bind:value={source}
+      oninput={forget}
     />
-    <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={branch} />
+    {#if kind === 'git'}
+      <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={branch} oninput={forget} />
+    {/if}
     <button class="button" class:main={plan === null} disabled={busy || lacks.length > 0}>{plan === null ? 'Check' : 'Check again'}</button>
   </div>
 </form>
@@ -101,7 +139,7 @@
 {:else}
   <ol aria-live="polite">
     <li>
-      {@render step('Clone the repository', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
+      {@render step(kind === 'git' ? 'Clone the repository' : 'Read the image', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
       {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
     {#if plan !== null}
@@ -112,11 +150,17 @@
         {/if}
       </li>
       <li>
-        {@render step('Choose a name', part === 'plan' ? 'turn' : 'done', part === 'plan' ? '' : name)}
-        {#if part === 'plan'}
+        {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
+        {#if editing}
           <form class="say fields" onsubmit={(event) => void deploy(event)}>
             <label>Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
             <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
+            <label>Port <input class="field" type="number" min="1" max="65535" placeholder={String(number(plan, 'port') || 'none')} bind:value={port} /></label>
+            <label class="whole">Variables, one per line <textarea class="field" rows="2" placeholder="LOG_LEVEL=info" autocapitalize="off" spellcheck="false" bind:value={env} data-env></textarea></label>
+            <label class="whole">Secrets, one per line <textarea class="field" rows="2" placeholder="API_KEY=…" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={secrets} data-secrets></textarea></label>
+            <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
+            <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
+            {#if invalid !== ''}<p class="whole note bad" role="alert">{invalid}</p>{/if}
             <button class="button main">Deploy {name}</button>
           </form>
         {/if}
@@ -139,7 +183,7 @@
     {/if}
   </ol>
 {/if}
-<p class="same">Command line: <code>flyrpc deploy {source || 'https://git.example/you/app'}</code></p>
+<p class="same">Command line: <code>flyrpc deploy {source || example}</code></p>
 
 <style>
   .ask {
@@ -165,6 +209,20 @@
   .fields label {
     display: grid;
     gap: var(--s1);
+  }
+  fieldset {
+    margin: 0 0 var(--s2);
+    padding: 0;
+    border: 0;
+  }
+  .whole {
+    flex-basis: 100%;
+  }
+  textarea {
+    padding-block: var(--s2);
+    color: inherit;
+    font: inherit;
+    resize: vertical;
   }
   .gap {
     margin-top: var(--s3);

@@ -7,6 +7,7 @@
   import { age, count, plural, stamp, word } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
+  import { apps } from '../lib/apps.svelte'
   import { news } from '../lib/news'
   import { verdict } from '../lib/trouble'
   import { trouble } from '../lib/unwell.svelte'
@@ -55,7 +56,7 @@
   const shown = $derived([...new Set([...trouble.vms.slice(0, ROWS), ...vms.all.slice(0, 2 * ROWS)])].slice(0, ROWS))
   const latest = $derived.by(() => {
     void vms.all
-    return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS)
+    return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS, (name) => apps.all.some((app) => app.name === name))
   })
   const tone = $derived(live.link === 'live' ? (trouble.all[0]?.tone ?? 'ok') : 'warn')
   const mayRead = $derived(live.has('read'))
