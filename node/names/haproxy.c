@@ -48,6 +48,7 @@ struct haproxy {
     /* the thread's */
     struct plan *plan;
     struct haproxy_process process;
+    struct silent_hosts silent;
     bool begun; /* something was wanted */
     bool ready;
     char socket[HAPROXY_SOCKET_SIZE]; /* until it is ready */
@@ -274,7 +275,9 @@ static int64_t step(struct haproxy *h)
     int64_t due_ms = tell(h);
     publish(h);
     warn_at_connection_limit(h, now_ms);
-    return due_ms >= 0 && due_ms < h->count_ms ? due_ms : h->count_ms;
+    const int64_t probe_ms = haproxy_watch_silent(&h->silent, h->plan, h->dir, fly_clock_boot_ms());
+    due_ms = due_ms >= 0 && due_ms < h->count_ms ? due_ms : h->count_ms;
+    return probe_ms < due_ms ? probe_ms : due_ms;
 }
 
 static void *run(void *user)
@@ -356,6 +359,7 @@ static void drop(struct haproxy *h)
         (void)close(h->wake);
     }
     (void)pthread_mutex_destroy(&h->mutex);
+    haproxy_forget_silent(&h->silent);
     free(h->wanted);
     free(h->plan);
     free(h);

@@ -36,6 +36,25 @@ static struct place place_of(const struct config_address *at)
     return p;
 }
 
+int haproxy_dial(const char *host, uint16_t port)
+{
+    struct config_address at = {.port = port};
+    const char *bare = host + (host[0] == '[');
+
+    (void)snprintf(at.host, sizeof at.host, "%.*s", (int)strcspn(bare, "]"), bare);
+    const struct place p = place_of(&at);
+    const int fd = socket(p.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)&p.address, p.size) != 0 &&
+        errno != EINPROGRESS) {
+        const int cause = errno;
+        (void)close(fd);
+        errno = cause;
+        return -1;
+    }
+    return fd;
+}
+
 bool haproxy_can_bind(const struct config_address *at)
 {
     const struct place p = place_of(at);

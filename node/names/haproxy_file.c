@@ -104,6 +104,7 @@ static const char names_rules[] =
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
     "  http-request return status 404 content-type text/html lf-file 404.html\n"
     "defaults copies from all\n"
+    "  timeout connect %dms\n"
     "  timeout server 1h\n"         /* exports take their time, and streams of events rest */
     "  retry-on conn-failure 425\n" /* not on an empty response: the request may have crashed it */
     "  http-send-name-header x-flylight-copy\n"
@@ -260,7 +261,7 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         if (c->names.tls) {
             write_bind(file, &c->names.tls_address, " ssl crt names.pem alpn h2,http/1.1");
         }
-        (void)fprintf(file, names_rules, c->cluster);
+        (void)fprintf(file, names_rules, c->cluster, HAPROXY_CONNECT_MS);
         write_backends(file, plan);
     }
     return end(file);

@@ -1,6 +1,6 @@
 /*
  * haproxy_parts - the insides of haproxy: haproxy.c (the thread), haproxy_run.c (the process),
- * haproxy_address.c (who else listens),
+ * haproxy_address.c (who else listens), haproxy_silent.c (hosts that stop answering),
  * haproxy_file.c (what it begins with) and haproxy_tell.c (its runtime socket).
  */
 #ifndef FLY_NAMES_HAPROXY_PARTS_H
@@ -17,6 +17,11 @@
 /* A server's name, from its number and the VM's port. Edges before 0.13.0 have no third field. */
 #define HAPROXY_SERVER_NAME "c%u-%u-r"
 
+/* Includes the TLS handshake. HAProxy then tries another replica, or the same one again. */
+enum { HAPROXY_CONNECT_MS = 1000 };
+
+/* Begins to connect to a host of the plan, without waiting. -1: errno. */
+int haproxy_dial(const char *host, uint16_t port);
 /* False: somebody listens there. */
 bool haproxy_can_bind(const struct config_address *at);
 /* It is the HAProxy of another node of this cluster. */
@@ -44,6 +49,30 @@ uint32_t haproxy_connections_max(void);
 uint64_t haproxy_refused(int dir);
 /* False: it has not done it. */
 bool haproxy_tell(int dir, const struct plan_step *step);
+/* Marks a replica as down until its next successful check. `aborts`: also ends its requests. False:
+ * HAProxy does not answer. */
+bool haproxy_give_up(int dir, const struct plan_entry *entry, bool aborts);
+
+enum { SILENT_HOSTS_MAX = 64 }; /* any others are left to HAProxy's checks */
+struct silent_host {
+    char host[PLAN_HOST_SIZE];
+    uint16_t port;
+    uint32_t rtt_ms;
+    enum { SILENT_RESTS, SILENT_PROBES, SILENT_AVOIDED } stage;
+    int64_t due_ms; /* the end of the stage */
+    int fd;         /* the probe; -1: none */
+    bool suspected;
+    bool was_silent; /* at the previous probe */
+};
+/* Starts as all zero. */
+struct silent_hosts {
+    struct silent_host hosts[SILENT_HOSTS_MAX];
+    size_t count;
+};
+/* Probes the suspected hosts of the plan. Returns when to call it again, or INT64_MAX. */
+int64_t haproxy_watch_silent(struct silent_hosts *s, const struct plan *plan, int dir,
+                             int64_t now_ms);
+void haproxy_forget_silent(struct silent_hosts *s);
 
 /* A process of ours; all zero: none. */
 struct haproxy_process {

@@ -159,3 +159,14 @@ bool haproxy_tell(int dir, const struct plan_step *s)
     }
     return ask(dir, runtime, command, answer) && strstr(answer, expected) != NULL;
 }
+
+bool haproxy_give_up(int dir, const struct plan_entry *entry, bool aborts)
+{
+    char command[COMMAND_SIZE];
+    char answer[ANSWER_SIZE];
+
+    (void)snprintf(command, sizeof command, "%s server b%u/" HAPROXY_SERVER_NAME "%s\n",
+                   aborts ? "shutdown sessions" : "set", entry->backend, entry->server,
+                   entry->copy.port, aborts ? "" : " health down");
+    return ask(dir, runtime, command, answer);
+}

@@ -94,6 +94,10 @@ static bool fill(const struct directory *d, const struct named_vm *vm, struct pl
         .vm = vm->id, .port = vm->port, .healthy = vm->healthy && vm->state == VM_STARTED};
     memcpy(out->name, vm->name, sizeof out->name);
     memcpy(out->subject, vm->subject, sizeof out->subject);
+    if (owner != NULL && !owner->self) {
+        out->suspected = owner->state != GOSSIP_ALIVE;
+        out->rtt_ms = (uint32_t)(owner->rtt_us / 1000);
+    }
     if (owner != NULL && !owner->self && owner->meta.names_port != 0) {
         out->tls_port = owner->meta.names_port;
         directory_host_text(owner, out->host, sizeof out->host);

@@ -44,6 +44,8 @@ struct plan_copy {
     uint16_t port;             /* of the VM */
     uint16_t tls_port;         /* where its host passes on what comes over TLS; 0: asked directly */
     bool healthy;              /* else only its name is known */
+    bool suspected;            /* gossip does not consider its host's node alive */
+    uint32_t rtt_ms;           /* to that node; 0: unknown */
 };
 
 enum plan_told { PLAN_NOTHING, PLAN_SERVES, PLAN_DRAINS };

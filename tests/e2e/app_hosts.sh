@@ -1,0 +1,78 @@
+# app_hosts.sh - hosts with default settings in network namespaces, and a laptop that deploys to them. After lib.sh:
+#
+#   . "$root/tests/e2e/app_hosts.sh"
+#   app_hosts_up 3                   # hosts 1 to 3; `laptop` is 4
+#   expect_exit 0 fly deploy DIR     # flyrpc on the laptop
+#   power_off 2; power_on 2
+#
+# The only setting is --host-cores, because each replica reserves a whole core.
+# shellcheck shell=bash disable=SC2034,SC2154
+. "$root/tests/e2e/run.sh"
+. "$root/tests/e2e/hosts.sh"
+[ -x /usr/sbin/haproxy ] || { echo "$script: skipped: needs haproxy"; exit 77; }
+
+kill_processes_of() { ip netns pids "$(space "$1")" | xargs -r kill -KILL 2>/dev/null || true; }
+
+# shellcheck disable=SC2317
+app_hosts_end() {
+    local code=$? i
+    touch "$tmp/enough"
+    (cleanup() { :; } && cleanup_vms)
+    for ((i = 1; i <= host_count; i++)); do kill_processes_of "$i"; done
+    (exit "$code")
+    hosts_end
+}
+
+start_host() {
+    local starts
+    starts=$(grep -cs node.serving "$tmp/h$1/log")
+    env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
+        flynode run --host-cores 8 </dev/null >>"$tmp/h$1/log" 2>&1 &
+    node_pid[h$1]=$!
+    disown
+    node_port[h$1]=7401
+    wait_for "$((2 * ready_s))" "host $1 to serve" serves "$1" "$((${starts:-0} + 1))"
+}
+
+fly() { at "$laptop" flyrpc "$@"; }
+has_hosts() { [ "$(fly machines --json 2>/dev/null | jq length)" = "$1" ]; }
+
+app_hosts_up() {
+    local i
+    laptop=$(($1 + 1))
+    hosts_up "$laptop"
+    trap app_hosts_end EXIT
+    expect_exit 0 at 1 flynode init --host --region SIN --advertise 10.74.0.1 --json
+    join_token=$(json_get .join_token)
+    start_host 1
+    for ((i = 2; i <= $1; i++)); do
+        expect_exit 0 at "$i" flynode join --host --region SIN "$join_token"
+        start_host "$i"
+    done
+    expect_exit 0 at 1 flyrpc invite ada
+    expect_exit 0 fly login "$(cat "$out")"
+    wait_for 60 "$1 hosts" has_hosts "$1"
+}
+
+is_powerless() {
+    kill_processes_of "$1"
+    [ -z "$(ip netns pids "$(space "$1")")" ]
+}
+
+# power_off I - the network goes first, so that no other host sees a connection close. Programs die with their keepers.
+power_off() {
+    local lock pid
+    cut "$1"
+    for lock in "$tmp/home$1"/state/vms/*/lock; do
+        pid=$(cat "$lock" 2>/dev/null)
+        [ ! "/proc/$pid/cwd" -ef "${lock%/lock}" ] || kill -KILL "$pid"
+    done
+    wait_for 30 "the processes of host $1 to exit" is_powerless "$1"
+    unset "node_pid[h$1]"
+}
+
+power_on() {
+    mend "$1"
+    start_host "$1"
+}
