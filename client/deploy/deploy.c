@@ -195,6 +195,19 @@ static void describe_source(struct deploy *d)
     }
 }
 
+static void write_record(struct deploy *d)
+{
+    struct deploy_plan *plan = &d->plan;
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < d->target.process_count; i++) {
+        FLY_CHECK(json_array_append_new(names, json_string(d->target.processes[i].name)) == 0);
+    }
+    record_write(&plan->input.program.variables, plan->options, plan->source.origin,
+                 plan->source.repository, names);
+    json_decref(names);
+}
+
 /* Makes the wanted release from the plan. */
 static void make_release(struct deploy *d, bool migrates)
 {
@@ -217,7 +230,7 @@ static void make_release(struct deploy *d, bool migrates)
     describe_source(d);
     identify(d);
     deploy_inherit_variables(&d->inherit);
-    record_write(&program->variables, plan->options, plan->source.origin, plan->source.repository);
+    write_record(d);
     if (migrates && plan->app.release[0] != '\0') {
         deploy_processes_add_release_command(t, plan);
     }

@@ -33,9 +33,10 @@ void record_describe(json_t *options, json_t *lines);
 
 /* The caller frees it. NULL: the release has none. */
 json_t *record_read(const struct variables *variables);
-/* `repository` is "" unless the origin is a git checkout. */
+/* `repository` is "" unless the origin is a git checkout. `processes` is an array of the release's
+ * process names, with the main process first. */
 void record_write(struct variables *variables, json_t *options, const char *origin,
-                  const char *repository);
+                  const char *repository, json_t *processes);
 /* The options of a release without a record: whatever `detected`, from the app's files, does not
  * explain. The command of an image is left out. The caller frees them. */
 json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detected);

@@ -11,6 +11,7 @@
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
 #include "client/redeploy/persistent.h"
+#include "client/redeploy/record.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -156,35 +157,79 @@ static void keep_attached(struct deploy_target *t)
     }
 }
 
-/* Adds a stored process, with the count and size that it has now. */
-static int restore_process(struct deploy_target *t, const struct deploy_release *stored,
-                           const char *name, const Fly__V1__AppProcess *live)
+/* Gives the process the count and size that it has now. */
+static void keep_size(struct deploy_process *p, const struct deploy_release *stored,
+                      const Fly__V1__AppProcess *live)
+{
+    p->count = live != NULL ? live->count : 1;
+    p->cores = live != NULL ? live->cores : stored->cores;
+    p->memory_bytes = live != NULL ? live->memory_bytes : stored->memory_bytes;
+}
+
+static int add_process(struct deploy_target *t, const struct deploy_release *stored)
 {
     struct deploy_process *p = &t->processes[t->process_count++];
 
-    *p = (struct deploy_process){.count = live != NULL ? live->count : 1,
-                                 .cores = live != NULL ? live->cores : stored->cores,
-                                 .memory_bytes =
-                                     live != NULL ? live->memory_bytes : stored->memory_bytes};
-    (void)fly_copy_string(p->name, sizeof p->name, name);
+    *p = (struct deploy_process){.count = 0};
+    (void)fly_copy_string(p->name, sizeof p->name, stored->process);
+    keep_size(p, stored, deploy_target_live(t, p->name));
     const int code = deploy_target_load_process(t, p, stored->number, stored->digest);
     persistent_clear(&p->program->variables);
     persistent_keep(&p->program->variables, &t->previous->variables);
     return code;
 }
 
-/* Hosts do not store the name of a main process. It keeps its current name if that is free. */
-static const char *main_name(const struct deploy_target *t, const struct deploy_release *to)
+static bool has_process(const struct deploy_target *t, const char *name)
 {
-    const char *name = t->live != NULL ? t->live->processes[0]->name : "web";
-
-    for (size_t i = 0; i < t->releases.other_count; i++) {
-        const struct deploy_release *other = &t->releases.others[i];
-        if (deploy_release_has(to, other) && strcmp(other->process, name) == 0) {
-            return strcmp(name, "web") == 0 ? "main" : "web";
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (strcmp(t->processes[i].name, name) == 0) {
+            return true;
         }
     }
-    return name;
+    return false;
+}
+
+/* `names` is from the release's record; a release of 0.12 has none. */
+static int complete_processes(struct deploy_target *t, const struct deploy_release *to,
+                              const json_t *names)
+{
+    const Fly__V1__AppProcess *live_main = t->live != NULL ? t->live->processes[0] : NULL;
+    const char *name = json_string_value(json_array_get(names, 0));
+
+    name = name != NULL ? name : live_main != NULL ? live_main->name : "web";
+    const Fly__V1__AppProcess *live = deploy_target_live(t, name);
+    if (live == NULL && live_main != NULL && !has_process(t, live_main->name)) {
+        live = live_main; /* it was renamed */
+    }
+    (void)fly_copy_string(t->processes[0].name, sizeof t->processes[0].name, name);
+    keep_size(&t->processes[0], to, live);
+    for (size_t i = 1; (name = json_string_value(json_array_get(names, i))) != NULL; i++) {
+        if (!has_process(t, name)) {
+            return deploy_refuse(
+                t->command, t->releases.missing[0] != '\0' ? FLY_ABORTED : FLY_NOT_FOUND,
+                FLY__V1__REASON__REASON_NONE,
+                "no reachable host stores the process %s of release %u", name, to->number);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static int restore_processes(struct deploy_target *t, const struct deploy_release *to)
+{
+    t->process_count = 0;
+    int code = add_process(t, to);
+
+    for (size_t i = 0; i < t->releases.other_count && code == EXIT_DONE; i++) {
+        const struct deploy_release *other = &t->releases.others[i];
+        if (deploy_release_has(to, other) && t->process_count < APP_PROCESSES_MAX) {
+            code = add_process(t, other);
+        }
+    }
+    json_t *record = record_read(&t->processes[0].program->variables);
+    code =
+        code == EXIT_DONE ? complete_processes(t, to, json_object_get(record, "processes")) : code;
+    json_decref(record);
+    return code;
 }
 
 static int restore(struct deploy_target *t, void *user)
@@ -203,17 +248,7 @@ static int restore(struct deploy_target *t, void *user)
                     "environment variables are not kept",
                     t->live->number);
     }
-    t->process_count = 0;
-    if (code == EXIT_DONE) {
-        code = restore_process(t, to, main_name(t, to),
-                               t->live != NULL ? t->live->processes[0] : NULL);
-    }
-    for (size_t i = 0; i < t->releases.other_count && code == EXIT_DONE; i++) {
-        const struct deploy_release *other = &t->releases.others[i];
-        if (deploy_release_has(to, other) && t->process_count < APP_PROCESSES_MAX) {
-            code = restore_process(t, other, other->process, deploy_target_live(t, other->process));
-        }
-    }
+    code = code == EXIT_DONE ? restore_processes(t, to) : code;
     if (code != EXIT_DONE) {
         return code;
     }
