@@ -54,7 +54,7 @@ http_error 401 UNAUTHENTICATED
 dash PUT /v1/apps/shop/archive -T - <"$tmp/shop.tgz"
 http_error 411 INVALID_ARGUMENT
 dash POST /v1/apps --json '{"source":"http://127.0.0.1/shop"}'
-http_error 400 INVALID_ARGUMENT
+http_error 400 INVALID_SPEC
 dash GET /v1/changes/0123456789abcdef
 http_error 404 NOT_FOUND
 change 422 POST /v1/apps/shop/stop

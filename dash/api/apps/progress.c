@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "proto/base/check.h"
 
@@ -18,12 +19,28 @@ json_t *progress_json(const char *id, Fly__V1__DeployState state, int exit_code,
                      said, "result", result);
 }
 
+static enum fly_status status_of(uint32_t exit_code)
+{
+    switch (exit_code) {
+    case EXIT_USAGE:
+        return FLY_INVALID_ARGUMENT;
+    case EXIT_TRY_AGAIN:
+        return FLY_UNAVAILABLE;
+    case EXIT_NOT_PERMITTED:
+        return FLY_PERMISSION_DENIED;
+    case EXIT_INTERRUPTED:
+        return FLY_CANCELLED;
+    default:
+        return FLY_UNKNOWN;
+    }
+}
+
 /* A change that failed always has `result.error`. */
 static json_t *result_of(const Fly__V1__Deploy *deploy)
 {
     json_t *result = json_loads(deploy->result, 0, NULL);
-    const bool cancelled = deploy->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED;
-    struct failure failure = {.status = cancelled ? FLY_CANCELLED : FLY_UNKNOWN};
+    struct failure failure = {.status = status_of(deploy->exit_code),
+                              .retryable = deploy->exit_code == EXIT_TRY_AGAIN};
 
     if (!json_is_object(result)) {
         json_decref(result);
