@@ -27,14 +27,16 @@ bool app_host_revives(const Fly__V1__App *stored, const Fly__V1__App *app, uint3
     const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
     const size_t count = app_all_processes(app, all);
 
-    if (app->run_revision != (stored != NULL ? stored->run_revision : 0)) {
+    if (app->run_revision != (stored != NULL ? stored->run_revision : 0) ||
+        (stored != NULL && stored->stopped && !app->stopped)) { /* a stop was superseded */
         return true;
     }
     /* The host may have begun to stop a replica whose slot has now come back. */
     for (size_t i = 0; i < count && stored != NULL && !stored->unmanaged; i++) {
         if (app_slots(app, all[i], slice, SLOTS_RUNNING) >
                 app_slots(stored, all[i], slice, SLOTS_RUNNING) &&
-            app_process_of(stored, all[i]->release, all[i]->digest) != NULL) {
+            (app_release_of(app, all[i]) == app->current ||
+             app_process_of(stored, all[i]->release, all[i]->digest) != NULL)) {
             return true;
         }
     }

@@ -5,26 +5,28 @@
 
 #include "proto/base/text.h"
 
-/* Whether `winner` remembers enough changes to tell that it does not descend from `loser`. */
-static bool loses_a_change(const Fly__V1__App *winner, const Fly__V1__App *loser)
+/* Whether `winner` remembers enough changes to tell that it lacks this change of `loser`. */
+static bool loses_change(const Fly__V1__App *winner, const Fly__V1__App *loser, size_t index)
 {
-    return loser->n_changes > 0 && !app_has_change(winner, loser->changes[0]) &&
+    return !app_has_change(winner, loser->changes[index]) &&
            (winner->n_changes < APP_CHANGES_MAX ||
-            loser->revision + APP_CHANGES_MAX > winner->revision);
+            loser->revision - index + APP_CHANGES_MAX > winner->revision);
 }
 
-static void describe_loss(struct app_draft *d, const Fly__V1__App *loser)
+static Fly__V1__AppEvent *describe_loss(struct app_draft *d, const Fly__V1__App *loser,
+                                        size_t index)
 {
-    Fly__V1__AppEvent *event = &d->events[0];
+    Fly__V1__AppEvent *event = &d->events[d->event_count];
     const Fly__V1__AppEvent *lost = NULL;
     char text[2 * APP_TEXT_SIZE];
 
     for (size_t i = 0; i < loser->n_history && lost == NULL; i++) {
-        lost = loser->history[i]->by[0] != '\0' ? loser->history[i] : NULL;
+        const Fly__V1__AppEvent *one = loser->history[i];
+        lost = one->by[0] != '\0' && one->revision == loser->revision - index ? one : NULL;
     }
     *event = (Fly__V1__AppEvent)FLY__V1__APP_EVENT__INIT;
     event->kind = FLY__V1__APP_EVENT_KIND__APP_EVENT_SUPERSEDED;
-    event->change = loser->changes[0];
+    event->change = loser->changes[index];
     event->revision = d->app.revision;
     if (lost != NULL) {
         event->time_ms = lost->time_ms;
@@ -34,8 +36,9 @@ static void describe_loss(struct app_draft *d, const Fly__V1__App *loser)
     (void)snprintf(text, sizeof text,
                    "\"%.160s\" was superseded by a change on the other side of a network partition",
                    lost != NULL ? lost->text : "a change");
-    event->text = d->texts[0];
+    event->text = d->texts[d->event_count++];
     fly_text_copy(text, event->text, APP_TEXT_SIZE, FLY_TEXT_LINE);
+    return event;
 }
 
 /* Nodes describe one loss independently, so every node must prefer the same description. */
@@ -49,11 +52,14 @@ static bool is_preferred(const Fly__V1__AppEvent *a, const Fly__V1__AppEvent *b)
 
 static bool is_later(const Fly__V1__AppEvent *a, const Fly__V1__AppEvent *b)
 {
-    return a->revision != b->revision ? a->revision > b->revision : a->change > b->change;
+    if (a->revision != b->revision) {
+        return a->revision > b->revision;
+    }
+    return a->time_ms != b->time_ms ? a->time_ms > b->time_ms : a->change > b->change;
 }
 
 struct losses {
-    Fly__V1__AppEvent *events[2 * APP_SUPERSEDED_MAX + 1];
+    Fly__V1__AppEvent *events[2 * APP_SUPERSEDED_MAX + DRAFT_EVENTS_MAX];
     size_t count;
 };
 
@@ -101,9 +107,10 @@ bool app_merge(struct app_draft *d, const Fly__V1__App *stored, const Fly__V1__A
     for (size_t i = 0; i < incoming->n_superseded; i++) {
         add_loss(&all, winner, incoming->superseded[i]);
     }
-    if (loses_a_change(winner, loser)) {
-        describe_loss(d, loser);
-        add_loss(&all, winner, &d->events[0]);
+    for (size_t i = 0; i < loser->n_changes && d->event_count < DRAFT_EVENTS_MAX; i++) {
+        if (loses_change(winner, loser, i)) {
+            add_loss(&all, winner, describe_loss(d, loser, i));
+        }
     }
     keep_latest(d, &all);
     bool differs = replaces || d->app.n_superseded != stored->n_superseded;

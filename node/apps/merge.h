@@ -6,8 +6,8 @@
 
 #include "node/apps/draft.h"
 
-/* Writes the prevailing version into `d`, with the superseded changes of both versions. A user's
- * change that only the other version has is added to those. False: `stored` remains as it is. */
+/* Writes the prevailing version into `d`, with the superseded changes of both versions. The users'
+ * changes that only the other version has are added to those. False: `stored` remains as it is. */
 bool app_merge(struct app_draft *d, const Fly__V1__App *stored, const Fly__V1__App *incoming);
 
 #endif

@@ -140,10 +140,11 @@ static void leave_prepare(struct app_draft *d, const struct app_view *v)
     (d->rollout.command != NULL ? enter_command : enter_start)(d, v);
 }
 
-static bool displaces_any(const struct app_draft *d, const Fly__V1__AppProcess *p)
+/* Whether the new release takes a volume from this process of the current one. */
+static bool loses_volume(const struct app_draft *d, const Fly__V1__AppProcess *old)
 {
-    for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
-        if (app_share_a_volume(p, &d->current.processes[i])) {
+    for (size_t i = 0; old != NULL && i < d->next.pb.n_processes; i++) {
+        if (app_share_a_volume(old, &d->next.processes[i])) {
             return true;
         }
     }
@@ -155,11 +156,12 @@ void rollout_begin(struct app_draft *d, const struct app_view *v)
     const Fly__V1__AppProcess *probed = app_probed(&d->app);
     bool prepares = false;
 
-    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
-        prepares = prepares || displaces_any(d, &d->next.processes[i]);
+    for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
+        prepares = prepares || loses_volume(d, &d->current.processes[i]);
     }
     d->rollout.phase = PREPARE;
-    d->rollout.compares = probed != NULL && displaces_any(d, probed);
+    d->rollout.compares =
+        probed != NULL && loses_volume(d, app_process_named(d->app.current, probed->name));
     if (!prepares) {
         leave_prepare(d, v);
     }
@@ -333,7 +335,7 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
                   timers, &verdict);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
-    } else if (verdict.deployed) {
+    } else if (verdict.deployed && !d->changed) { /* the hosts have yet to act on moved slots */
         rollout_succeed(d, v);
     }
     delay.paused = delay.paused || (verdict.lacks_replicas && awaits_old_replica(d, v));

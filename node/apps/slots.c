@@ -143,9 +143,10 @@ static bool restore_spread(const struct work *w, size_t index)
 
     for (size_t i = 0; i < w->app->n_slots; i++) {
         const Fly__V1__AppSlot *slot = &w->d->slots[i];
-        const uint32_t count = is_its(w, i) && slot->state == ACTIVE
-                                   ? app_slots(w->app, w->p, slot->slice, SLOTS_ACTIVE)
-                                   : 0;
+        const uint32_t count =
+            is_its(w, i) && slot->state == ACTIVE && view_host(w->v, slot->slice)->up != NULL
+                ? app_slots(w->app, w->p, slot->slice, SLOTS_ACTIVE)
+                : 0;
         if (count > most) {
             most = count;
             crowded = i;
@@ -176,12 +177,27 @@ static void look_at_lost(const struct work *w, size_t index, const struct app_ho
     }
 }
 
+/* Whether each active slot has a healthy replica, or one that a user has stopped. */
+static bool is_complete(const struct work *w)
+{
+    uint32_t done = view_healthy_active(w->v, w->app, w->p);
+
+    for (size_t i = 0; i < w->v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = w->v->replicas[i];
+        const struct app_host *host = view_host(w->v, r->slice);
+        done += app_process_is(w->p, r->release, r->digest) &&
+                view_state(w->v, r) == APP_REPLICA_STOPPED && !w->d->changed &&
+                host_acts(host, w->app) && !host->report->busy;
+    }
+    return done >= w->p->count;
+}
+
 static void look_at_leaving(const struct work *w, size_t index, const struct app_host *host)
 {
     const bool serves = view_healthy(w->v, w->p, host->slice) > 0 ||
                         (host->up == NULL && host->away_ms < APP_HEAL_MS);
 
-    if (serves && view_healthy_active(w->v, w->app, w->p) < w->p->count) {
+    if (serves && !is_complete(w)) {
         return;
     }
     if (host->up == NULL || host->up->evacuating) {
