@@ -69,8 +69,12 @@ void adopt_now(struct app_draft *d, const struct app_view *v)
     Fly__V1__App *app = &d->app;
 
     if (release == NULL) {
-        if (app->current != NULL && v->replica_count == 0) {
+        if (app->current != NULL && v->replica_count == 0 && app->n_slots == 0) {
+            app->unmanaged = false; /* it was scaled to 0, and the older client started nothing */
+            d->changed = true;
+        } else if (app->current != NULL && v->replica_count == 0) {
             draft_set_current(d, NULL);
+            app->stopped = false;
             app->n_slots = app->n_collaborators = app->n_keepers = 0;
             app->follow = NULL;
             draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, v->wall_ms, "",

@@ -161,6 +161,19 @@ static bool restore_spread(const struct work *w, size_t index)
     return true;
 }
 
+/* Hosts often return together, so one that is still starting may have the replica to give back. */
+static bool awaits_other_host(const struct work *w)
+{
+    for (size_t i = 0; i < w->v->host_count; i++) {
+        const struct app_host *host = &w->v->hosts[i];
+        if (host->up == NULL && host->away_ms < APP_HEAL_MS &&
+            app_slots(w->app, w->p, host->slice, SLOTS_ACTIVE) > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void look_at_lost(const struct work *w, size_t index, const struct app_host *host)
 {
     bool ends = host->forgotten;
@@ -168,7 +181,7 @@ static void look_at_lost(const struct work *w, size_t index, const struct app_ho
     if (w->leased) {
         ends = ends || (!succeed(w, index) && has_vacated(w, host));
     } else if (host->up != NULL && !host->up->evacuating) {
-        ends = !restore_spread(w, index);
+        ends = !restore_spread(w, index) && !awaits_other_host(w);
     } else {
         ends = ends || app_slots(w->app, w->p, 0, SLOTS_LOST) > w->p->count;
     }
