@@ -1,0 +1,174 @@
+/* reports - a node's answer to AppNodes.Exchange, and the view that the answers add up to. */
+#include "node/apps/adopt.h"
+#include "tests/simapps/parts.h"
+
+void report_replicas(const struct world *w, int host, int app, struct answer *out,
+                     struct sim_vm **vms)
+{
+    const struct machine *m = &w->machines[host];
+
+    for (size_t i = 0; i < m->vm_count; i++) {
+        struct sim_vm *vm = m->vms[i];
+        if (vm->destroyed || vm->build->app != app) {
+            continue;
+        }
+        const size_t at = out->replica_count++;
+        FLY_CHECK(at < HOST_VMS_MAX);
+        out->vms[at] = vm->logged;
+        out->replicas[at] = (Fly__V1__AppReplica)FLY__V1__APP_REPLICA__INIT;
+        out->replicas[at].vm = &out->vms[at];
+        out->replicas[at].release = vm->build->release.number;
+        out->replicas[at].digest = vm->build->digests[vm->process];
+        out->replicas[at].slice = slice_of(host);
+        if (vms != NULL) {
+            vms[at] = vm;
+        }
+    }
+}
+
+static void report_stock(struct world *w, int node, const Fly__V1__App *record, struct answer *out)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const size_t count = app_all_processes(record, all);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct build *b = build_of(w, all[i]->digest);
+        const struct stock *stock = stock_of(w, node, b);
+        out->report.fetching = out->report.fetching || stock->state == APP_STOCK_FETCHING;
+        out->report.stored = (b->stored >> node & 1) != 0 ? all[i]->release : 0;
+        if (stock->state == APP_STOCK_REFUSED) {
+            Fly__V1__AppRefusal *refusal = &out->refusals[out->report.n_refusals];
+            fly__v1__app_refusal__init(refusal);
+            refusal->release = all[i]->release;
+            refusal->digest = all[i]->digest;
+            refusal->cause = stock->full ? TEXT("is full") : TEXT("cannot fetch the release");
+            refusal->transient = true;
+            out->refusal_pointers[out->report.n_refusals++] = refusal;
+        }
+    }
+}
+
+/* A host asks new replicas for GET /, and old ones once the rollout compares. */
+static void report_http(const struct world *w, const Fly__V1__App *record, struct answer *out)
+{
+    for (size_t i = 0; i < out->replica_count && app_probed(record) != NULL; i++) {
+        Fly__V1__AppReplica *r = &out->replicas[i];
+        if (r->vm->healthy && process_of(r->digest) == 0 &&
+            (record->rollout->compares || r->release == record->rollout->release->number)) {
+            r->http_status = build_of(w, r->digest)->flaw == FLAW_HTTP ? 500 : 200;
+        }
+    }
+}
+
+/* Without a record, each workload is a release of one process. */
+static void report_unmanaged(const struct world *w, struct answer *out)
+{
+    for (size_t i = 0; i < out->replica_count; i++) {
+        struct build *b = build_of(w, out->replicas[i].digest);
+        out->releases[i] = b->release;
+        out->releases[i].processes = &b->pointers[process_of(out->replicas[i].digest)];
+        out->releases[i].n_processes = 1;
+        out->unmanaged[out->report.n_unmanaged++] = &out->releases[i];
+    }
+}
+
+static void report_own_slice(struct world *w, int node, int app, struct answer *out)
+{
+    const struct memory *m = &w->nodes[node].m;
+    const struct reconciler *r = &m->reconcilers[node][app];
+
+    fly__v1__app_host_report__init(&out->host);
+    out->host.slice = slice_of(node);
+    out->host.region = TEXT("LAB");
+    out->host.cores = HOST_CORES;
+    out->host.cores_free = machine_free_cores(w, node);
+    out->host.memory_bytes = HOST_CORES * VM_MEMORY;
+    out->host.memory_free_bytes = out->host.cores_free * VM_MEMORY;
+    out->host.evacuating = m->evacuating;
+    out->report.step_id = r->acted != NULL ? r->acted->app->step_id : 0;
+    out->report.busy = r->busy || r->deed_count > 0;
+    report_replicas(w, node, app, out, NULL);
+    if (out->version == NULL || app_is_unmanaged(out->version->app)) {
+        report_unmanaged(w, out);
+    } else {
+        report_stock(w, node, out->version->app, out);
+        report_http(w, out->version->app, out);
+    }
+}
+
+void report_fill(struct world *w, int node, int app, struct answer *out)
+{
+    const struct memory *m = &w->nodes[node].m;
+
+    out->version = m->records[app].version;
+    out->coordinates = node_coordinator(w, node) == node || m->operations[app].stage != STAGE_IDLE;
+    out->hosts = w->machines[node].leader == node;
+    out->replica_count = 0;
+    fly__v1__app_report__init(&out->report);
+    out->report.refusals = out->refusal_pointers;
+    out->report.unmanaged = out->unmanaged;
+    if (out->hosts) {
+        report_own_slice(w, node, app, out);
+    }
+    for (int host = 0; host < w->node_count; host++) {
+        if (host != node && w->machines[host].leader == node) {
+            report_replicas(w, host, app, out, NULL);
+        }
+    }
+}
+
+/* Of two nodes that report on one slice, its own host counts, or else the first standby. */
+static void add_replicas(const struct world *w, int host, struct answer *const *answers,
+                         struct view *out)
+{
+    const bool own = answers[host] != NULL && answers[host]->hosts;
+    const size_t before = out->v.replica_count;
+
+    for (int i = 0; i < w->node_count && out->v.replica_count == before; i++) {
+        for (size_t k = 0;
+             answers[i] != NULL && (!own || i == host) && k < answers[i]->replica_count; k++) {
+            if (answers[i]->replicas[k].slice == slice_of(host)) {
+                out->replicas[out->v.replica_count++] = &answers[i]->replicas[k];
+            }
+        }
+    }
+}
+
+void view_fill(struct world *w, int node, struct answer *const *answers, struct view *out)
+{
+    const struct node *n = &w->nodes[node];
+
+    out->v = (struct app_view){.hosts = out->hosts,
+                               .replicas = out->replicas,
+                               .wall_ms = INT64_C(1800000000000) + w->now_ms + n->skew_ms,
+                               .boot_ms = w->now_ms,
+                               .step_id = fly_rng_next(&w->rng) | 1};
+    for (int i = 0; i < w->node_count; i++) {
+        const bool hosts = answers[i] != NULL && answers[i]->hosts;
+        if (w->nodes[i].runs) {
+            out->hosts[out->v.host_count++] = (struct app_host){
+                .slice = slice_of(i),
+                .name = w->nodes[i].name,
+                .away_ms = node_sees(w, node, i) ? 0 : w->now_ms - n->m.away_since_ms[i],
+                .up = hosts ? &answers[i]->host : NULL,
+                .report = hosts ? &answers[i]->report : NULL};
+            add_replicas(w, i, answers, out);
+        }
+    }
+}
+
+const struct view *view_now(struct world *w, int node, int app)
+{
+    static struct answer answers[NODES_MAX];
+    static struct view view;
+    struct answer *given[NODES_MAX] = {NULL};
+
+    for (int i = 0; i < w->node_count; i++) {
+        if (node_sees(w, node, i) && node_reaches(w, node, i)) {
+            report_fill(w, i, app, &answers[i]);
+            given[i] = &answers[i];
+        }
+    }
+    view_fill(w, node, given, &view);
+    return &view;
+}
