@@ -104,7 +104,11 @@ static uint64_t shape_of(const struct app_view *v)
     uint64_t shape = 1;
 
     for (size_t i = 0; i < v->host_count; i++) {
-        if (v->hosts[i].up == NULL && !v->hosts[i].forgotten) {
+        const Fly__V1__AppReport *report = v->hosts[i].report;
+        /* a replica whose release is not stored could not be replaced */
+        if ((v->hosts[i].up == NULL && !v->hosts[i].forgotten) ||
+            (report != NULL &&
+             (report->busy || (report->n_unmanaged > 0 && report->stored == 0)))) {
             return 0;
         }
     }

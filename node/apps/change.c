@@ -190,8 +190,9 @@ static bool sees_all_replicas(const struct change *c)
 {
     for (size_t i = 0; i < c->v->host_count && app_is_unmanaged(&c->d->app); i++) {
         const struct app_host *host = &c->v->hosts[i];
-        if (host->up == NULL && !host->forgotten &&
-            app_slots(&c->d->app, NULL, host->slice, SLOTS_ACTIVE) > 0) {
+        if ((host->report != NULL && host->report->busy) ||
+            (host->up == NULL && !host->forgotten &&
+             app_slots(&c->d->app, NULL, host->slice, SLOTS_ACTIVE) > 0)) {
             return app_refuse(c->refusal, FLY_UNAVAILABLE,
                               FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                               "try again; `flyrpc members` shows why",

@@ -29,7 +29,9 @@ static bool keepers_are_steady(const Fly__V1__App *app, const struct app_view *v
         const struct app_host *host = &v->hosts[i];
         const bool keeps = app_is_keeper(app, host->slice);
         present += keeps && !host->forgotten && host->away_ms < APP_HEAL_MS;
-        serving += !keeps && !host->forgotten && host->away_ms == 0;
+        serving += !keeps && !host->forgotten && host->away_ms == 0 &&
+                   (host->region == NULL ||
+                    place_region_rank(app->current->region, host->region) != PLACE_NO_REGION);
     }
     return present >= APP_KEEPERS || serving == 0;
 }

@@ -10,9 +10,10 @@
 /* A node that runs programs, or did. */
 struct app_host {
     uint32_t slice;
-    const char *name; /* for messages */
-    int64_t away_ms;  /* how long membership has not seen the host serve; 0: it serves */
-    bool forgotten;   /* an admin declared its slice lost */
+    const char *name;   /* for messages */
+    const char *region; /* as membership knows it; NULL: not known */
+    int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
+    bool forgotten;     /* an admin declared its slice lost */
     const Fly__V1__AppHostReport *up; /* NULL: it did not answer, or runs no programs now */
     const Fly__V1__AppReport *report; /* its own report on the app; may be NULL */
 };

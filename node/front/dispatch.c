@@ -7,6 +7,7 @@
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/front.h"
+#include "node/front/reconcile/direct.h"
 #include "node/front/vm/vm.h"
 #include "proto/base/check.h"
 #include "proto/wire/metadata.h"
@@ -233,13 +234,13 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
         row->handle(f, &in);
         break;
     case ROUTE_EDGE:
-        if (edge_serves(f, call, row->early)) {
+        if (edge_serves(f, call, row->early) && !direct_intercepts(f, &in)) {
             row->handle(f, &in);
         }
         break;
     case ROUTE_VM:
     case ROUTE_VM_HOST:
-        if (edge_serves(f, call, false)) {
+        if (edge_serves(f, call, false) && !direct_intercepts(f, &in)) {
             const char *const *vm = field(&in, "vm", PROTOBUF_C_TYPE_STRING);
             front_look_up(f, call, on_vm_found, *vm, NULL, now);
         }

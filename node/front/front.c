@@ -19,6 +19,7 @@
 #include "node/front/launch/launch.h"
 #include "node/front/monitor/monitor.h"
 #include "node/front/queue/front_work.h"
+#include "node/front/reconcile/reconcile.h"
 #include "node/front/vm/vm.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "node/front/watch/watch.h"
@@ -49,6 +50,9 @@ static void on_answer(void *user, const struct owner_answer *answer, struct owne
         front_destroy_release(f, answer, now);
     } else if (kind == TICKET_FAILOVER) {
         front_failover_answer(f, answer, now);
+    } else if (kind == TICKET_APPS) {
+        front_destroy_release(f, answer, now);
+        reconciler_answer(f, answer->ticket, answer);
     }
 }
 
@@ -67,6 +71,8 @@ static void on_not_sent(void *user, uint64_t ticket, struct owner_now now)
         front_failover_unanswered(f, ticket, false, now);
     } else if (kind == TICKET_UNDO) {
         front_together_undone(f, ticket, false);
+    } else if (kind == TICKET_APPS) {
+        reconciler_answer(f, ticket, NULL);
     }
 }
 
@@ -85,6 +91,8 @@ static void on_lost(void *user, uint64_t ticket, struct owner_now now)
         front_failover_unanswered(f, ticket, true, now);
     } else if (kind == TICKET_UNDO) {
         front_together_undone(f, ticket, false);
+    } else if (kind == TICKET_APPS) {
+        reconciler_answer(f, ticket, NULL);
     }
 }
 
@@ -128,6 +136,7 @@ struct front *front_create(const struct front_config *config)
     f->directs = front_slots_make(TICKET_DESTROY, FRONT_DIRECTS_MAX);
     f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
+    reconciler_create(f, front_call);
     f->work = front_work_create(f);
     front_issuer_load(f);
     f->deploys = deploy_jobs_create();
@@ -146,6 +155,7 @@ void front_destroy(struct front *f)
     if (f == NULL) {
         return;
     }
+    reconciler_close(f);
     front_timers_flush(f);
     FLY_CHECK(front_idle(f));
     history_store_destroy(f->history);
@@ -153,6 +163,7 @@ void front_destroy(struct front *f)
     front_work_destroy(f->work);
     front_quota_destroy(f);
     front_failover_destroy(f);
+    reconciler_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
     key_holder_destroy(f);
@@ -205,6 +216,8 @@ int64_t front_deadline(const struct front *f)
     due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
+    const int64_t apps_ms = reconciler_deadline(f);
+    due_ms = apps_ms < due_ms ? apps_ms : due_ms;
     due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
     return f->watch_due_ms < due_ms ? f->watch_due_ms : due_ms;
 }
@@ -227,6 +240,7 @@ void front_turn(struct front *f, struct owner_now now)
     front_work_turn(f->work, now);
     front_sweep_turn(f, now);
     front_failover_turn(f, now);
+    reconciler_turn(f, now);
     if (f->history != NULL) {
         history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
     }
@@ -258,6 +272,7 @@ void front_abandon(struct front *f, struct owner_now now)
     front_launch_abandon(f, now);
     front_query_abandon(f);
     front_work_abandon(f->work);
+    reconciler_close(f);
     release_fetch_abandon(f);
     front_served_abandon(f);
     front_destroy_abandon(f, now);

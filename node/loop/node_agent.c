@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/front/reconcile/reconcile.h"
 #include "node/front/storage/storage.h"
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
@@ -144,6 +145,14 @@ const uint8_t *node_agent_env_key(void *user)
         agent_env_key(n->agent.agent, n->agent.env_key);
     }
     return n->agent.env_key;
+}
+
+const char *node_agent_machine(void *user, const char **arch)
+{
+    const struct node *n = user;
+
+    *arch = n->facts.fixed.arch;
+    return n->agent.told ? n->reconcile.host_name : NULL;
 }
 
 static bool may_ask(const struct node *n)
@@ -371,9 +380,11 @@ void node_agent_turn(struct node *n, bool may_speak, int64_t now_ms)
         node_cache_tell(n);
         n->agent.source = RECORDS_CACHE;
     }
-    if (!log_available || !is_ready(n, n->reconcile.host_name) || n->agent.told) {
+    if (!log_available || !is_ready(n, n->reconcile.host_name) || n->agent.told ||
+        !reconciler_has_checked(n->front, now_ms)) {
         return;
     }
+    reconciler_wake(n->front);
     owner_set_host(owner, n->reconcile.host_name);
     node_programs_tell(n, owner_state(owner));
     n->agent.told = true;

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
-#include "node/images/fetch.h"
+#include "node/front/apps/release_fetch.h"
+#include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -59,7 +60,7 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
 
 static void pass_on(struct node *n, struct owner_call *call)
 {
-    call->lack = (struct host_lack){.kind = HOST_LACKS_PROGRAM, .what = "its release"};
+    call->lack = (struct host_lack){.kind = HOST_LACKS_PROGRAM, .what = HOST_LACKS_RELEASE};
     if (n->host != NULL) {
         host_call(n->host, call, host_now());
     }
@@ -73,12 +74,14 @@ static bool take_release(const Fly__V1__ReleasesReply *reply, struct owner_call 
     const Fly__V1__HostRelease *kept =
         reply != NULL && reply->n_releases > 0 ? reply->releases[0] : NULL;
     const Fly__V1__Workload *w = NULL;
+    /* another node's word is not enough to mount a volume */
+    const bool own = ticket_decode(call->ticket).kind == TICKET_APPS;
     struct fly_error error;
 
     if (kept == NULL ||
         workload_check((struct fly_bytes){kept->workload.data, kept->workload.len}, &arena, &w,
                        &call->workload, &error) != FLY_OK ||
-        w->release == NULL || w->n_volumes > 0 ||
+        w->release == NULL || (w->n_volumes > 0 && !own) ||
         !failover_release_is(call->labels, w->release->digest)) {
         return false;
     }
@@ -106,27 +109,17 @@ static void on_release(void *user, uint64_t ticket, const struct agent_told *tol
 
 static void ask_release(struct node *n, const struct owner_call *given)
 {
-    Fly__V1__SliceReleasesRequest q = FLY__V1__SLICE_RELEASES_REQUEST__INIT;
-    Fly__V1__ReleasesRequest ask = FLY__V1__RELEASES_REQUEST__INIT;
     struct owner_call *call = malloc(sizeof *call);
-    uint8_t packed[sizeof call->name + sizeof call->subject + 2 * ENV_KEY_SIZE];
-    uint8_t key[ENV_KEY_SIZE] = {0};
+    char digest[FLY_LABELS_SIZE];
 
     FLY_CHECK(call != NULL);
-    if (n->agent.told) {
-        agent_env_key(n->agent.agent, key);
-    }
     *call = *given;
-    ask.app = call->name;
-    ask.subject = call->subject;
-    ask.number = failover_release(call->labels);
-    ask.key = (ProtobufCBinaryData){ENV_KEY_SIZE, key};
-    ask.software = UINT32_MAX; /* the stored bytes, so that their digest stays the same */
-    q.ask = &ask;
-    const struct agent_upload about = {
-        .bytes = {packed, fly__v1__slice_releases_request__pack(&q, packed)}};
+    failover_digest(call->labels, digest);
+    const struct release_key key = {call->subject, call->name, failover_release(call->labels),
+                                    digest};
     if (!n->agent.told || call->name[0] == '\0' ||
-        !fetch_ask(n->fetch, AGENT_RELEASES, &about, on_release, n, (uint64_t)(uintptr_t)call)) {
+        !release_read(n->front, &key, node_agent_env_key(n), on_release, n,
+                      (uint64_t)(uintptr_t)call)) {
         pass_on(n, call);
         free(call);
     }

@@ -271,6 +271,8 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .names = registry_names(n->registry),
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,
+                                  .host_machine = node_agent_machine,
+                                  .etcd = &n->etcd,
                                   .lead = lead,
                                   .agent_user = n,
                                   .region = n->agent.region,

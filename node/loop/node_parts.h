@@ -334,6 +334,7 @@ void node_agent_again(struct node *n);
 bool node_agent_host(void *user, struct host_facts *out);
 /* front_config's */
 const uint8_t *node_agent_env_key(void *user);
+const char *node_agent_machine(void *user, const char **arch);
 bool node_agent_upload(void *user, const struct agent_upload *part, uint64_t ticket);
 /* fetch_config.ask */
 bool node_agent_ask(void *user, enum agent_question question, const struct agent_upload *about,

@@ -3,6 +3,7 @@
  * the leases of those that another host would start (proto/model/failover.h).
  */
 #include "node/front/apps/front_failover.h"
+#include "node/front/reconcile/reconcile.h"
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/log.h"
@@ -84,6 +85,7 @@ void node_programs_event(struct node *n, const struct event *event)
 
     if (event->vm != 0 && event->want != 0) {
         node_cache_event(n, event->vm);
+        reconciler_wake(n->front);
     }
     if (owner != NULL) {
         const struct slice_state *s = owner_state(owner);

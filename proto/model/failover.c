@@ -1,5 +1,6 @@
 #include "proto/model/failover.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/bytes.h"
@@ -37,6 +38,15 @@ uint32_t failover_release(const char *labels)
     const uint32_t number = number_of(labels, RELEASE_LABEL, &rest);
 
     return *rest == '-' ? number : 0;
+}
+
+void failover_digest(const char *labels, char out[static FLY_LABELS_SIZE])
+{
+    const char *rest = "";
+    const bool labelled = number_of(labels, RELEASE_LABEL, &rest) != 0 && *rest == '-';
+
+    (void)snprintf(out, FLY_LABELS_SIZE, "%.*s", labelled ? (int)strcspn(rest + 1, ",") : 0,
+                   labelled ? rest + 1 : "");
 }
 
 bool failover_release_is(const char *labels, const char *digest)

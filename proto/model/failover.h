@@ -29,6 +29,8 @@ uint32_t failover_seconds(const char *labels);
 int64_t failover_lease_ms(uint32_t seconds);
 /* The number of the release that it runs; 0: it is no copy of an app. */
 uint32_t failover_release(const char *labels);
+/* The digest of that release; empty: it is no replica. */
+void failover_digest(const char *labels, char out[static FLY_LABELS_SIZE]);
 /* Whether that release has this digest. */
 bool failover_release_is(const char *labels, const char *digest);
 

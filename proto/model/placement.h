@@ -108,6 +108,8 @@ enum host_lack_kind {
     HOST_LACKS_VOLUME, /* another VM has it */
 };
 
+#define HOST_LACKS_RELEASE "its release" /* as `what`: the host does not store the release */
+
 struct host_lack {
     enum host_lack_kind kind;
     char machine[FLY_NAME_SIZE];

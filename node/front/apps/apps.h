@@ -27,9 +27,14 @@ uint64_t apps_version(const struct front *f);
 bool apps_synced(const struct front *f);
 /* Whether this node decides for the cluster. During a partition, one node on each side does. */
 bool apps_coordinates(const struct front *f);
+/* The latest status of each app, without replicas. Only on a coordinator that serves metrics. */
+void apps_status_each(const struct front *f,
+                      void (*each)(void *user, const Fly__V1__AppStatus *status), void *user);
 
 /* Asks the cluster to move this host's replaceable replicas to other hosts, before a shutdown. */
 void apps_evacuate(struct front *f);
+/* The host takes replicas again. */
+void apps_evacuate_end(struct front *f);
 /* Whether every replica that can move has been replaced and has stopped. */
 bool apps_evacuated(const struct front *f);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/front/apps/apps.h"
 #include "node/front/core/front_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -205,7 +206,10 @@ void front_failover_look(struct front *f, struct owner *owner, uint32_t slot, in
         return;
     }
     if (front_failover_given_up(r)) {
-        if (f->succession_count < SUCCESSIONS_MAX && !is_begun(f, r->vm)) {
+        /* the coordinator gives the replica of an app with a record its successor */
+        const Fly__V1__App *app = apps_find(f, r->subject, r->name);
+        if ((app == NULL || app->unmanaged) && apps_synced(f) &&
+            f->succession_count < SUCCESSIONS_MAX && !is_begun(f, r->vm)) {
             begin(f, owner_state(owner), r, now);
         }
     } else if ((r->state == VM_CREATING || r->state == VM_STARTED) &&

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "fly/v1/edge.pb-c.h"
@@ -15,6 +16,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
 enum { HELLO_ARENA_SIZE = 8192, HELLO_REPLY_MAX = 32768, EDGES_MAX = 16 };
@@ -222,6 +224,14 @@ static void accept_hello(struct front *f, struct rpc_hello *hello, struct peer *
     rpc_hello_accept(hello, (struct fly_bytes){.data = packed, .size = size}, peer);
 }
 
+static bool predates_apps(const char *agent)
+{
+    static const char prefix[] = "flyrpc/0.";
+
+    return strncmp(agent, prefix, sizeof prefix - 1) == 0 &&
+           strtoul(agent + sizeof prefix - 1, NULL, 10) < SOFTWARE_APPS >> 8;
+}
+
 void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
 {
     _Alignas(16) uint8_t memory[HELLO_ARENA_SIZE];
@@ -238,6 +248,9 @@ void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
         peer = admit_node(f, hello, request, now);
     } else if (user) {
         peer = admit_user(f, hello, request->token, now);
+        if (peer != NULL) {
+            peer->predates_apps = predates_apps(request->agent);
+        }
     }
     if (peer != NULL || (!node && !user)) {
         accept_hello(f, hello, peer, now);

@@ -24,6 +24,7 @@
 #include "proto/rpc/server.h"
 
 struct cron_runs;
+struct etcd;
 struct execs;
 struct fetch;
 struct front;
@@ -64,6 +65,9 @@ struct front_config {
     /* What variables of programs here are sealed for; zero: nothing runs here now. Borrowed until
      * the next call. */
     const uint8_t *(*env_key)(void *user);
+    /* The machine that runs programs here, and its architecture; NULL: the agent is not ready. */
+    const char *(*host_machine)(void *user, const char **arch);
+    struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;
     const struct front_method *(*find_method)(const struct rpc_method *method);
     void *agent_user;        /* the node: for the hooks, and for handlers in node/loop */

@@ -1,0 +1,257 @@
+#include "node/front/reconcile/changes.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fly/v1/app_nodes.rpc.h"
+#include "fly/v1/apps.rpc.h"
+#include "node/apps/change.h"
+#include "node/front/apps/apps.h"
+#include "node/front/core/forward.h"
+#include "node/front/reconcile/members.h"
+#include "node/front/reconcile/operation.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/model/region_list.h"
+#include "proto/model/software.h"
+
+enum { RETRY_MS = 20, CONNECT_MS = 4000, COMMIT_MS = 30000 };
+
+/* --- checks, at the edge and again at the coordinator --- */
+
+static bool has_scopes(struct front *f, const struct front_request *in,
+                       const Fly__V1__ChangeAppRequest *q)
+{
+    static const uint32_t of_follower[] = {TOKEN_SCOPE_LAUNCH, TOKEN_SCOPE_READ,
+                                           TOKEN_SCOPE_DESTROY, TOKEN_SCOPE_EXEC};
+    const bool follows = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW && q->follow != NULL &&
+                         q->follow->since_ms == 0;
+
+    for (size_t i = 0; follows && i < FLY_ARRAY_COUNT(of_follower); i++) {
+        if (!front_scope(f, in->call, in->user, of_follower[i], in->now)) {
+            return false;
+        }
+    }
+    return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+           front_scope(f, in->call, in->user,
+                       q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY ? TOKEN_SCOPE_DESTROY
+                                                                            : TOKEN_SCOPE_RUN,
+                       in->now);
+}
+
+static bool nodes_agree(const struct front *f, struct rpc_call *call)
+{
+    const struct gossip_member *m = front_older_than(f, SOFTWARE_APPS);
+
+    if (m != NULL) {
+        front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "finish the upgrade, or use the older flyrpc until then",
+                        "node %s runs Flylight %u.%u.%u: upgrade it to 0.13.0 first",
+                        m->credential.name, m->meta.software >> 16, m->meta.software >> 8 & 0xff,
+                        m->meta.software & 0xff);
+    }
+    return m == NULL;
+}
+
+static bool is_allowed(struct front *f, const struct front_request *in,
+                       const Fly__V1__ChangeAppRequest *q)
+{
+    struct app_refusal why;
+
+    if (!app_change_check(q, &why)) {
+        front_turn_away(in->call, why.status, why.reason, false, why.hint, "%s", why.text);
+        return false;
+    }
+    return has_scopes(f, in, q) &&
+           (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE || nodes_agree(f, in->call));
+}
+
+/* Writes the regions with their canonical codes. False: refused here. */
+static bool resolve_regions(struct front *f, struct rpc_call *call, const char *list,
+                            char out[static REGION_LIST_SIZE])
+{
+    char word[WORD_LIST_WORD_SIZE];
+
+    out[0] = '\0';
+    for (size_t count = 0; word_list_next(&list, word); count++) {
+        const struct catalog_region *region =
+            region_is_any(word) ? NULL : front_region(f, call, word);
+        if (region == NULL && !region_is_any(word)) {
+            return false;
+        }
+        if (count == REGION_LIST_MAX) {
+            front_turn_away(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                            NULL, "an app is limited to %d regions", REGION_LIST_MAX);
+            return false;
+        }
+        const size_t size = strlen(out);
+        (void)snprintf(out + size, REGION_LIST_SIZE - size, "%s%s", count > 0 ? "," : "",
+                       region != NULL ? region->code : "any");
+    }
+    return true;
+}
+
+/* --- the answer --- */
+
+static bool is_change(const struct rpc_call *call)
+{
+    return rpc_call_method(call) == &rpc_apps_change ||
+           rpc_call_method(call) == &rpc_app_nodes_commit;
+}
+
+static void answer(struct front *f, struct rpc_call *call, const Fly__V1__ChangeAppReply *reply,
+                   const struct refusal *refusal)
+{
+    if (reply == NULL) {
+        refusal_send(call, refusal);
+    } else if (is_change(call)) {
+        rpc_call_reply(call, &reply->base);
+    } else {
+        f->reconciler->dispatch(f, call, host_now());
+    }
+}
+
+static void on_committed(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
+{
+    const Fly__V1__ChangeAppReply *told = (const Fly__V1__ChangeAppReply *)reply->message;
+
+    if (reply->status != FLY_OK || is_change(call)) {
+        front_relay(f, call, reply);
+        return;
+    }
+    if (told->app != NULL) { /* the push may have left this node out */
+        uint8_t *packed = malloc(fly__v1__app__get_packed_size(told->app) + 1);
+        FLY_CHECK(packed != NULL);
+        (void)table_merge(&f->reconciler->table,
+                          (struct fly_bytes){packed, fly__v1__app__pack(told->app, packed)});
+        free(packed);
+    }
+    answer(f, call, told, NULL);
+}
+
+/* --- the way to the coordinator --- */
+
+struct submission {
+    struct front_timer timer;
+    uint64_t ticket;
+    int64_t until_ms;
+    Fly__V1__ChangeAppRequest *request;
+};
+
+static void try_submit(struct front *f, struct front_timer *timer)
+{
+    struct submission *s = FLY_CONTAINER(timer, struct submission, timer);
+    struct reconciler *r = f->reconciler;
+    struct rpc_call *call = front_slot_give(&f->served, s->ticket);
+    const struct remote_call remote = {.to = members_coordinator(r),
+                                       .method = &rpc_app_nodes_commit,
+                                       .request = &s->request->base,
+                                       .timeout_ms = COMMIT_MS};
+
+    if (call != NULL && members_coordinates(r)) {
+        operation_change(r, call, s->request, front_user(call), answer);
+    } else if (call != NULL && (f->stopping || !front_forward(f, call, remote, on_committed))) {
+        s->ticket = !f->stopping && fly_clock_boot_ms() < s->until_ms
+                        ? front_slot_take(&f->served, call)
+                        : 0;
+        if (s->ticket != 0) {
+            front_timer_set(f, timer, RETRY_MS, try_submit);
+            return;
+        }
+        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                        "try again; `flyrpc doctor` shows why",
+                        "no peer can change apps at the moment: nothing was changed");
+    }
+    message_free(s->request);
+    free(s);
+}
+
+static void submit(struct front *f, struct rpc_call *call, const Fly__V1__ChangeAppRequest *q)
+{
+    const uint64_t ticket = front_slot_take(&f->served, call);
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "calls");
+        return;
+    }
+    struct submission *s = calloc(1, sizeof *s);
+    FLY_CHECK(s != NULL);
+    s->ticket = ticket;
+    s->until_ms = fly_clock_boot_ms() + CONNECT_MS;
+    s->request = message_copy(&q->base);
+    front_timer_set(f, &s->timer, 0, try_submit);
+}
+
+static void change(struct front *f, const struct front_request *in)
+{
+    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)in->message;
+    Fly__V1__AppRollout rollout;
+    Fly__V1__AppRelease release;
+    char regions[REGION_LIST_SIZE];
+
+    if (!is_allowed(f, in, &q)) {
+        return;
+    }
+    if (q.change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        rollout = *q.rollout;
+        release = *rollout.release;
+        if (!resolve_regions(f, in->call, release.region, regions)) {
+            return;
+        }
+        release.region = regions;
+        rollout.release = &release;
+        q.rollout = &rollout;
+    }
+    submit(f, in->call, &q);
+}
+
+static void commit(struct front *f, const struct front_request *given)
+{
+    const Fly__V1__AppCommitRequest *q = given->message;
+    struct front_request in = *given;
+
+    if (q->request == NULL) {
+        front_turn_away(in.call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_NONE, false, NULL,
+                        "the field `request` is missing");
+        return;
+    }
+    in.user =
+        front_presented(f, in.call, TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY, q->token_hash, in.now);
+    if (in.user == NULL || !is_allowed(f, &in, q->request)) {
+        return;
+    }
+    if (members_coordinates(f->reconciler)) {
+        operation_change(f->reconciler, in.call, q->request, in.user, answer);
+    } else {
+        front_turn_away(in.call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NOT_LEADER, true,
+                        "try again", "node %s does not coordinate apps: nothing was changed",
+                        f->config.node_name);
+    }
+}
+
+bool changes_yield(struct front *f, const struct front_request *in, const char *name,
+                   const char *owner)
+{
+    const Fly__V1__App *app = apps_find(f, owner, name);
+    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    if (app == NULL || app->unmanaged ||
+        (strcmp(owner, in->user->subject) != 0 && (in->user->scopes & TOKEN_SCOPE_ADMIN) == 0)) {
+        return false;
+    }
+    q.name = app->name;
+    q.owner = app->owner;
+    q.change = FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;
+    q.id = fly_rng_next(&f->rng) | 1;
+    q.any_revision = true;
+    submit(f, in->call, &q);
+    return true;
+}
+
+const struct front_method app_change_methods[] = {
+    {&rpc_apps_change, .scope = TOKEN_SCOPE_RUN | TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE,
+     .handle = change},
+    {&rpc_app_nodes_commit, .roles = NODE_ROLE_EDGE, .handle = commit},
+    {.method = NULL},
+};

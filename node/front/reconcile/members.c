@@ -1,0 +1,191 @@
+#include "node/front/reconcile/members.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/apps/host.h"
+#include "proto/base/check.h"
+#include "proto/model/software.h"
+
+enum { LOOK_MS = 100 };
+
+/* The absences after which the coordinator or a standby acts. */
+static const int64_t stages_ms[] = {0, 5000, APP_HEAL_MS};
+
+bool members_stores(const struct gossip_member *m, uint32_t roles)
+{
+    return m->state == GOSSIP_ALIVE && m->meta.software >= SOFTWARE_APPS &&
+           (m->credential.roles & m->meta.roles & roles) != 0;
+}
+
+const struct gossip_member *members_coordinator(const struct reconciler *r)
+{
+    const struct directory *d = r->f->config.directory;
+    const struct gossip_member *first = NULL;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        if (members_stores(m, NODE_ROLE_PEER) && directory_serves(m) && !m->meta.hands_over &&
+            (first == NULL ||
+             memcmp(&m->credential.id, &first->credential.id, sizeof m->credential.id) < 0)) {
+            first = m;
+        }
+    }
+    return first;
+}
+
+bool members_coordinates(const struct reconciler *r)
+{
+    const struct gossip_member *m = members_coordinator(r);
+
+    return r->f->open && !r->f->stopping && (r->f->config.links == NULL || (m != NULL && m->self));
+}
+
+static struct known_host *known(struct reconciler *r, uint32_t slice, int64_t now_ms)
+{
+    for (size_t i = 0; i < r->host_count; i++) {
+        if (r->hosts[i].slice == slice) {
+            return &r->hosts[i];
+        }
+    }
+    r->hosts = reallocarray(r->hosts, r->host_count + 1, sizeof r->hosts[0]);
+    FLY_CHECK(r->hosts != NULL);
+    struct known_host *host = &r->hosts[r->host_count++];
+    *host = (struct known_host){.slice = slice, .away_since_ms = now_ms};
+    (void)snprintf(host->name, sizeof host->name, "of slice %06x", slice);
+    return host;
+}
+
+static void look_at(struct reconciler *r, struct known_host *host, int64_t now_ms)
+{
+    const struct front *f = r->f;
+    const struct gossip_member *m = directory_host(f->config.directory, host->slice);
+    const bool dev = f->config.links == NULL && host->slice == f->config.tag;
+    const bool serves = dev || (m != NULL && m->meta.runs && directory_serves(m));
+    bool forgotten = false;
+    uint32_t stage = 0;
+
+    if (f->config.seen != NULL) {
+        (void)seen_find(f->config.seen, host->slice, NULL, NULL, &forgotten);
+    }
+    if (m != NULL || dev) {
+        (void)fly_copy_string(host->name, sizeof host->name,
+                              dev ? f->config.node_name : m->credential.name);
+        (void)fly_copy_string(host->region, sizeof host->region,
+                              dev ? f->config.region : m->meta.region);
+    }
+    host->listed = m != NULL || dev;
+    host->away_since_ms = serves ? 0 : host->away_since_ms != 0 ? host->away_since_ms : now_ms;
+    while (!serves && stage < FLY_ARRAY_COUNT(stages_ms) &&
+           now_ms - host->away_since_ms >= stages_ms[stage]) {
+        stage++;
+    }
+    if (stage != host->stage || forgotten != host->forgotten) {
+        r->members_version++;
+        r->shares_version++;
+    }
+    host->stage = stage;
+    host->forgotten = forgotten;
+}
+
+void members_look(struct reconciler *r, int64_t now_ms)
+{
+    const struct front *f = r->f;
+    const struct directory *d = f->config.directory;
+    const size_t before = r->host_count;
+    const bool coordinates = members_coordinates(r);
+
+    if (f->config.links == NULL && f->config.logs != NULL) {
+        (void)known(r, f->config.tag, now_ms);
+    }
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (d->members[i].meta.runs && d->members[i].credential.slice_tag != 0) {
+            (void)known(r, d->members[i].credential.slice_tag, now_ms);
+        }
+    }
+    for (size_t i = 0; i < r->host_count; i++) {
+        look_at(r, &r->hosts[i], now_ms);
+    }
+    r->members_version += before != r->host_count || coordinates != r->coordinates;
+    r->coordinates = coordinates;
+    r->members_ms = now_ms + LOOK_MS;
+}
+
+void members_turn(struct reconciler *r, int64_t now_ms)
+{
+    if (now_ms >= r->members_ms) {
+        members_look(r, now_ms);
+    }
+}
+
+static int64_t away_ms_of(const struct known_host *host, int64_t now_ms)
+{
+    const int64_t ms = now_ms - host->away_since_ms;
+
+    return host->away_since_ms == 0 ? 0 : ms > 0 ? ms : 1;
+}
+
+int64_t members_away_ms(struct reconciler *r, uint32_t slice, int64_t now_ms)
+{
+    return away_ms_of(known(r, slice, now_ms), now_ms);
+}
+
+static bool names(const Fly__V1__App *app, uint32_t slice)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const size_t count = app_all_processes(app, all);
+
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->slice == slice) {
+            return true;
+        }
+    }
+    return app_is_keeper(app, slice) || app_slots(app, NULL, slice, SLOTS_ALL) > 0;
+}
+
+static void learn(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
+{
+    const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
+    const size_t count = app_all_processes(app, all);
+    const size_t before = r->host_count;
+
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->slice != 0) {
+            (void)known(r, all[i]->slice, now_ms);
+        }
+    }
+    for (size_t i = 0; i < app->n_slots; i++) {
+        (void)known(r, app->slots[i]->slice, now_ms);
+    }
+    for (size_t i = 0; i < app->n_keepers; i++) {
+        (void)known(r, app->keepers[i], now_ms);
+    }
+    for (size_t i = before; i < r->host_count; i++) {
+        look_at(r, &r->hosts[i], now_ms);
+    }
+}
+
+struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms,
+                               struct pool *pool, size_t *count)
+{
+    if (app != NULL) {
+        learn(r, app, now_ms);
+    }
+    struct app_host *hosts = pool_take(pool, r->host_count + 1, sizeof *hosts);
+    struct known_host *copies = pool_take(pool, r->host_count + 1, sizeof *copies);
+    *count = 0;
+    for (size_t i = 0; i < r->host_count; i++) {
+        const struct known_host *host = &r->hosts[i];
+        if ((host->listed && !host->forgotten) || (app != NULL && names(app, host->slice))) {
+            copies[*count] = *host; /* r->hosts may move */
+            hosts[*count] = (struct app_host){.slice = host->slice,
+                                              .name = copies[*count].name,
+                                              .region = copies[*count].region,
+                                              .away_ms = away_ms_of(host, now_ms),
+                                              .forgotten = host->forgotten};
+            ++*count;
+        }
+    }
+    return hosts;
+}

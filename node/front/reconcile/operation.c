@@ -1,0 +1,371 @@
+#include "node/front/reconcile/operation.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/apps/plan.h"
+#include "node/front/admin/front_settings.h"
+#include "node/front/admin/front_uses.h"
+#include "node/front/apps/apps.h"
+#include "node/front/reconcile/decide.h"
+#include "node/front/reconcile/gather.h"
+#include "node/front/reconcile/members.h"
+#include "node/front/reconcile/store.h"
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+
+enum {
+    OPERATIONS_MAX = 1024,
+    COMMIT_MS = 8000, /* until a change must have been committed */
+    CONTEST_MS = 50,
+};
+
+enum stage { WAITING, GATHERING, COUNTING, SWAPPING, PUSHING };
+
+struct operation {
+    struct fly_list link;
+    struct reconciler *r;
+    char name[FLY_NAME_SIZE];
+    char owner[FLY_SUBJECT_SIZE];
+    enum stage stage;
+    int64_t until_ms;
+    struct front_timer timer;
+    front_timer_fn *start; /* begins the operation, or begins it again */
+    struct gather gather;
+    struct store_swap swap;
+    uint8_t *packed; /* the new record */
+    /* a plan: */
+    struct app_timers *timers;
+    operation_planned *planned;
+    void *user;
+    /* a change: */
+    Fly__V1__ChangeAppRequest *request;
+    struct gate_peer caller;
+    uint64_t ticket;
+    operation_answer *answer;
+    bool counted;
+    struct uses *uses;
+    char *subject;
+    struct slice_use used;
+    Fly__V1__ChangeAppReply *reply; /* with the hosts */
+};
+
+static struct operation *first_on(const struct reconciler *r, const char *name)
+{
+    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
+        if (strcmp(FLY_CONTAINER(at, struct operation, link)->name, name) == 0) {
+            return FLY_CONTAINER(at, struct operation, link);
+        }
+    }
+    return NULL;
+}
+
+bool operation_is_deciding(const struct reconciler *r, const char *name)
+{
+    const struct operation *op = first_on(r, name);
+
+    return op != NULL && op->stage > GATHERING;
+}
+
+/* `refusal` NULL: the record has a new version, or needs none. */
+static void finish(struct operation *op, const struct refusal *refusal)
+{
+    struct reconciler *r = op->r;
+    struct rpc_call *call = op->request != NULL ? front_slot_give(&r->f->served, op->ticket) : NULL;
+
+    fly_list_drop(&op->link);
+    r->operation_count--;
+    struct operation *next = first_on(r, op->name);
+    if (next != NULL && next->stage == WAITING) {
+        front_timer_set(r->f, &next->timer, 0, next->start);
+    }
+    if (call != NULL) {
+        op->answer(r->f, call, refusal == NULL ? op->reply : NULL, refusal);
+    } else if (op->planned != NULL) {
+        op->planned(r, op->user, refusal == NULL && op->packed != NULL);
+    }
+    front_timer_unset(&op->timer);
+    gather_free(&op->gather);
+    message_free(op->request);
+    message_free(op->reply);
+    free(op->packed);
+    free(op->uses);
+    free(op);
+}
+
+static void fail(struct operation *op, bool in_doubt, const char *text)
+{
+    struct refusal refusal;
+
+    refusal_set(&refusal, FLY_UNAVAILABLE,
+                in_doubt ? FLY__V1__REASON__REASON_OUTCOME_UNKNOWN
+                         : FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                true, "try again; `flyrpc doctor` shows why", "%s: %s",
+                in_doubt ? "the outcome is not known" : "nothing was changed", text);
+    finish(op, &refusal);
+}
+
+static void begin_again(struct operation *op, int64_t delay_ms)
+{
+    op->stage = WAITING;
+    gather_free(&op->gather);
+    front_timer_set(op->r->f, &op->timer, delay_ms, op->start);
+}
+
+/* --- push --- */
+
+static void on_pushed(struct reconciler *r, struct gather *g)
+{
+    struct operation *op = FLY_CONTAINER(g, struct operation, gather);
+    const Fly__V1__App *app = g->pushed->app; /* with whatever the other peers had */
+
+    if (r->closed || !g->durable) {
+        fail(op, true, r->closed ? "the node is stopping" : "the coordinator's disk is too slow");
+    } else if (!app_has_change(app, op->request->id) &&
+               (op->request->follow == NULL || op->request->follow->since_ms == 0)) {
+        fail(op, true, "another node changed the app at the same time");
+    } else {
+        message_free(op->reply->app);
+        op->reply->app = message_copy(&app->base);
+        finish(op, NULL);
+    }
+}
+
+/* The table has the record. The push of a plan is the gather of the next one. */
+static void push(struct operation *op)
+{
+    struct app_entry *entry = table_find(&op->r->table, op->name, op->owner);
+
+    if (entry == NULL) {
+        fail(op, false, "the cluster is limited to 65,536 apps, including destroyed ones");
+        return;
+    }
+    if (op->request == NULL) {
+        finish(op, NULL);
+        return;
+    }
+    front_timer_unset(&op->timer);
+    gather_free(&op->gather);
+    gather_add(&op->gather, op->name, op->owner);
+    op->gather.with_records = true;
+    op->gather.pushed = entry;
+    op->stage = PUSHING;
+    gather_begin(op->r, &op->gather, on_pushed);
+}
+
+/* --- commit --- */
+
+static void on_swapped(struct store_swap *swap, bool swapped)
+{
+    struct operation *op = FLY_CONTAINER(swap, struct operation, swap);
+
+    if (swapped) {
+        push(op);
+    } else {
+        begin_again(op, 0);
+    }
+}
+
+static void on_etcd_silent(struct front *f, struct front_timer *timer)
+{
+    struct operation *op = FLY_CONTAINER(timer, struct operation, timer);
+
+    (void)f;
+    store_give_up(&op->swap);
+    fail(op, true, "etcd does not answer, and may have lost its quorum");
+}
+
+static void commit(struct operation *op, const struct app_draft *d)
+{
+    struct reconciler *r = op->r;
+
+    free(op->packed);
+    op->packed = malloc(fly__v1__app__get_packed_size(&d->app) + 1);
+    FLY_CHECK(op->packed != NULL);
+    const struct fly_bytes record = {op->packed, fly__v1__app__pack(&d->app, op->packed)};
+    if (record.size > TABLE_RECORD_SIZE) {
+        fail(op, false, "the app's record would exceed 512 KB");
+        return;
+    }
+    for (size_t i = 0; i < d->event_count; i++) {
+        fly_log_info("app.event", F_STR("app", op->name), F_STR("owner", op->owner),
+                     F_STR("text", d->events[i].text));
+    }
+    if (!store_is_used(r)) {
+        (void)table_merge(&r->table, record);
+        push(op);
+        return;
+    }
+    op->stage = SWAPPING;
+    op->swap = (struct store_swap){.r = r, .record = record, .done = on_swapped};
+    front_timer_set(r->f, &op->timer, COMMIT_MS, on_etcd_silent);
+    store_swap(&op->swap, op->name, op->owner);
+}
+
+/* --- decide --- */
+
+static struct app_view begin_draft(struct operation *op)
+{
+    struct reconciler *r = op->r;
+    const struct app_entry *entry = table_find(&r->table, op->name, op->owner);
+
+    if (entry != NULL) {
+        draft_begin(r->draft, entry->app);
+    } else {
+        draft_begin_empty(r->draft, op->owner, op->name);
+    }
+    return gather_view(r, &op->gather, &r->draft->app);
+}
+
+static void decide_plan(struct operation *op)
+{
+    const struct app_view view = begin_draft(op);
+
+    free(op->packed);
+    op->packed = NULL;
+    if (app_plan(op->r->draft, &view, op->timers)) {
+        commit(op, op->r->draft);
+    } else {
+        finish(op, NULL);
+    }
+}
+
+static void on_counted(struct uses *uses)
+{
+    struct operation *op = FLY_CONTAINER(uses->used, struct operation, used);
+
+    op->counted = true;
+    begin_again(op, 0);
+}
+
+static void count_uses(struct operation *op)
+{
+    op->stage = COUNTING;
+    op->subject = op->owner;
+    op->uses = malloc(sizeof *op->uses);
+    FLY_CHECK(op->uses != NULL);
+    *op->uses = (struct uses){.front = op->r->f,
+                              .done = on_counted,
+                              .subjects = &op->subject,
+                              .used = &op->used,
+                              .count = 1};
+    front_uses_count(op->uses);
+}
+
+static void decide_change(struct operation *op)
+{
+    struct reconciler *r = op->r;
+    const Fly__V1__ChangeAppRequest *q = op->request;
+    const Fly__V1__App *app = apps_resolve(r->f, &op->caller, q->owner, q->name);
+    struct decision decision = {.request = q, .user = &op->caller, .used = op->used};
+    struct refusal refusal;
+
+    (void)fly_copy_string(op->owner, sizeof op->owner,
+                          app != NULL           ? app->owner
+                          : q->owner[0] != '\0' ? q->owner
+                                                : op->caller.subject);
+    if (front_quota_of(r->f, op->owner, &decision.quota) && !op->counted) {
+        count_uses(op);
+        return;
+    }
+    const struct app_view view = begin_draft(op);
+    message_free(op->reply);
+    op->reply = decide(r, &view, &decision, &refusal);
+    if (op->reply == NULL || q->dry_run) {
+        finish(op, op->reply == NULL ? &refusal : NULL);
+    } else if (r->draft->changed) {
+        commit(op, r->draft);
+    } else {
+        push(op); /* a repeated request */
+    }
+}
+
+static void on_gathered(struct reconciler *r, struct gather *g)
+{
+    struct operation *op = FLY_CONTAINER(g, struct operation, gather);
+
+    if (r->closed || !members_coordinates(r)) {
+        fail(op, op->packed != NULL, "this node no longer coordinates apps");
+    } else if (gather_is_contested(g)) {
+        begin_again(op, CONTEST_MS);
+    } else if (op->request != NULL) {
+        decide_change(op);
+    } else {
+        decide_plan(op);
+    }
+}
+
+static void start(struct front *f, struct front_timer *timer)
+{
+    struct operation *op = FLY_CONTAINER(timer, struct operation, timer);
+    struct reconciler *r = op->r;
+
+    if (r->closed || f->stopping || fly_clock_boot_ms() >= op->until_ms) {
+        fail(op, op->packed != NULL,
+             f->stopping ? "the node is stopping" : "the nodes do not agree on a coordinator yet");
+        return;
+    }
+    op->stage = GATHERING;
+    gather_add(&op->gather, op->name, op->request != NULL ? "" : op->owner);
+    op->gather.with_records = true;
+    op->gather.pushed = op->request == NULL ? table_find(&r->table, op->name, op->owner) : NULL;
+    gather_begin(r, &op->gather, on_gathered);
+}
+
+static struct operation *add(struct reconciler *r, const char *name)
+{
+    struct operation *op = calloc(1, sizeof *op);
+
+    FLY_CHECK(op != NULL);
+    op->r = r;
+    op->start = start;
+    op->until_ms = fly_clock_boot_ms() + (int64_t)2 * COMMIT_MS;
+    (void)fly_copy_string(op->name, sizeof op->name, name);
+    if (first_on(r, name) == NULL) {
+        front_timer_set(r->f, &op->timer, 0, start);
+    }
+    fly_list_append(&r->operations, &op->link);
+    r->operation_count++;
+    return op;
+}
+
+void operation_change(struct reconciler *r, struct rpc_call *call,
+                      const Fly__V1__ChangeAppRequest *request, const struct gate_peer *user,
+                      operation_answer *answer)
+{
+    const uint64_t ticket =
+        r->operation_count < OPERATIONS_MAX ? front_slot_take(&r->f->served, call) : 0;
+
+    if (ticket == 0) {
+        front_refuse_overloaded(call, "changes of apps");
+        return;
+    }
+    struct operation *op = add(r, request->name);
+    op->request = message_copy(&request->base);
+    op->caller = *user;
+    op->ticket = ticket;
+    op->answer = answer;
+}
+
+void operation_plan(struct reconciler *r, const char *name, const char *owner,
+                    struct app_timers *timers, operation_planned *done, void *user)
+{
+    struct operation *op = add(r, name);
+
+    (void)fly_copy_string(op->owner, sizeof op->owner, owner);
+    op->timers = timers;
+    op->planned = done;
+    op->user = user;
+}
+
+void operation_close(struct reconciler *r)
+{
+    for (struct fly_list *at = r->operations.next, *next = NULL; at != &r->operations; at = next) {
+        struct operation *op = FLY_CONTAINER(at, struct operation, link);
+        next = at->next;
+        if (op->stage == SWAPPING) {
+            on_etcd_silent(r->f, &op->timer);
+        }
+    }
+}

@@ -1,0 +1,187 @@
+#include "node/front/reconcile/shares.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/apps/adopt.h"
+#include "node/front/reconcile/actions.h"
+#include "node/front/reconcile/local.h"
+#include "node/front/reconcile/progress.h"
+
+enum {
+    DISK_POLL_MS = 2, /* plus a sixteenth of the time waited */
+    DISK_WAIT_MAX_MS = 16000,
+};
+
+/* One pass over all records. */
+struct pass {
+    struct reconciler *r;
+    struct owner_now now;
+    const Fly__V1__AppHostReport *host; /* NULL: the agent is not ready */
+    struct pool pool;
+    int64_t due_ms;
+};
+
+/* --- GET / --- */
+
+static void host_header(const struct reconciler *r, const Fly__V1__AppProcess *p,
+                        const struct vm *vm, struct ingress_place *place)
+{
+    ingress_find(r->f->config.ingress, vm, place);
+    const char *scheme = strstr(place->url, "://");
+    const char *name = p->probe_host[0] != '\0' ? p->probe_host
+                       : scheme != NULL         ? scheme + strlen("://")
+                                                : "localhost";
+    char copy[sizeof place->url];
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)strcspn(name, "/\r\n"), name);
+    memcpy(place->url, copy, sizeof copy);
+}
+
+static void probe(struct pass *pass, const struct led_slice *slice, const struct app_share *share,
+                  const Fly__V1__AppProcess *p, struct probe *state)
+{
+    size_t count = 0;
+    const struct vm *vms = local_vms(slice, share->app->name, share->app->owner, &count);
+    struct ingress_place place = {.waits = false};
+    size_t chosen = count;
+
+    for (size_t i = 0; p != NULL && i < count; i++) {
+        const Fly__V1__AppReplica *replica = share->replicas[i];
+        if (app_process_is(p, replica->release, replica->digest) &&
+            app_vm_state(replica->vm) == APP_REPLICA_HEALTHY &&
+            (chosen == count || strcmp(state->vm, replica->vm->id) == 0)) {
+            chosen = i;
+        }
+    }
+    if (p == NULL || chosen == count) {
+        probe_reset(state);
+        return;
+    }
+    host_header(pass->r, p, &vms[chosen], &place);
+    pass->due_ms =
+        earlier_ms(pass->due_ms, probe_step(state, share->replicas[chosen]->vm, place.url,
+                                            p == app_probed(share->app), pass->now.boot_ms));
+}
+
+static void probe_both(struct pass *pass, struct app_entry *entry, const struct led_slice *slice,
+                       const struct app_share *share)
+{
+    const Fly__V1__App *app = entry->app;
+    const Fly__V1__AppProcess *next = app_probed(app);
+    const Fly__V1__AppProcess *old =
+        next != NULL && app->rollout->compares ? app_process_named(app->current, next->name) : NULL;
+
+    if (next != NULL || entry->progress != NULL) {
+        probe(pass, slice, share, old != NULL && old->web ? old : NULL,
+              &progress_of(entry)->probes[0]);
+        probe(pass, slice, share, next, &progress_of(entry)->probes[1]);
+    }
+}
+
+/* --- one app --- */
+
+static void finish_revival(struct reconciler *r, struct app_entry *entry)
+{
+    struct app_progress *progress = entry->progress;
+
+    if (progress != NULL && progress->calls == 0) {
+        if (entry->revives && progress->reviving == entry->version && !progress->failed) {
+            entry->revives = false;
+            table_touch(&r->table);
+        }
+        progress->reviving = 0;
+        progress->failed = false;
+    }
+}
+
+static bool is_evacuated(const struct reconciler *r, const struct app_share *share)
+{
+    return r->evacuating && !share->standby &&
+           app_slots(share->app, NULL, share->slice, SLOTS_ACTIVE) > 0;
+}
+
+/* Returns whether the coordinator should look at the app. */
+static bool step(struct pass *pass, struct app_entry *entry, const struct led_slice *slice,
+                 bool may_call)
+{
+    struct reconciler *r = pass->r;
+    const struct app_share share =
+        progress_share(r, entry, slice, pass->host, &pass->pool, pass->now.boot_ms);
+    const bool own = !share.standby;
+    struct app_actions actions;
+    bool all = true;
+
+    app_host_step(&share, &actions);
+    if (own) {
+        probe_both(pass, entry, slice, &share);
+    }
+    for (size_t i = 0; i < actions.count; i++) {
+        const enum app_action_kind kind = actions.list[i].kind;
+        const bool needs_agent = kind == APP_FETCH || kind == APP_LAUNCH;
+        all = (may_call || kind == APP_FETCH) && (pass->host != NULL || !needs_agent) &&
+              actions_run(r, entry, &actions.list[i], pass->host, pass->now) && all;
+    }
+    if (own && may_call && entry->revives && actions.revived && all) {
+        progress_of(entry)->reviving = entry->version;
+        finish_revival(r, entry);
+    }
+    if (own && may_call && entry->sweeps && !actions.retires && pass->host != NULL &&
+        !app_is_unmanaged(entry->app) && (entry->progress == NULL || entry->progress->calls == 0)) {
+        actions_sweep(r, entry);
+    }
+    return actions.attention || is_evacuated(r, &share);
+}
+
+static void look_at(struct pass *pass, struct app_entry *entry)
+{
+    struct reconciler *r = pass->r;
+    const int64_t now_ms = pass->now.boot_ms;
+    const int64_t waited_ms = earlier_ms(now_ms - r->records_ms, DISK_WAIT_MAX_MS);
+    bool attention = false;
+
+    if (!table_is_durable(&r->table, entry)) {
+        pass->due_ms = earlier_ms(pass->due_ms, now_ms + DISK_POLL_MS + waited_ms / 16);
+        r->awaits_disk = true;
+        return;
+    }
+    finish_revival(r, entry);
+    pass->due_ms = earlier_ms(pass->due_ms, progress_tidy(entry, now_ms));
+    const struct app_progress *progress = entry->progress;
+    const bool pauses = progress != NULL && progress->retry_ms > now_ms;
+    const bool may_call = progress == NULL || (progress->calls == 0 && !pauses);
+    pass->due_ms = pauses ? earlier_ms(pass->due_ms, progress->retry_ms) : pass->due_ms;
+    for (size_t i = 0; i < r->led_count; i++) {
+        if (local_may_act(r, &r->led[i])) {
+            attention = step(pass, entry, &r->led[i], may_call) || attention;
+        }
+    }
+    if (attention || entry->progress != NULL) {
+        r->attention_is_new = r->attention_is_new || (attention && !progress_of(entry)->attention);
+        progress_of(entry)->attention = attention;
+    }
+}
+
+void shares_turn(struct reconciler *r, struct owner_now now)
+{
+    struct pass pass = {.r = r, .now = now, .due_ms = INT64_MAX};
+    struct pool host_pool = {0};
+
+    if (r->shares_seen == r->shares_version && r->records_seen == r->table.changes &&
+        now.boot_ms < r->shares_ms) {
+        return;
+    }
+    if (r->table.count > 0) {
+        local_refresh(r, now.boot_ms);
+    }
+    r->shares_seen = r->shares_version;
+    r->records_ms = r->records_seen != r->table.changes ? now.boot_ms : r->records_ms;
+    r->records_seen = r->table.changes;
+    r->awaits_disk = false;
+    pass.host = r->table.count > 0 ? local_host(r, &host_pool) : NULL;
+    for (size_t i = 0; i < r->table.count && r->led_count > 0; i++) {
+        look_at(&pass, r->table.entries[i]);
+        pool_free(&pass.pool);
+    }
+    r->shares_ms = pass.due_ms;
+    pool_free(&host_pool);
+}

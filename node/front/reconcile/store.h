@@ -1,0 +1,29 @@
+/*
+ * store - app records in etcd, where the cluster has it: flylight/1/CLUSTER/apps/NAME/OWNER.
+ */
+#ifndef FLY_NODE_FRONT_RECONCILE_STORE_H
+#define FLY_NODE_FRONT_RECONCILE_STORE_H
+
+#include "node/front/reconcile/parts.h"
+
+/* Whether changes must go through etcd. */
+bool store_is_used(const struct reconciler *r);
+
+/* Embed it in the operation. */
+struct store_swap {
+    struct reconciler *r;
+    struct fly_bytes record; /* borrowed until the end */
+    /* `swapped`: etcd and the table have the record. Otherwise the table now has what etcd had. */
+    void (*done)(struct store_swap *swap, bool swapped);
+};
+
+/* Replaces the record if etcd still has the version that this node saw last. */
+void store_swap(struct store_swap *swap, const char *name, const char *owner);
+/* `done` will not run. The swap may still happen. */
+void store_give_up(struct store_swap *swap);
+
+/* Reads what has changed in etcd: for a round of syncs, and periodically on the coordinator. */
+void store_turn(struct reconciler *r, int64_t now_ms);
+void store_close(struct reconciler *r);
+
+#endif
