@@ -307,6 +307,8 @@ void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus
                                            "previous release again"
                                          : "the app still runs on the previous release",
                     live->number, healthy, healthy == 1 ? "" : "s");
+    } else if (now->desired == 0) {
+        command_say(t->command, "%s keeps release %u: %s", t->name, live->number, now->cause);
     } else if (now->n_unreachable > 0) {
         command_say(t->command,
                     "the state of %s is unknown, because %s does not answer: see `flyrpc ps %s`",
