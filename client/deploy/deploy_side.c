@@ -15,6 +15,7 @@
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
 #include "proto/model/app_volumes.h"
+#include "proto/model/run_label.h"
 
 enum { LIFE_S = 86400 }; /* of what nobody could end */
 
@@ -52,7 +53,9 @@ static int launch(struct command *command, const struct launch_input *like,
     }
     workload->volumes = volumes;
     input.count = 1;
-    input.labels[0] = '\0';
+    if (strncmp(input.labels, RUN_LABEL, strlen(RUN_LABEL)) != 0) {
+        input.labels[0] = '\0';
+    }
     input.name = "";
     struct launching_spec spec = launch_spec(&input, command, program_bytes(&input.program));
     program_launch(&input.program, command, &spec, result);

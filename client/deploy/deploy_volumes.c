@@ -75,6 +75,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
     int code = EXIT_DONE;
 
     request.name = wanted->name;
+    request.subject = t->owner;
     if (command_call(t->command, &rpc_edge_volumes, &request.base, false, &reply, &code) ==
         FLY_OK) {
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;

@@ -108,7 +108,8 @@ static void on_vm_found(struct front *f, const struct front_request *in, const s
 {
     const struct front_method *row = front_method_of(f, in->call);
 
-    if (!(row->destroyed_too && vm->state == VM_DESTROYED) && !front_may_use(in, vm)) {
+    if (!(row->destroyed_too && vm->state == VM_DESTROYED) &&
+        !(row->collaborators ? front_may_operate(f, in, vm) : front_may_use(in, vm))) {
         return;
     }
     if (row->route == ROUTE_VM || front_is_here(f, vm->id)) {
@@ -140,7 +141,9 @@ static void serve_local(struct front *f, const struct front_method *row, struct 
         in->vm = *(const uint64_t *)field(in, "vm", PROTOBUF_C_TYPE_FIXED64);
         in->message = wrapped != NULL ? *wrapped : in->message;
         if (!(row->destroyed_too && front_vm_is_gone(f, in->vm)) &&
-            !front_owns_vm(in->call, host_owner(f->host), in->user, in->vm)) {
+            !(row->collaborators
+                  ? front_may_operate_here(f, in->call, host_owner(f->host), in->user, in->vm)
+                  : front_owns_vm(in->call, host_owner(f->host), in->user, in->vm))) {
             return;
         }
     }

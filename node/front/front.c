@@ -8,6 +8,7 @@
 #include "node/front/admin/admin.h"
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/apps/front_failover.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/front/auth/auth.h"
@@ -108,6 +109,7 @@ struct front *front_create(const struct front_config *config)
     FLY_CHECK(f != NULL);
     f->config = *config;
     f->parts = &front_together_parts;
+    f->sharing = &app_sharing;
     f->config.gate.book = front_tokens_create(f);
     front_cordons_create(f);
     f->steps = steps_create();

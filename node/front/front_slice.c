@@ -95,7 +95,8 @@ static bool user_agrees(struct front *f, struct rpc_call *call, struct owner *ow
         return true;
     }
     const struct gate_peer *user = front_presented(f, call, scope, hash, now);
-    if (user == NULL || (c->kind == OWNER_WANT && !front_owns_vm(call, owner, user, c->vm)) ||
+    if (user == NULL ||
+        (c->kind == OWNER_WANT && !front_may_operate_here(f, call, owner, user, c->vm)) ||
         (c->kind == OWNER_DESTROY && !front_may_destroy(call, owner, user, c->vm))) {
         return false;
     }

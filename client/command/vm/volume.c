@@ -80,15 +80,29 @@ static int say_unreachable(const struct command *command, const Fly__V1__Volumes
     return told->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 
+static void take_subject(int key, const char *value, void *user)
+{
+    (void)key;
+    ((Fly__V1__VolumesRequest *)user)->subject = (char *)(uintptr_t)value;
+}
+
 static int list(int argc, char **argv)
 {
+    static const struct argp_option options[] = {
+        {"subject", KEY_USER, "NAME", 0,
+         "List this user's volumes (collaborators see those of the shared apps)", 0},
+        {0},
+    };
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     const struct command_spec spec = {
         .name = "flyrpc volume list",
         .doc = "Lists your volumes with their machines, attached VMs and snapshots.\v"
                "Create a volume with 'flyrpc launch --volume NAME:/PATH'. Needs a token with scope "
                "read; scope admin shows the volumes of all users.",
+        .options = options,
+        .take = take_subject,
+        .user = &request,
     };
-    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct command command;
     int code = EXIT_DONE;

@@ -7,6 +7,7 @@
 #include "client/deploy/deploy_side.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/manage/run_job.h"
+#include "proto/model/run_label.h"
 
 static int run_as_job(struct command *command, const struct launch_input *input)
 {
@@ -46,6 +47,9 @@ static int read_app(struct deploy_target *t, struct launch_input *input)
         input->memory = "";
         input->memory_bytes = t->processes[0].memory_bytes;
         (void)fly_copy_string(input->region, sizeof input->region, t->of.region);
+        if (strlen(RUN_LABEL) + strlen(t->name) < FLY_LABELS_SIZE) {
+            (void)snprintf(input->labels, sizeof input->labels, RUN_LABEL "%s", t->name);
+        }
     }
     return code;
 }

@@ -1,13 +1,129 @@
 #include "node/front/apps/app_access.h"
 
+#include <stdio.h>
 #include <string.h>
+
+#include "node/front/apps/apps.h"
+#include "proto/model/failover.h"
+#include "proto/model/run_label.h"
+
+static bool owns_or_administers(const struct gate_peer *user, const char *owner)
+{
+    return strcmp(user->subject, owner) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+}
+
+/* NULL: the app does not exist, or the user may not change it. */
+static const Fly__V1__App *if_shared(const Fly__V1__App *app, const struct gate_peer *user)
+{
+    return app != NULL && (app->current != NULL || app->rollout != NULL) &&
+                   apps_may_change(app, user)
+               ? app
+               : NULL;
+}
+
+bool app_access_allows(const struct front *f, const struct gate_peer *user, const char *owner,
+                       const char *name)
+{
+    return owns_or_administers(user, owner) || if_shared(apps_find(f, owner, name), user) != NULL;
+}
+
+static bool contains(char *const *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `name` NULL: any volume. */
+static bool has_volume(const Fly__V1__App *app, const char *name)
+{
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (name != NULL ? contains(p->volumes, p->n_volumes, name) : p->n_volumes > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_link(const Fly__V1__App *app, const char *name)
+{
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (contains(p->links, p->n_links, name)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 enum fly_status app_access_stage(const struct front *f, const struct gate_peer *user,
                                  const Fly__V1__Workload *w, struct fly_error *error)
 {
-    (void)f;
-    return strcmp(user->subject, w->owner) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0
-               ? FLY_OK
-               : fly_error_set(error, FLY_PERMISSION_DENIED, "app %s belongs to %s",
-                               w->release->app, w->owner);
+    if (owns_or_administers(user, w->owner)) {
+        return FLY_OK;
+    }
+    const Fly__V1__App *app = if_shared(apps_find(f, w->owner, w->release->app), user);
+    if (app == NULL) {
+        return fly_error_set(error, FLY_PERMISSION_DENIED,
+                             "%s is not a collaborator of %s's app %s", user->subject, w->owner,
+                             w->release->app);
+    }
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (!has_volume(app, w->volumes[i]->name)) {
+            return fly_error_set(error, FLY_PERMISSION_DENIED,
+                                 "a collaborator cannot add the volume '%s' to %s's app %s",
+                                 w->volumes[i]->name, app->owner, app->name);
+        }
+    }
+    for (size_t i = 0; i < w->n_links; i++) {
+        if (!has_link(app, w->links[i]->name)) {
+            return fly_error_set(error, FLY_PERMISSION_DENIED,
+                                 "a collaborator cannot add the link '%s' to %s's app %s",
+                                 w->links[i]->name, app->owner, app->name);
+        }
+    }
+    return FLY_OK;
 }
+
+/* The app that a VM is a replica or a one-off run of; "": none. */
+static void app_of_vm(const char *name, const char *labels, char out[static FLY_NAME_SIZE])
+{
+    static const char prefix[] = RUN_LABEL;
+
+    (void)fly_copy_string(out, FLY_NAME_SIZE, failover_release(labels) != 0 ? name : "");
+    for (const char *at = labels; out[0] == '\0' && *at != '\0';) {
+        const size_t size = strcspn(at, ",");
+        if (strncmp(at, prefix, sizeof prefix - 1) == 0) {
+            (void)snprintf(out, FLY_NAME_SIZE, "%.*s", (int)(size - (sizeof prefix - 1)),
+                           at + sizeof prefix - 1);
+        }
+        at += size + (at[size] == ',');
+    }
+}
+
+static bool shares_vm(const struct front *f, const struct gate_peer *user, const char *owner,
+                      const char *name, const char *labels)
+{
+    char app[FLY_NAME_SIZE];
+
+    app_of_vm(name, labels, app);
+    return app[0] != '\0' && if_shared(apps_find(f, owner, app), user) != NULL;
+}
+
+static bool shares_volume(const struct front *f, const struct gate_peer *user, const char *owner,
+                          const char *name)
+{
+    for (size_t i = 0; i < apps_count(f); i++) {
+        const Fly__V1__App *app = apps_at(f, i);
+        if (strcmp(app->owner, owner) == 0 && has_volume(app, name) && apps_may_change(app, user)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct front_sharing app_sharing = {.vm = shares_vm, .volume = shares_volume};

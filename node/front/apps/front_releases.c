@@ -1,6 +1,7 @@
 /* front_releases - releases of apps that hosts keep: told to their users, and dropped. */
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 #include "proto/model/software.h"
@@ -41,19 +42,28 @@ struct question {
     struct agent_upload about;
 };
 
+static char *owner_of(const struct front *f, const struct gate_peer *user, const char *app,
+                      char *subject)
+{
+    return subject[0] != '\0' && app_access_allows(f, user, subject, app)
+               ? subject
+               : front_whose(user, app, subject);
+}
+
 /* False: refused here. */
-static bool make(struct question *out, struct rpc_call *call, const struct gate_peer *user,
-                 const Fly__V1__ReleasesRequest *ask, const Fly__V1__DropReleasesRequest *drop)
+static bool make(const struct front *f, struct question *out, struct rpc_call *call,
+                 const struct gate_peer *user, const Fly__V1__ReleasesRequest *ask,
+                 const Fly__V1__DropReleasesRequest *drop)
 {
     fly__v1__slice_releases_request__init(&out->q);
     fly__v1__releases_request__init(&out->ask);
     if (ask != NULL) {
         out->ask = *ask;
-        out->ask.subject = front_whose(user, ask->app, ask->subject);
+        out->ask.subject = owner_of(f, user, ask->app, ask->subject);
     }
     if (drop != NULL) {
         out->drop = *drop;
-        out->drop.subject = front_whose(user, drop->app, drop->subject);
+        out->drop.subject = owner_of(f, user, drop->app, drop->subject);
         out->q.drop = &out->drop;
         out->ask.app = drop->app;
         out->ask.subject = out->drop.subject;
@@ -93,7 +103,7 @@ static void front_releases(struct front *f, const struct front_request *in)
     const bool drops = rpc_call_method(in->call) == &rpc_edge_drop_releases;
     struct question question = {.about = {.size = 0}};
 
-    if (make(&question, in->call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
+    if (make(f, &question, in->call, user, drops ? NULL : (const Fly__V1__ReleasesRequest *)request,
              drops ? (const Fly__V1__DropReleasesRequest *)request : NULL) &&
         front_scope(f, in->call, user, scope_of(&question.q), in->now) &&
         (!selects_processes(&question.q) || front_hosts_agree(f, in->call, SOFTWARE_APPS))) {
@@ -109,7 +119,7 @@ static void front_slice_releases(struct front *f, const struct front_request *in
         front_user_here(f, in->call, q->slice, scope_of(q), q->token_hash, in->now);
     struct question question = {.about = {.size = 0}};
 
-    if (user != NULL && make(&question, in->call, user, q->ask, q->drop)) {
+    if (user != NULL && make(f, &question, in->call, user, q->ask, q->drop)) {
         front_round_here(f, in->call, &kind, &question.about);
     }
 }

@@ -76,6 +76,19 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
            find_host(f, call, c);
 }
 
+/* Staging is idempotent, so the caller may repeat a call whose connection to the host was lost. */
+static void on_host_reply(struct front *f, struct rpc_call *call, const struct rpc_reply *reply)
+{
+    if ((reply->status == FLY_UNAVAILABLE || reply->status == FLY_DEADLINE_EXCEEDED) &&
+        reply->detail.size == 0) {
+        front_refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                     "try again; `flyrpc members` shows why", "the host did not answer: %s",
+                     reply->text);
+    } else {
+        front_relay(f, call, reply);
+    }
+}
+
 static void pass_on(struct front *f, struct rpc_call *call, const struct checked *c)
 {
     Fly__V1__SliceStageRequest q = FLY__V1__SLICE_STAGE_REQUEST__INIT;
@@ -95,7 +108,7 @@ static void pass_on(struct front *f, struct rpc_call *call, const struct checked
                         "try again in a moment", "the host is not ready for this program yet");
     } else if (c->host == NULL) {
         stage_here(f, call, front_user(call), &q);
-    } else if (!front_forward(f, call, remote, front_relay)) {
+    } else if (!front_forward(f, call, remote, on_host_reply)) {
         refuse_unreachable(call, c->host);
     }
 }

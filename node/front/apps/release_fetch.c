@@ -200,9 +200,13 @@ void release_fetch(struct front *f, const struct release_key *key, release_fetch
 void release_fetch_abandon(struct front *f)
 {
     struct fly_error error;
+    size_t count = 0; /* a callback may begin another fetch */
 
     (void)fly_error_set(&error, FLY_UNAVAILABLE, "the node is stopping");
-    while (!fly_list_empty(&f->release_fetches)) {
+    for (struct fly_list *at = f->release_fetches.next; at != &f->release_fetches; at = at->next) {
+        count++;
+    }
+    for (; count > 0; count--) {
         tell_waiters(FLY_CONTAINER(f->release_fetches.next, struct copy, link), &error);
     }
 }

@@ -15,6 +15,78 @@ static void fail(struct rpc_call *call, enum fly_status status, const char *text
     rpc_call_fail(call, status, text, (struct fly_bytes){.size = 0});
 }
 
+/* --- workloads --- */
+
+static bool is_process(const Fly__V1__AppProcess *process, const struct release_key *key)
+{
+    return process != NULL && process->release == key->number &&
+           strcmp(process->digest, key->digest) == 0;
+}
+
+static bool has_process(const Fly__V1__AppRelease *release, const struct release_key *key)
+{
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        if (is_process(release->processes[i], key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_referenced(const Fly__V1__App *app, const struct release_key *key)
+{
+    return app != NULL && key->number != 0 && key->digest[0] != '\0' &&
+           (has_process(app->current, key) ||
+            (app->rollout != NULL &&
+             (has_process(app->rollout->release, key) || is_process(app->rollout->command, key))));
+}
+
+static void on_release(void *user, uint64_t ticket, const struct agent_told *told)
+{
+    struct front *f = user;
+    struct rpc_call *call = front_slot_give(&f->served, ticket);
+
+    if (call == NULL) {
+        return;
+    }
+    if (told->error.status != FLY_OK) {
+        fail(call, told->error.status, told->error.text);
+        return;
+    }
+    Fly__V1__ReleasesReply *reply =
+        fly__v1__releases_reply__unpack(NULL, told->bytes.size, told->bytes.data);
+    if (reply == NULL || reply->n_releases == 0 || reply->releases[0]->workload.len == 0) {
+        fail(call, FLY_NOT_FOUND, "this host does not store the release");
+    } else {
+        rpc_call_reply(call, &reply->releases[0]->base);
+    }
+    fly__v1__releases_reply__free_unpacked(reply, NULL);
+}
+
+/* The caller cannot choose the key: variables are sealed only for the key that it gossips. */
+static void copy_release(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__CopyReleaseRequest *q = in->message;
+    const struct release_key key = {q->owner, q->app, q->number, q->digest};
+    const struct peer *peer = rpc_call_peer(in->call);
+    const struct gossip_member *host = directory_member(f->config.directory, &peer->node.id);
+
+    if (!is_referenced(apps_find(f, q->owner, q->app), &key)) {
+        fail(in->call, FLY_FAILED_PRECONDITION, "the app's record does not refer to this release");
+        return;
+    }
+    if (host == NULL || sodium_is_zero(host->meta.env_key, ENV_KEY_SIZE)) {
+        fail(in->call, FLY_FAILED_PRECONDITION, "the caller has not announced a key for variables");
+        return;
+    }
+    const uint64_t ticket = front_slot_take(&f->served, in->call);
+    if (ticket == 0) {
+        front_refuse_overloaded(in->call, "calls");
+    } else if (!release_read(f, &key, host->meta.env_key, on_release, f, ticket)) {
+        fail(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE, "the host's agent is not ready");
+    }
+}
+
 /* --- directories --- */
 
 static void on_part(void *user, uint64_t ticket, const struct agent_told *told)
@@ -50,6 +122,8 @@ static void send_directory(struct front *f, const struct front_request *in)
 }
 
 const struct front_method release_serve_methods[] = {
+    {&rpc_slice_copy_release, .roles = NODE_ROLE_PEER, .while_stopping = true,
+     .handle = copy_release},
     {&rpc_slice_folder, .roles = NODE_ROLE_PEER, .while_stopping = true, .handle = send_directory},
     {.method = NULL},
 };

@@ -59,7 +59,7 @@ struct front_sharing {
     /* Whether the VM is a replica or a one-off run of an app that the user may change. */
     bool (*vm)(const struct front *f, const struct gate_peer *user, const char *owner,
                const char *name, const char *labels);
-    /* Whether such an app of another user has the volume. `owner` or `name` NULL: any. */
+    /* Whether such an app of `owner` has the volume. `name` NULL: any volume. */
     bool (*volume)(const struct front *f, const struct gate_peer *user, const char *owner,
                    const char *name);
 };
@@ -265,6 +265,10 @@ bool front_may_destroy(struct rpc_call *call, struct owner *owner, const struct 
                        uint64_t vm);
 /* front_may_be_in and front_may_run for a VM that was looked up. */
 bool front_may_use(const struct front_request *in, const struct vm *vm);
+/* Like front_may_use and front_owns_vm, but the collaborators of the VM's app pass too. */
+bool front_may_operate(const struct front *f, const struct front_request *in, const struct vm *vm);
+bool front_may_operate_here(const struct front *f, struct rpc_call *call, struct owner *owner,
+                            const struct gate_peer *user, uint64_t vm);
 
 struct front_request front_request_of(struct rpc_call *call, struct owner_now now);
 /* Never NULL for a call that was admitted. */

@@ -110,6 +110,27 @@ bool front_may_use(const struct front_request *in, const struct vm *vm)
            front_may_run(in->call, in->user, vm->subject);
 }
 
+bool front_may_operate(const struct front *f, const struct front_request *in, const struct vm *vm)
+{
+    return front_may_be_in(in->call, in->user, vm->region) &&
+           (f->sharing->vm(f, in->user, vm->subject, vm->name, vm->labels) ||
+            front_may_run(in->call, in->user, vm->subject));
+}
+
+bool front_may_operate_here(const struct front *f, struct rpc_call *call, struct owner *owner,
+                            const struct gate_peer *user, uint64_t vm)
+{
+    const struct slice_state *s = owner_state(owner);
+    const uint32_t slot = slice_vm_find(s, vm);
+
+    if (slot == SLICE_NONE) {
+        return true;
+    }
+    const struct slice_record *r = slice_record_at(s, slot);
+    return f->sharing->vm(f, user, r->subject, r->name, r->labels) ||
+           front_may_run(call, user, r->subject);
+}
+
 bool front_may_destroy(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,
                        uint64_t vm)
 {

@@ -62,6 +62,7 @@ struct front_method {
     bool destroyed_too; /* VM routes: the handler also gets destroyed VMs, and checks their owner */
     bool open;          /* anybody may call */
     bool known;         /* every authenticated user or node may call */
+    bool collaborators; /* the VM routes also admit collaborators of the VM's app */
     bool early;         /* an edge serves the method before it knows the cluster */
     bool unmetered;     /* exempt from a user's rate limit */
     bool while_stopping; /* served during shutdown */

@@ -1,12 +1,14 @@
 /* front_volumes - what hosts have of users' volumes, and do with them. No table says where one is.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 #include "node/front/storage/storage.h"
+#include "proto/base/check.h"
 
 enum { QUESTION_MAX = 512 };
 
@@ -67,13 +69,52 @@ static bool ask_all(struct front *f, struct rpc_call *call, const Fly__V1__Chang
     return front_round(f, call, &kind, q, &about, done, user);
 }
 
+/* Whether the user asks for volumes of `subject` as a collaborator. */
+static bool collaborates(const struct front *f, const struct gate_peer *user, const char *subject)
+{
+    return (user->scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(subject, user->subject) != 0 &&
+           f->sharing->volume(f, user, subject, NULL);
+}
+
+static void answer_shared(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                          void *user)
+{
+    const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)all;
+    Fly__V1__VolumesReply reply = *told;
+
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    reply.n_volumes = 0;
+    reply.volumes = (Fly__V1__HostVolume **)calloc(told->n_volumes + 1, sizeof(void *));
+    FLY_CHECK(reply.volumes != NULL);
+    for (size_t i = 0; i < told->n_volumes; i++) {
+        Fly__V1__HostVolume *volume = told->volumes[i];
+        if (f->sharing->volume(f, front_user(call), volume->subject, volume->name)) {
+            reply.volumes[reply.n_volumes++] = volume;
+        }
+    }
+    rpc_call_reply(call, &reply.base);
+    free((void *)reply.volumes);
+}
+
 static void list_volumes(struct front *f, const struct front_request *in)
 {
     Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+    const Fly__V1__VolumesRequest *asked = in->message;
+    const bool shared = collaborates(f, in->user, asked->subject);
 
-    q.name = ((const Fly__V1__VolumesRequest *)in->message)->name;
-    q.subject = front_whose(in->user, q.name, q.subject);
-    (void)ask_all(f, in->call, &q, front_round_answer, NULL);
+    q.name = asked->name;
+    q.subject = shared ? asked->subject : front_whose(in->user, q.name, asked->subject);
+    if (asked->subject[0] != '\0' && strcmp(q.subject, asked->subject) != 0) {
+        front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                        false, "ask the owner, or use a token with the scope admin",
+                        "%.64s has shared no app that has a volume with %s", asked->subject,
+                        in->user->subject);
+        return;
+    }
+    (void)ask_all(f, in->call, &q, shared ? answer_shared : front_round_answer, NULL);
 }
 
 static void change_volume(struct front *f, const struct front_request *in)
@@ -108,7 +149,9 @@ static void front_slice_volumes(struct front *f, const struct front_request *in)
     if (user == NULL) {
         return;
     }
-    q.subject = front_whose(user, q.name, q.subject);
+    if (!tells || !collaborates(f, user, q.subject)) { /* else the edge filters the answer */
+        q.subject = front_whose(user, q.name, q.subject);
+    }
     if (pack(&q, packed, &about)) {
         front_round_here(f, in->call, &kind, &about);
     } else {

@@ -177,7 +177,7 @@ void front_destroy_abandon(struct front *f, struct owner_now now)
 const struct front_method lifecycle_methods[] = {
     {&rpc_edge_destroy, .scope = TOKEN_SCOPE_DESTROY, .route = ROUTE_EDGE, .answer = answered,
      .handle = front_destroy_vm},
-    {&rpc_edge_want, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .answer = answered,
-     .handle = front_want_begin},
+    {&rpc_edge_want, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .collaborators = true,
+     .answer = answered, .handle = front_want_begin},
     {.method = NULL},
 };

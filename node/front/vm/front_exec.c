@@ -45,7 +45,7 @@ static void front_exec_begin(struct front *f, struct rpc_call *call, uint64_t vm
 
 static void on_found(struct front *f, const struct front_request *in, const struct vm *vm)
 {
-    if (front_may_use(in, vm)) {
+    if (front_may_operate(f, in, vm)) {
         front_exec_begin(f, in->call, vm->id, in->first);
     }
 }
@@ -64,7 +64,7 @@ static void on_edge_start(void *front, struct rpc_call *call, struct rpc_reply *
     const struct gate_peer *user =
         front_user_here(f, call, q->slice, TOKEN_SCOPE_EXEC, q->token_hash, host_now());
 
-    if (user != NULL && front_owns_vm(call, host_owner(f->host), user, q->vm)) {
+    if (user != NULL && front_may_operate_here(f, call, host_owner(f->host), user, q->vm)) {
         front_exec_here(f, call, user->expires_ms, q->vm, first);
     }
 }

@@ -100,9 +100,9 @@ static void delete_log(struct front *f, const struct front_request *in)
 
 const struct front_method keeper_methods[] = {
     {&rpc_edge_stats, .scope = TOKEN_SCOPE_READ, .route = ROUTE_VM_HOST, .remote = &rpc_slice_stats,
-     .handle = stats},
+     .collaborators = true, .handle = stats},
     {&rpc_slice_stats, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
-     .user_scope = TOKEN_SCOPE_READ, .handle = stats},
+     .user_scope = TOKEN_SCOPE_READ, .collaborators = true, .handle = stats},
     {&rpc_edge_delete_log, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM_HOST,
      .remote = &rpc_slice_delete_log, .destroyed_too = true, .handle = delete_log},
     {&rpc_slice_delete_log, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,

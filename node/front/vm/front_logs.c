@@ -284,9 +284,10 @@ static void front_logs_serve(struct front *f, const struct front_request *in)
 }
 
 const struct front_method log_methods[] = {
-    {&rpc_edge_logs, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_VM, .cancel = front_logs_cancel,
-     .writable = front_logs_writable, .destroyed_too = true, .handle = front_logs_begin},
-    {&rpc_slice_logs, .roles = NODE_ROLE_EDGE, .route = ROUTE_LOCAL_VM,
+    {&rpc_edge_logs, .scope = TOKEN_SCOPE_RUN, .collaborators = true, .route = ROUTE_VM,
+     .cancel = front_logs_cancel, .writable = front_logs_writable, .destroyed_too = true,
+     .handle = front_logs_begin},
+    {&rpc_slice_logs, .roles = NODE_ROLE_EDGE, .collaborators = true, .route = ROUTE_LOCAL_VM,
      .user_scope = TOKEN_SCOPE_RUN, .destroyed_too = true, .handle = front_logs_serve},
     {.method = NULL},
 };

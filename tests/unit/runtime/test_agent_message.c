@@ -88,6 +88,29 @@ static void test_arrives(void **state)
     assert_true(out.have == 12 && out.error.status == FLY_NOT_FOUND);
 }
 
+static void test_releases(void **state)
+{
+    static const uint8_t largest[AGENT_BYTES_MAX];
+    struct message m = {.kind = MESSAGE_ASK,
+                        .question = AGENT_FOLDER_PUT,
+                        .upload = {.subject = "ann", .size = 9, .bytes = {largest, 5}}};
+    struct message out;
+
+    (void)state;
+    assert_true(passes(&m, &out));
+    assert_string_equal(out.upload.subject, "ann");
+    assert_true(out.question == AGENT_FOLDER_PUT && out.upload.bytes.size == 5);
+    memcpy(m.upload.subject, "../x", sizeof "../x");
+    assert_false(passes(&m, &out));
+    m.upload.bytes.size = sizeof largest;
+    m.question = AGENT_LAYER_PUT;
+    assert_false(passes(&m, &out));
+    m.question = AGENT_STAGE;
+    assert_true(passes(&m, &out) && out.upload.bytes.size == sizeof largest);
+    m.kind = MESSAGE_TOLD;
+    assert_true(passes(&m, &out) && out.upload.bytes.size == sizeof largest);
+}
+
 static void test_images(void **state)
 {
     struct message ask = {.kind = MESSAGE_ASK,
@@ -205,7 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_arrives),    cmocka_unit_test(test_images),
         cmocka_unit_test(test_variables),  cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_descriptor),
+        cmocka_unit_test(test_descriptor), cmocka_unit_test(test_releases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
