@@ -58,6 +58,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
+    [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
@@ -70,6 +71,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
+    [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer
+    [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge

@@ -39,9 +39,10 @@ caller --credential "$tmp/other"
 grep -q '^HELLO 16 NODE_INVALID' "$out" || fail "it was let in as another node"
 caller
 for method in Admin/ForgetMember Admin/ForgetSlice Admin/CreateJoinToken Edge/Invite Edge/CreateToken Edge/RevokeToken \
-    Edge/Cordon Edge/MoveSlice Edge/Launch Edge/Destroy; do
+    Edge/Cordon Edge/MoveSlice Edge/Launch Edge/Destroy Edge/Releases Apps/Change Apps/Stage; do
     grep -q "^$method 7 ROLE" "$out" || fail "$method: $(grep "^$method" "$out")"
 done
+grep -q "^Slice/CopyRelease 9 .*does not refer to this release" "$out" || fail "$(grep ^Slice/CopyRelease "$out")"
 
 step "it leads no slice but its own: a changed credential is nobody's"
 expect_exit 0 flyrpc slice list --json
