@@ -65,3 +65,65 @@ expect_json "(.logs | length) == 1 and .logs[0].vm == \"$first\" and .logs[0].re
 expect_exit 0 flyrpc logs "$first" --delete
 expect_exit 1 flyrpc logs "$first"
 wait_for 30 "the log to be deleted" retained 0
+
+step "exec chooses a replica of the main process, or of another"
+printf '%s\n' 'worker: sh count.sh worker' 'clock: sh count.sh clock' >"$app/Procfile"
+release three
+expect_exit 0 flyrpc deploy "$app"
+expect_exit 0 flyrpc logs shop --json
+cp "$out" "$tmp/lines"
+for process in worker clock; do
+    [ "$process" = worker ] && option=() || option=(--process "$process")
+    expect_exit 0 flyrpc exec shop "${option[@]}" -- printenv FLY_VM
+    expect_equal "$(cat "$out")" "$(jq -r "select(.text == \"$process begins three\") | .vm" "$tmp/lines")" "its VM"
+done
+expect_exit 64 flyrpc exec shop --process nope -- true
+expect_text "$err" "worker, clock"
+jq -r .time "$tmp/lines" | sort -c || fail "the lines are not in order of time"
+expect_exit 0 flyrpc logs shop --process clock
+refuse_text "$out" "worker begins"
+
+step "a follower continues across a deploy, a restart of the edge, and scaling to zero"
+flyrpc logs shop -f --json >"$tmp/followed" 2>"$tmp/follower.err" </dev/null &
+follower=$!
+wait_for 30 "the follower" followed 'begins three' 2
+echo 'release: echo migrating' >>"$app/Procfile"
+release four
+expect_exit 0 flyrpc deploy "$app"
+stop_node edge
+start_member edge --roles edge
+expect_exit 0 flyrpc scale shop worker=0 clock=0
+wait_for 30 "the last lines" followed 'last words of four' 2
+expect_exit 1 flyrpc exec shop -- true
+expect_text "$err" "no running replica"
+expect_exit 0 flyrpc logs shop
+expect_text "$out" "last words of four"
+refuse_text "$out" three
+expect_exit 0 flyrpc scale shop worker=2
+wait_for 30 "the new replicas" followed 'worker begins four' 3
+
+step "a failed release keeps its log"
+echo 'echo the-error; exit 3' >"$app/count.sh"
+expect_exit 1 flyrpc deploy "$app"
+expect_text "$err" the-error
+expect_exit 0 flyrpc logs shop --release 5
+expect_text "$out" the-error
+expect_text "$out" migrating
+refuse_text "$out" four
+expect_exit 1 flyrpc logs shop --release 99
+
+step "a collaborator reads it, for as long as the app is shared"
+expect_exit 77 as eve logs shop --release 5
+expect_exit 0 flyrpc apps share shop eve
+wait_for 30 "access for eve" as eve logs shop --release 5 >"$out" 2>"$err"
+expect_text "$out" the-error
+expect_exit 0 flyrpc apps unshare shop eve
+expect_exit 77 as eve logs shop --release 5
+
+step "the follower ends with the app, and has printed every line once"
+expect_exit 0 flyrpc apps destroy shop
+wait "$follower" || fail "logs -f ended with $?: $(cat "$tmp/follower.err")"
+wait_for 30 "the VMs to be removed" nothing_left host
+expect_exit 0 flyrpc logs shop --since 1h --json
+lines_of() { jq -c 'select(.release >= 3) | [.vm, .next, .text]' "$1" | sort; }
+diff <(lines_of "$out") <(lines_of "$tmp/followed") >&2 || fail "the follower printed other lines"
