@@ -107,6 +107,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, node_standby_deadline(n, now.boot_ms));
     due_ms = earlier(due_ms, node_programs_deadline(n));
     due_ms = earlier(due_ms, node_dash_deadline(n));
+    due_ms = earlier(due_ms, node_evacuate_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
     due_ms = earlier(due_ms, ingress_deadline(n->ingress));
     if (n->host != NULL) {
@@ -187,6 +188,7 @@ static void turn(struct node *n)
     ingress_tick(n->ingress, now.boot_ms);
     node_dash_turn(n, now);
     front_turn(n->front, now);
+    node_evacuate_turn(n, now.boot_ms);
     step_phase(n, now);
     if (n->phase < CLOSING) {
         host_step(n, now);
@@ -215,13 +217,17 @@ static void on_signal(uv_signal_t *handle, int number)
 {
     struct node *n = handle->data;
 
+    if (number == SIGUSR1) {
+        node_evacuate_signal(n);
+        return;
+    }
     n->interrupted = number == SIGINT;
     node_begin_drain(n);
 }
 
 static void watch_signals(struct node *n)
 {
-    static const int numbers[] = {SIGTERM, SIGINT};
+    static const int numbers[] = {SIGTERM, SIGINT, SIGUSR1};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(numbers); i++) {
         FLY_CHECK(uv_signal_init(&n->loop, &n->signals[i]) == 0);

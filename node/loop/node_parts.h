@@ -148,7 +148,9 @@ struct node {
     uv_loop_t loop;
     uv_check_t check; /* a turn after every poll for IO */
     uv_timer_t timer;
-    uv_signal_t signals[2];
+    uv_signal_t signals[3];
+    int64_t evacuate_until_ms; /* 0: the node is not waiting for replicas to move */
+    int64_t evacuate_look_ms;
     struct mailbox mailbox;
     struct identity identity;
     uint32_t roles;
@@ -394,5 +396,11 @@ void node_standby_stop(struct node *n);
 
 /* node_post.c: listens; from then on pollers post to the mailbox. */
 enum fly_status node_listen(struct node *n, struct fly_error *error);
+
+/* --- node_evacuate.c --- */
+
+void node_evacuate_signal(struct node *n);
+void node_evacuate_turn(struct node *n, int64_t now_ms);
+int64_t node_evacuate_deadline(const struct node *n);
 
 #endif
