@@ -1,6 +1,7 @@
 #include "client/remote/sandbox.h"
 
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/landlock.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -73,6 +74,23 @@ static bool allow(int ruleset, const char *path, uint64_t access)
     return added;
 }
 
+/* Other capabilities would let root read memory through /proc. These serve to unpack a VM's files
+ * as the user nobody, and to read them afterwards. */
+static bool drop_capabilities(void)
+{
+    const uint32_t kept = 1U << CAP_CHOWN | 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER |
+                          1U << CAP_KILL | 1U << CAP_SETGID | 1U << CAP_SETUID;
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct held[2];
+
+    if (syscall(SYS_capget, &header, held) != 0) {
+        return false;
+    }
+    const struct __user_cap_data_struct left[2] = {
+        {.effective = held[0].effective & kept, .permitted = held[0].permitted & kept}};
+    return syscall(SYS_capset, &header, left) == 0;
+}
+
 bool sandbox_enter(const char *directory)
 {
     static const char *const trusted[] = {EDGE_WORKER_TRUST_VARIABLES};
@@ -94,7 +112,7 @@ bool sandbox_enter(const char *directory)
     for (size_t i = 0; done && i < FLY_ARRAY_COUNT(trusted); i++) {
         done = allow(ruleset, getenv(trusted[i]), READ);
     }
-    done = done && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+    done = done && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && drop_capabilities() &&
            syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
     (void)close(ruleset);
     return done;
