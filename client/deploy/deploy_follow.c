@@ -1,56 +1,138 @@
 #include "client/deploy/deploy_follow.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 
-#include "client/cli/again.h"
-#include "client/deploy/deploy_source.h"
+#include "client/apps/app_calls.h"
+#include "client/remote/handover.h"
 
-enum { EVERY_MS = 15000, HASH_SIZE = 65, SHORT_HASH = 8, ARGUMENTS_MAX = 600, BRANCH_SIZE = 300 };
+enum {
+    POLL_MS = 15000,
+    RETRY_MAX_MS = 300000,
+    REPORT_MS = 2000,
+    ARGUMENTS_MAX = 600,
+    BRANCH_SIZE = 300,
+};
 
-/* The same command line, for this state of the branch. */
-static int deploy_once(const struct command *command, int argc, char **argv)
+/* The same command line, for this state of the branch. `waits`: without --detach. */
+static struct branch_outcome deploy_once(const struct command *command, const struct branch *branch,
+                                         bool waits, int argc, char **argv)
 {
-    static const char follow[] = "--follow";
     const char *arguments[ARGUMENTS_MAX + 2] = {"flyrpc", "deploy"};
-    char branch[BRANCH_SIZE];
-    int status = 0;
+    char option[BRANCH_SIZE];
+    size_t count = 2;
+    bool options = true;
 
     for (int i = 1; i < argc && i < ARGUMENTS_MAX; i++) {
-        const size_t size = strcspn(argv[i], "=");
-        char *text = argv[i];
-        if (size > 3 && strncmp(follow, argv[i], size) == 0) {
-            (void)snprintf(branch, sizeof branch, "--branch%s", argv[i] + size);
-            text = branch;
+        const size_t size = strcspn(argv[i], "="); /* an option may be abbreviated */
+        options = options && strcmp(argv[i], "--") != 0;
+        if (options && size > 3 && strncmp("--follow", argv[i], size) == 0) {
+            (void)snprintf(option, sizeof option, "--branch%s", argv[i] + size);
+            arguments[count++] = option;
+        } else if (!(options && waits && size > 2 && strncmp("--detach", argv[i], size) == 0)) {
+            arguments[count++] = argv[i];
         }
-        arguments[i + 1] = text;
     }
-    const pid_t child = command_again(command, arguments, -1);
-    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    return branch_deploy(command, branch, arguments, command->json);
+}
+
+/* Why this command line needs the client to follow; NULL: it does not. */
+static const char *needs_client(const struct deploy *d)
+{
+    if (d->inherit.only_plan) {
+        return "--plan changes nothing in the cluster";
     }
-    return child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_ERROR;
+    if (d->plan.input.program.variables.count > 0) {
+        return "the cluster does not repeat --env and --env-file; use 'flyrpc env set' instead";
+    }
+    if (d->command.json && !d->detaches) {
+        return "--json prints the result of each deploy; add --detach to let the cluster follow";
+    }
+    return NULL;
+}
+
+/* Shows what the cluster deploys, until an interrupt or until it no longer follows the branch. */
+static int report(struct command *command, const struct branch *branch, const char *name)
+{
+    char shown[BRANCH_COMMIT_SIZE + RPC_TEXT_SIZE] = "";
+    char line[sizeof shown];
+    struct app_view view = {0};
+    bool follows = true;
+
+    do {
+        struct failure failure = {0};
+        const bool read = app_try_get(command, "", name, &view, &failure) == FLY_OK;
+        const Fly__V1__AppFollow *follow = read ? view.app->follow : NULL;
+        failure_fini(&failure);
+        follows = !read || (follow != NULL && strcmp(follow->url, branch->url) == 0 &&
+                            strcmp(follow->branch, branch->name) == 0);
+        if (follows && follow != NULL && (follow->commit[0] | follow->failure[0]) != '\0') {
+            (void)snprintf(line, sizeof line, "last commit %.*s: %s", BRANCH_SHORT_COMMIT,
+                           follow->commit,
+                           follow->failure[0] != '\0' ? follow->failure : "deployed");
+            if (strcmp(line, shown) != 0) {
+                command_say(command, "%s", line);
+                memcpy(shown, line, sizeof shown);
+            }
+        }
+    } while (follows && session_pause(REPORT_MS));
+    app_view_fini(&view);
+    command_say(command, "the cluster %s %s", follows ? "keeps following" : "no longer follows",
+                branch->name);
+    return follows ? EXIT_INTERRUPTED : EXIT_DONE;
+}
+
+static bool hand_over(struct deploy *d, const struct branch *branch,
+                      char name[static FLY_NAME_SIZE])
+{
+    const char *obstacle = needs_client(d);
+    char why[RPC_TEXT_SIZE];
+
+    (void)fly_copy_string(name, FLY_NAME_SIZE,
+                          d->plan.input.name != NULL ? d->plan.input.name : "");
+    if (obstacle == NULL && handover_check(&d->command, branch, name, why) &&
+        handover_record(&d->command, branch, name, why)) {
+        command_say(&d->command,
+                    "the cluster now follows %s, also after this command ends; to stop it, run "
+                    "'flyrpc follow stop %s'",
+                    branch->name, name);
+        return true;
+    }
+    command_say(&d->command, "following %s from this computer, so keep this command running: %s",
+                branch->name, obstacle != NULL ? obstacle : why);
+    return false;
 }
 
 int deploy_follow(struct deploy *d, int argc, char **argv)
 {
     struct command *command = &d->command;
-    const char *branch = d->plan.branch;
-    char seen[HASH_SIZE] = "";
-    char now[HASH_SIZE];
+    const struct branch branch = {command->words[0], d->plan.branch, false};
+    char seen[BRANCH_COMMIT_SIZE] = "";
+    char now[BRANCH_COMMIT_SIZE];
+    char name[FLY_NAME_SIZE];
+    int64_t retry_ms = POLL_MS;
+    bool asked = false; /* whether the cluster can follow, after the first good deploy */
 
     while (!session_interrupted()) {
-        if (!deploy_source_head(command->words[0], branch, now, sizeof now)) {
-            command_say(command, "cannot read branch %s: retrying", branch);
+        int64_t pause_ms = POLL_MS;
+        if (!branch_head(&branch, now)) {
+            command_say(command, "cannot read branch %s: retrying", branch.name);
         } else if (strcmp(now, seen) != 0) {
-            command_say(command, "%s is at %.*s", branch, SHORT_HASH, now);
-            const int code = deploy_once(command, argc, argv);
-            if (code != EXIT_TRY_AGAIN && code != EXIT_NO_EDGE) { /* else once more */
-                (void)memcpy(seen, now, sizeof seen);
+            command_say(command, "%s is at %.*s", branch.name, BRANCH_SHORT_COMMIT, now);
+            const struct branch_outcome outcome = deploy_once(command, &branch, !asked, argc, argv);
+            if (!outcome.temporary) {
+                memcpy(seen, now, sizeof seen);
+                retry_ms = POLL_MS;
+            } else if (outcome.exit_code == EXIT_NO_PLACEMENT) { /* each try builds the app */
+                pause_ms = retry_ms;
+                retry_ms = 2 * retry_ms < RETRY_MAX_MS ? 2 * retry_ms : RETRY_MAX_MS;
             }
+            if (outcome.exit_code == EXIT_DONE && !asked && hand_over(d, &branch, name)) {
+                return d->detaches ? EXIT_DONE : report(command, &branch, name);
+            }
+            asked = asked || outcome.exit_code == EXIT_DONE;
         }
-        (void)session_pause(EVERY_MS);
+        (void)session_pause(pause_ms);
     }
     return EXIT_INTERRUPTED;
 }

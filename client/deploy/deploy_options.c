@@ -147,7 +147,7 @@ static const struct argp_option *options(void)
          "Replace the replicas of a host that is down for this long, and never run one twice", 0},
         {"branch", KEY_BRANCH, "NAME", 0, "Git branch to deploy", 0},
         {"follow", KEY_FOLLOW, "BRANCH", 0,
-         "Keep running, and redeploy whenever this branch changes", 0},
+         "Deploy this branch whenever it changes; the cluster takes over if it can", 0},
         {"isolated", KEY_ISOLATED, NULL, 0,
          "Clone in a VM and build nothing locally; use for untrusted URLs", 0},
         {"untrusted-source", KEY_ISOLATED_SOURCE, "directory|image", OPTION_HIDDEN, NULL, 0},

@@ -362,19 +362,6 @@ void deploy_source_tell(const struct deploy_source *source,
                   out, WORKLOAD_SOURCE_MAX + 1, FLY_TEXT_LINE);
 }
 
-bool deploy_source_head(const char *repository, const char *branch, char *out, size_t max)
-{
-    char *ref = NULL;
-
-    FLY_CHECK(asprintf(&ref, "refs/heads/%s", branch) > 0 &&
-              setenv("GIT_ALLOW_PROTOCOL", protocols, 1) == 0);
-    const char *const argv[] = {"git", "ls-remote", "--", repository, ref, NULL};
-    ask_git(argv, out, max);
-    free(ref);
-    out[strspn(out, "0123456789abcdef")] = '\0';
-    return out[0] != '\0';
-}
-
 const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name,
                                 const char *arch)
 {

@@ -31,8 +31,6 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
 /* A stranger's unpacked archive, or the name of a registry image. An archive gives the app no name.
  */
 void deploy_source_given(struct deploy_source *source, const char *word, enum deploy_kind kind);
-/* The last commit of a branch there, in hexadecimal. False: it cannot be told. */
-bool deploy_source_head(const char *repository, const char *branch, char *out, size_t max);
 /* Whether everybody may read it by that address: https, and no password in it. */
 bool deploy_source_is_open(const char *word);
 /* What it is, for people: of a git repository its last commit. */

@@ -15,6 +15,7 @@
 #include "node/front/auth/key_holder.h"
 #include "node/front/core/front_timers.h"
 #include "node/front/core/steps.h"
+#include "node/front/deploys/follower.h"
 #include "node/front/deploys/jobs.h"
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/launch.h"
@@ -142,6 +143,7 @@ struct front *front_create(const struct front_config *config)
     f->work = front_work_create(f);
     front_issuer_load(f);
     f->deploys = deploy_jobs_create();
+    f->follower = follower_create();
     front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
@@ -170,6 +172,7 @@ void front_destroy(struct front *f)
     front_tokens_destroy(f);
     key_holder_destroy(f);
     deploy_jobs_destroy(f->deploys);
+    follower_destroy(f->follower);
     front_cordons_destroy(f);
     steps_destroy(f->steps);
     free(f->directs.slots);
@@ -216,6 +219,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = front_timers_deadline(f) < due_ms ? front_timers_deadline(f) : due_ms;
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
     due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
+    due_ms = follower_deadline(f) < due_ms ? follower_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
     const int64_t apps_ms = reconciler_deadline(f);
@@ -234,6 +238,7 @@ void front_turn(struct front *f, struct owner_now now)
     front_tokens_turn(f, now);
     key_holder_turn(f, now.boot_ms);
     deploy_jobs_turn(f, now.boot_ms);
+    follower_turn(f, now);
     front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);

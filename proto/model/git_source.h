@@ -6,6 +6,9 @@
 
 #include <stdbool.h>
 
+/* The value of AppFollow.failure after a revocation. It lasts longer than the revocation's note. */
+#define GIT_FOLLOW_REVOKED "the token that began following was revoked"
+
 /* An https URL without credentials, spaces or control characters, of at most 1,000 bytes. */
 bool git_url_is_public(const char *url);
 /* A name of at most 255 bytes that git reads neither as an option nor as a pattern. */

@@ -46,8 +46,8 @@ void key_holder_prove(struct front *f)
                                f->issuer.bytes);
 }
 
-static bool proof_valid(const struct front *f, const struct node_id *node,
-                        ProtobufCBinaryData proof)
+bool key_holder_proof_valid(const struct front *f, const struct node_id *node,
+                            ProtobufCBinaryData proof)
 {
     const struct statement s = statement_for(node);
 
@@ -178,7 +178,7 @@ static void on_probed(void *user, uint64_t context, struct rpc_reply *reply)
     const bool answered = reply->status == FLY_OK;
     /* For an admission key, the role in the candidate's credential is the proof. */
     const bool holds =
-        answered && (!s->issuer || proof_valid(s->front, &s->asked, host->issuer_proof));
+        answered && (!s->issuer || key_holder_proof_valid(s->front, &s->asked, host->issuer_proof));
 
     (void)context;
     rpc_reply_fini(reply);

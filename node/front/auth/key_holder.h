@@ -13,6 +13,9 @@
 
 /* Sets front.issuer_proof from front.issuer. */
 void key_holder_prove(struct front *f);
+/* Whether HostReply.issuer_proof shows that the node holds issuer.key. */
+bool key_holder_proof_valid(const struct front *f, const struct node_id *node,
+                            ProtobufCBinaryData proof);
 /* For ROUTE_ISSUER and ROUTE_ADMITTER. Answers the call, now or later. */
 void key_holder_forward(struct front *f, struct rpc_call *call);
 void key_holder_turn(struct front *f, int64_t now_ms);
