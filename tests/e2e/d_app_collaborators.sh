@@ -7,7 +7,7 @@
 declare -A token=()
 as() { FLYRPC_TOKEN=${token[$1]} expect_exit "$2" flyrpc "${@:3}"; }
 deploy() { as "$1" "$2" deploy "$tmp/shop" --memory 64MB --disk 20MB "${@:3}"; }
-has_host() { flyrpc machines --json | jq -e 'any(.host != null)' >/dev/null; }
+has_host() { flyrpc machines --json 2>"$err" | jq -e 'any(.host != null)' >/dev/null; }
 # vm_of LIST-OPTION... - sets `vm`
 vm_of() { vm=$(flyrpc list "$@" --json | jq -er '.[] | select(.state == "started") | .id'); }
 # may_operate USER CODE - on `vm`
@@ -17,6 +17,15 @@ may_operate() {
     as "$1" "$2" exec "$vm" -- true
 }
 releases_of() { as "$1" 0 rpc call --json fly.v1.Edge/Releases "{\"app\":\"$2\",\"subject\":\"ada\"}"; }
+# stage_as_bob FIELDS REFUSAL - without the dry run that flyrpc deploy makes first
+stage_as_bob() {
+    local workload slice
+    workload=$(protoc -I "$root/proto" --encode=fly.v1.Workload fly/v1/common.proto \
+        <<<"command: \"true\" release { app: \"shop\" number: 9 digest: \"aa\" } $1" | base64 -w 0)
+    slice=$((0x$(flyrpc machines --json | jq -r '.[0].slice')))
+    as bob 77 rpc call fly.v1.Apps/Stage "{\"slice\":$slice,\"owner\":\"ada\",\"workload\":\"$workload\"}"
+    expect_text "$err" "$2"
+}
 
 cluster_init host --region SIN
 start_member host --host --host-cores 8
@@ -37,7 +46,8 @@ deploy ada 0 --name private --volume diary:/store:10MB
 step "before the app is shared"
 wait_for 30 "the replica" vm_of --name shop
 may_operate bob 77
-deploy bob 77
+deploy bob 64
+expect_text "$err" "belongs to an app of the user ada"
 as bob 77 volume list --subject ada
 releases_of bob shop
 expect_json '.releases == null'
@@ -60,9 +70,11 @@ as bob 0 restart "$vm"
 
 step "a collaborator cannot extend or destroy the app"
 deploy bob 77 --volume diary:/diary
-expect_text "$err" "cannot add the volume 'diary'"
+expect_text "$err" "cannot add the volume or link diary"
 deploy bob 77 --link private:80
-expect_text "$err" "cannot add the link 'private'"
+expect_text "$err" "cannot add the volume or link private"
+stage_as_bob 'volumes { name: "diary" path: "/diary" }' "cannot add the volume 'diary'"
+stage_as_bob 'links { name: "private" port: 80 }' "cannot add the link 'private'"
 as bob 77 destroy "$vm"
 as bob 77 logs --delete "$vm"
 as bob 77 apps destroy shop
@@ -88,4 +100,5 @@ step "a removed collaborator has no access"
 as ada 0 apps unshare shop bob
 vm_of --name shop
 may_operate bob 77
-deploy bob 77
+deploy bob 64
+expect_text "$err" "belongs to an app of the user ada"

@@ -9,7 +9,7 @@ host() {
     take_vm_ports
     start_member "$1" --host --host-cores 8 --vm-ports "$vm_ports"
 }
-has_two_hosts() { flyrpc machines --json | jq -e 'map(select(.host != null)) | length == 2' >/dev/null; }
+has_two_hosts() { flyrpc machines --json 2>"$err" | jq -e 'map(select(.host != null)) | length == 2' >/dev/null; }
 # runs_on_b APP - sets `vm`
 runs_on_b() { vm=$(flyrpc list --name "$1" --json | jq -er '.[] | select(.node == "b" and .state == "started") | .id'); }
 
@@ -29,7 +29,7 @@ cluster_init a --region SIN
 host a
 use_edges regions,launch,run,read,destroy,exec a
 KEY=hush-hush expect_exit 0 flyrpc deploy "$tmp/job" --memory 64MB --disk 20MB --secret KEY
-expect_exit 0 flyrpc deploy --image "$tmp/image" --name box --memory 64MB --disk 20MB --no-port -- /bin/sleep 1000
+expect_exit 0 flyrpc deploy "$tmp/image" --name box --memory 64MB --disk 20MB --worker -- /bin/sleep 1000
 expected=$(sha256sum <"$tmp/job/assets/large")
 rm -r "$tmp/job" "$tmp/image"
 

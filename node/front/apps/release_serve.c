@@ -1,8 +1,8 @@
 /* release_serve - gives other hosts the workloads, variables and directories of releases. */
 #include <sodium.h>
-#include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/apps/record.h"
 #include "node/front/apps/apps.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/front/core/front_parts.h"
@@ -17,28 +17,10 @@ static void fail(struct rpc_call *call, enum fly_status status, const char *text
 
 /* --- workloads --- */
 
-static bool is_process(const Fly__V1__AppProcess *process, const struct release_key *key)
-{
-    return process != NULL && process->release == key->number &&
-           strcmp(process->digest, key->digest) == 0;
-}
-
-static bool has_process(const Fly__V1__AppRelease *release, const struct release_key *key)
-{
-    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
-        if (is_process(release->processes[i], key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_referenced(const Fly__V1__App *app, const struct release_key *key)
 {
     return app != NULL && key->number != 0 && key->digest[0] != '\0' &&
-           (has_process(app->current, key) ||
-            (app->rollout != NULL &&
-             (has_process(app->rollout->release, key) || is_process(app->rollout->command, key))));
+           app_process_of(app, key->number, key->digest) != NULL;
 }
 
 static void on_release(void *user, uint64_t ticket, const struct agent_told *told)
