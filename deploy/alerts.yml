@@ -22,6 +22,11 @@ groups:
         for: 2m
         annotations:
           summary: "{{ $value }} nodes are reported dead by other nodes: run flyrpc members"
+      - alert: FlylightAppDegraded
+        expr: flynode_app_replicas_desired - flynode_app_replicas_healthy > 0
+        for: 2m
+        annotations:
+          summary: "{{ $labels.app }} lacks {{ $value }} healthy replicas: run flyrpc apps show {{ $labels.app }}"
       - alert: FlylightCertificateEnds
         expr: flynode_certificate_left_seconds < 30 * 86400
         annotations:

@@ -169,7 +169,6 @@ int app_change(struct command *command, Fly__V1__ChangeAppRequest *request, stru
 bool app_needs_upgrade(struct command *command, const struct failure *failure)
 {
     return failure->status == FLY_UNIMPLEMENTED ||
-           failure->reason == FLY__V1__REASON__REASON_ROLE ||
            (failure->status == FLY_FAILED_PRECONDITION &&
             (strstr(failure->message, "0.13.0") != NULL ||
              (failure->reason == FLY__V1__REASON__REASON_NONE &&

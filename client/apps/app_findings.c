@@ -12,7 +12,8 @@ enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 /* Replicas that are still starting, and those of a rollout, are not a problem yet. */
 static bool lacks_replicas(const Fly__V1__AppStatus *status)
 {
-    if (status->healthy >= status->desired || strcmp(status->state, "updating") == 0) {
+    if (status->healthy >= status->desired || status->app->rollout != NULL ||
+        strcmp(status->state, "updating") == 0) {
         return false;
     }
     return strcmp(status->state, "starting") != 0 || status->n_unreachable > 0 ||

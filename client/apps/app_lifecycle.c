@@ -13,8 +13,7 @@
 
 static bool has_stopped(void *user, const Fly__V1__AppStatus *status)
 {
-    if (!status->app->stopped || (status->settled && (strcmp(status->state, "stopping") != 0 ||
-                                                      status->n_unreachable > 0))) {
+    if (!status->app->stopped || (status->settled && strcmp(status->state, "stopping") != 0)) {
         return true;
     }
     app_say_stopping(user, status);

@@ -179,9 +179,7 @@ static _Noreturn void refuse(struct command *command, struct search *search)
         failure->status = FLY_INVALID_ARGUMENT;
         (void)snprintf(failure->message, sizeof failure->message, "'%.63s' matches %u VMs%s",
                        search->name, search->count,
-                       search->copy_count == search->count
-                           ? ", the replicas of an app: see 'flyrpc apps --help'"
-                           : "");
+                       search->copy_count == search->count ? ", which are replicas of an app" : "");
     } else if (!search->whole) {
         failure->status = FLY_UNAVAILABLE;
         failure->reason = FLY__V1__REASON__REASON_OWNER_UNREACHABLE;

@@ -107,6 +107,7 @@ static void sum_up(struct app_group *group, Fly__V1__AppReplica **replicas, size
             (void)snprintf(group->cause, sizeof group->cause, "replica %.12s: %s", vm->id, words);
         }
     }
+    group->app.stopped = status->desired == 0;
     const bool several_releases = replicas[count - 1]->release != group->release.number;
     status->state = (char *)(uintptr_t)app_state_name(states, several_releases);
     status->settled =

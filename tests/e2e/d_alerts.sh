@@ -2,6 +2,7 @@
 # A Prometheus that watches real nodes: each alert of deploy/alerts.yml is about figures that are there, none fires while
 # all is well, and those fire that are meant when a node is gone.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$root/tests/unpacked.sh"
 
 unpacked prometheus prometheus
@@ -12,11 +13,15 @@ status_a=$port
 free_port
 status_b=$port
 cluster_init a
-start_member a --machines "$root/data/machines.csv" --share 1/2 --status "127.0.0.1:$status_a"
-cluster_join b
-start_member b --machines "$root/data/machines.csv" --share 2/2 --status "127.0.0.1:$status_b"
-use_edges regions,launch,read,destroy a b
+start_member a --machines "$root/data/machines.csv" --status "127.0.0.1:$status_a"
+cluster_join b --region SIN
+start_member b --host --host-cores 8 --status "127.0.0.1:$status_b"
+use_edges regions,launch,run,read,destroy a b
 wait_for 30 "both to see each other" members_are alive a b
+wait_for 30 "the host" sh -c 'flyrpc machines --json | jq -e "any(.programs)" >/dev/null'
+mkdir "$tmp/site"
+echo hello >"$tmp/site/index.html"
+expect_exit 0 flyrpc deploy "$tmp/site"
 
 step "health for whoever asks over HTTP"
 expect_exit 0 curl -fsS "http://127.0.0.1:$status_a/livez"
@@ -44,6 +49,8 @@ rule() { curl -fsS "$api/rules" | jq -r --arg name "$1" '.data.groups[].rules[] 
 gives() { [ "$(asks "$1")" -ge "${2:-1}" ] 2>/dev/null; }
 wait_for 30 "both nodes to be watched" gives 'up == 1' 2
 wait_for 30 "two samples of each" gives 'rate(flyrpc_server_all_excess_total[5m])' 2
+wait_for 30 "the app's metrics" gives 'flynode_app_state{app="site",owner="admin",state="running",cause=""}'
+expect_equal "$(asks 'flynode_app_replicas_healthy == 1')" 1 "nodes that report the app"
 
 step "each alert is about figures that are there, and none fires"
 expect_exit 0 curl -fsS "$api/rules"
@@ -63,4 +70,6 @@ step "a node is gone"
 kill9_node b
 wait_for 30 "FlylightNodeDown" gives "$(rule FlylightNodeDown)"
 wait_for 30 "FlylightMemberDead" gives "$(rule FlylightMemberDead)"
+wait_for 60 "FlylightAppDegraded" gives "$(rule FlylightAppDegraded)"
+wait_for 30 "its cause" gives 'flynode_app_state{app="site",state!="running",cause!=""}'
 wait_for 90 "FlylightRevocationsUnheard" gives "$(rule FlylightRevocationsUnheard)"

@@ -29,5 +29,22 @@ expect_json 'length == 2 and (.[] | select(.name == "site") | .why_not == null a
 expect_exit 0 flyrpc list --name site --json
 expect_json 'length == 1 and .[0].subject == "ada" and .[0].state == "started"'
 expect_equal "$(json_get '.[0].node')" two "where the app is"
+expect_exit 0 flyrpc apps show site --json
+expect_json '.owner == "ada" and .desired == 1 and .healthy == 1 and .release == 1'
 expect_exit 0 flyrpc status "$other" --json
 expect_json '.state == "started" and .node == "one"'
+
+step "a replica stays if no other host accepts it"
+expect_exit 2 flyrpc drain two --json
+expect_json 'length == 1 and .[0].why_not != null'
+expect_exit 0 flyrpc ps site --json
+expect_json 'map(.healthy) == [true]'
+
+step "a stopped app moves too, and stays stopped"
+expect_exit 0 flyrpc uncordon one
+expect_exit 0 flyrpc stop site --wait
+expect_exit 0 flyrpc drain two
+expect_exit 0 flyrpc apps --json
+expect_json 'map(.state) == ["stopped"]'
+expect_exit 0 flyrpc start site --wait --json
+expect_json '.node == "one" and .app.healthy == 1'

@@ -208,12 +208,13 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
     const Fly__V1__AppRelease *release =
         shape_app_release(app) != NULL ? shape_app_release(app) : &none;
     return json_pack(
-        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(app->name),
+        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(app->name),
         "owner", shape_text(app->owner), "release", number(release->number), "revision",
         number(app->revision), "stopped", app->stopped, "source", text_or_null(release->source),
-        "region", text_or_null(release->region), "failover", NAME_OF(failovers, release->failover),
-        "failover_s", release->failover_s != 0 ? number(release->failover_s) : json_null(),
-        "processes", processes_of(release, status), "schedules", schedules_of(release), "rollout",
+        "region", text_or_null(release->region), "failover",
+        release->n_processes > 0 ? NAME_OF(failovers, release->failover) : NULL, "failover_s",
+        release->failover_s != 0 ? number(release->failover_s) : json_null(), "processes",
+        processes_of(release, status), "schedules", schedules_of(release), "rollout",
         rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
         "follow", follow_of(app->follow));
 }

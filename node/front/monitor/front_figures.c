@@ -1,10 +1,9 @@
 /*
  * front_figures - what a node says of itself to Prometheus (status_page.h), once a second.
  *
- * Names begin with flynode_. Labels have few values, which no user chooses.
+ * Names begin with flynode_. Only the metrics of apps have labels that users choose.
  */
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,42 +11,26 @@
 #include "node/folder/renewal.h"
 #include "node/front/auth/auth.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/monitor/app_metrics.h"
 #include "node/front/monitor/monitor.h"
 #include "node/front/monitor/status_page.h"
 #include "proto/base/check.h"
 
 enum { EVERY_MS = 1000 };
 
-struct text {
-    char bytes[STATUS_PAGE_FIGURES_MAX];
-    size_t size;
-};
-
-__attribute__((format(printf, 2, 3))) static void put(struct text *t, const char *format, ...)
+static void name(FILE *t, const char *figure, const char *type, const char *help)
 {
-    va_list args;
-
-    va_start(args, format);
-    int size = vsnprintf(t->bytes + t->size, sizeof t->bytes - t->size, format, args);
-    va_end(args);
-    FLY_CHECK(size > 0 && t->size + (size_t)size < sizeof t->bytes);
-    t->size += (size_t)size;
-}
-
-static void name(struct text *t, const char *figure, const char *type, const char *help)
-{
-    put(t, "# HELP %s %s\n# TYPE %s %s\n", figure, help, figure, type);
+    (void)fprintf(t, "# HELP %s %s\n# TYPE %s %s\n", figure, help, figure, type);
 }
 
 /* One without labels. */
-static void one(struct text *t, const char *figure, const char *type, const char *help,
-                double value)
+static void one(FILE *t, const char *figure, const char *type, const char *help, double value)
 {
     name(t, figure, type, help);
-    put(t, "%s %.17g\n", figure, value);
+    (void)fprintf(t, "%s %.17g\n", figure, value);
 }
 
-static void put_members(struct text *t, const struct directory *d)
+static void put_members(FILE *t, const struct directory *d)
 {
     static const struct {
         enum gossip_state state;
@@ -63,12 +46,12 @@ static void put_members(struct text *t, const struct directory *d)
         for (uint32_t j = 0; j < d->member_count; j++) {
             count += d->members[j].state == states[i].state ? 1 : 0;
         }
-        put(t, "flynode_members{state=\"%s\"} %u\n", states[i].word, count);
+        (void)fprintf(t, "flynode_members{state=\"%s\"} %u\n", states[i].word, count);
     }
 }
 
 /* Of the slice that is led here. */
-static void put_slice(struct text *t, const struct slice_state *s)
+static void put_slice(FILE *t, const struct slice_state *s)
 {
     const struct slice_totals *sum = slice_totals(s);
     uint64_t cores[2] = {0};
@@ -86,16 +69,18 @@ static void put_slice(struct text *t, const struct slice_state *s)
     one(t, "flynode_vms", "gauge", "VMs on this node's machines, excluding destroyed VMs.",
         sum->vms_started);
     name(t, "flynode_machines", "gauge", "Machines owned by this node.");
-    put(t, "flynode_machines{cordoned=\"no\"} %u\nflynode_machines{cordoned=\"yes\"} %u\n",
-        sum->machines - cordoned, cordoned);
+    (void)fprintf(t,
+                  "flynode_machines{cordoned=\"no\"} %u\nflynode_machines{cordoned=\"yes\"} %u\n",
+                  sum->machines - cordoned, cordoned);
     name(t, "flynode_cores", "gauge", "CPU cores of this node's machines.");
-    put(t, "flynode_cores{use=\"free\"} %" PRIu64 "\nflynode_cores{use=\"vms\"} %" PRIu64 "\n",
+    (void)fprintf(
+        t, "flynode_cores{use=\"free\"} %" PRIu64 "\nflynode_cores{use=\"vms\"} %" PRIu64 "\n",
         cores[0], cores[1]);
     name(t, "flynode_memory_bytes", "gauge", "Memory of this node's machines, in bytes.");
-    put(t,
-        "flynode_memory_bytes{use=\"free\"} %" PRIu64 "\nflynode_memory_bytes{use=\"vms\"} %" PRIu64
-        "\n",
-        memory[0], memory[1]);
+    (void)fprintf(t,
+                  "flynode_memory_bytes{use=\"free\"} %" PRIu64
+                  "\nflynode_memory_bytes{use=\"vms\"} %" PRIu64 "\n",
+                  memory[0], memory[1]);
     one(t, "flynode_log_memory_bytes", "gauge",
         "Memory used by the slice's VM and key records, in bytes.", (double)slice_memory_used(s));
     one(t, "flynode_log_memory_max_bytes", "gauge",
@@ -103,7 +88,7 @@ static void put_slice(struct text *t, const struct slice_state *s)
 }
 
 /* Tokens at the door, by what became of them. */
-static void put_door(struct text *t, const struct gate_stats *stats)
+static void put_door(FILE *t, const struct gate_stats *stats)
 {
     const struct {
         const char *result;
@@ -116,16 +101,17 @@ static void put_door(struct text *t, const struct gate_stats *stats)
 
     name(t, "flynode_tokens_total", "counter", "Tokens presented to this node, by result.");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
-        put(t, "flynode_tokens_total{result=\"%s\"} %" PRIu64 "\n", rows[i].result, rows[i].count);
+        (void)fprintf(t, "flynode_tokens_total{result=\"%s\"} %" PRIu64 "\n", rows[i].result,
+                      rows[i].count);
     }
 }
 
-static void put_self(struct text *t, const struct front *f, bool ready, struct owner_now now)
+static void put_self(FILE *t, const struct front *f, bool ready, struct owner_now now)
 {
     struct credential own;
 
     name(t, "flynode_info", "gauge", "Node information in labels. The value is always 1.");
-    put(t, "flynode_info{version=\"%s\"} 1\n", FLY_VERSION);
+    (void)fprintf(t, "flynode_info{version=\"%s\"} 1\n", FLY_VERSION);
     one(t, "flynode_ready", "gauge", "Whether the node is ready to serve (1) or not (0).", ready);
     renewal_credential(f->config.identity, &own);
     one(t, "flynode_certificate_left_seconds", "gauge",
@@ -154,7 +140,6 @@ void front_unwatch_node(struct front *f)
 
 void front_figures_turn(struct front *f, struct owner_now now)
 {
-    static struct text text; /* the loop's thread only */
     struct owner *owner = f->host != NULL ? host_owner(f->host) : NULL;
     const bool leads = owner != NULL && owner_quarantined(owner) == NULL;
 
@@ -165,14 +150,19 @@ void front_figures_turn(struct front *f, struct owner_now now)
     bool ready = f->open && !f->stopping &&
                  (f->config.tag == 0 || leads ||
                   directory_led_by_another(f->config.directory, f->config.tag));
-    text.size = 0;
-    put_self(&text, f, ready, now);
-    put_members(&text, f->config.directory);
-    put_door(&text, &f->gate.stats);
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    FLY_CHECK(out != NULL);
+    put_self(out, f, ready, now);
+    put_members(out, f->config.directory);
+    put_door(out, &f->gate.stats);
     if (leads) {
-        put_slice(&text, owner_state(owner));
+        put_slice(out, owner_state(owner));
     }
-    status_page_tell(f->page, ready, text.bytes, text.size);
+    app_metrics_write(f, out);
+    FLY_CHECK(fclose(out) == 0);
+    status_page_tell(f->page, ready, text, size);
 }
 
 int64_t front_figures_deadline(const struct front *f)

@@ -38,7 +38,7 @@ struct status_page {
     pthread_t thread;
     struct client clients[STATUS_PAGE_CONNECTIONS];
     pthread_mutex_t lock; /* of the rest */
-    char figures[STATUS_PAGE_FIGURES_MAX];
+    char *figures;        /* NULL before the first ones */
     size_t figures_size;
     bool ready;
     int64_t told_ms;
@@ -66,15 +66,17 @@ static void say(struct client *c, const char *status, const char *words)
 
 static void tell_metrics(struct status_page *p, struct client *c)
 {
-    char *text = malloc(TEXT_MAX);
     bool cut = false;
 
-    FLY_CHECK(text != NULL);
     FLY_CHECK(pthread_mutex_lock(&p->lock) == 0);
     size_t size = p->figures_size;
-    memcpy(text, p->figures, size);
+    char *text = malloc(size + TEXT_MAX);
+    FLY_CHECK(text != NULL);
+    if (size > 0) {
+        memcpy(text, p->figures, size);
+    }
     FLY_CHECK(pthread_mutex_unlock(&p->lock) == 0);
-    size += rpc_server_text(p->server, text + size, TEXT_MAX - size, &cut);
+    size += rpc_server_text(p->server, text + size, TEXT_MAX, &cut);
     answer(c, "200 OK", "text/plain; version=0.0.4", text, size);
     free(text);
 }
@@ -265,14 +267,15 @@ void status_page_destroy(struct status_page *p)
     (void)close(p->listening);
     (void)close(p->stop);
     (void)pthread_mutex_destroy(&p->lock);
+    free(p->figures);
     free(p);
 }
 
-void status_page_tell(struct status_page *p, bool ready, const char *figures, size_t size)
+void status_page_tell(struct status_page *p, bool ready, char *figures, size_t size)
 {
-    FLY_CHECK(size <= sizeof p->figures);
     FLY_CHECK(pthread_mutex_lock(&p->lock) == 0);
-    memcpy(p->figures, figures, size);
+    free(p->figures);
+    p->figures = figures;
     p->figures_size = size;
     p->ready = ready;
     p->told_ms = fly_clock_boot_ms();

@@ -2,8 +2,7 @@
  * status_page - HTTP for what watches a node: /livez, /readyz and /metrics, on a port of its own.
  *
  * A thread of its own answers, so a loop that hangs is seen. One request a connection; at most
- * STATUS_PAGE_CONNECTIONS at a time, each for STATUS_PAGE_MS. Nothing secret is told, and nothing
- * that users choose is a label. Shell.
+ * STATUS_PAGE_CONNECTIONS at a time, each for STATUS_PAGE_MS. Nothing secret is told. Shell.
  */
 #ifndef FLY_NODE_STATUS_PAGE_H
 #define FLY_NODE_STATUS_PAGE_H
@@ -18,7 +17,6 @@
 enum {
     STATUS_PAGE_CONNECTIONS = 16,
     STATUS_PAGE_MS = 3000,
-    STATUS_PAGE_FIGURES_MAX = 16384,
     STATUS_PAGE_STILL_MS = 10000, /* a loop that did not turn for so long does not live */
 };
 
@@ -29,7 +27,8 @@ struct status_page;
 enum fly_status status_page_create(struct status_page **out, const char *address,
                                    struct rpc_server *server, struct fly_error *error);
 void status_page_destroy(struct status_page *page);
-/* What the loop says of itself, now and then: lines of Prometheus' text format. */
-void status_page_tell(struct status_page *page, bool ready, const char *figures, size_t size);
+/* What the loop says of itself, now and then: lines of Prometheus' text format. The page frees
+ * them. */
+void status_page_tell(struct status_page *page, bool ready, char *figures, size_t size);
 
 #endif
