@@ -64,13 +64,13 @@ dash DELETE "/v1/changes/$(json_get .change)"
 expect_json '.state == "cancelled"'
 
 step "the node never holds a large upload in memory"
-truncate -s 100M "$tmp/large"
+truncate -s 64M "$tmp/large"
 printf 'not an archive' | dd of="$tmp/large" conv=notrunc status=none
 before_kb=$(peak_kb)
 change 422 PUT /v1/apps/shop/archive -T "$tmp/large"
 expect_json '.exit_code == 64 and (.error.message | test("tar"))'
 # AddressSanitizer keeps freed memory in quarantine.
-grep -q libasan "/proc/${node_pid[a]}/maps" || [ $(($(peak_kb) - before_kb)) -lt 40000 ] ||
+grep -q libasan "/proc/${node_pid[a]}/maps" || [ $(($(peak_kb) - before_kb)) -lt 30000 ] ||
     fail "the node's peak memory grew from $before_kb to $(peak_kb) kB"
 dash GET /v1/apps
 expect_json '. == []'
