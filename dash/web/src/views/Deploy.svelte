@@ -3,7 +3,7 @@
   user confirms it.
 -->
 <script lang="ts">
-  import { changeApp, number, type AppChange } from '../lib/api'
+  import { changeApp, type AppChange } from '../lib/api'
   import { variablesOf } from '../lib/apps'
   import { live } from '../lib/live.svelte'
   import { vms } from '../lib/vms.svelte'
@@ -139,23 +139,25 @@
 {:else}
   <ol aria-live="polite">
     <li>
-      {@render step(kind === 'git' ? 'Clone the repository' : 'Read the image', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
+      {@render step(kind === 'git' ? 'Clone the repository' : 'Check the image name', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
       {#if part === 'plan' && plan === null}{@render lines()}{/if}
     </li>
-    {#if plan !== null}
+    {#if plan !== null && kind === 'git'}
       <li>
         {@render step('Detect the app', 'done', `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
         {#if Array.isArray(plan['notes']) && plan['notes'].length > 0}
           <ul class="say small muted">{#each plan['notes'] as note (note)}<li>{note}</li>{/each}</ul>
         {/if}
       </li>
+    {/if}
+    {#if plan !== null}
       <li>
         {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
         {#if editing}
           <form class="say fields" onsubmit={(event) => void deploy(event)}>
             <label>Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
             <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
-            <label>Port <input class="field" type="number" min="1" max="65535" placeholder={String(number(plan, 'port') || 'none')} bind:value={port} /></label>
+            <label>Port <input class="field" type="number" min="1" max="65535" placeholder="default" bind:value={port} /></label>
             <label class="whole">Variables, one per line <textarea class="field" rows="2" placeholder="LOG_LEVEL=info" autocapitalize="off" spellcheck="false" bind:value={env} data-env></textarea></label>
             <label class="whole">Secrets, one per line <textarea class="field" rows="2" placeholder="API_KEY=…" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={secrets} data-secrets></textarea></label>
             <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
