@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_stage.h"
 #include "client/deploy/deploy_volumes.h"
@@ -60,8 +61,14 @@ static int scale(struct deploy_target *t)
             request.change = FLY__V1__APP_CHANGE__APP_CHANGE_SCALE;
         }
     }
+    /* With nothing to do, the cluster only confirms the revision, and adds no event. */
+    request.dry_run = request.n_counts == 0 && request.revision != 0 && !t->view.app->unmanaged &&
+                      t->view.status->settled && t->view.status->n_unreachable == 0 &&
+                      strcmp(t->view.status->state, "running") == 0;
     int code = submit(t, &request, &reply, &refused);
-    if (code == EXIT_DONE) {
+    if (code == EXIT_DONE && request.dry_run) {
+        deploy_report_done(t, t->view.status, t->live->number);
+    } else if (code == EXIT_DONE) {
         code = deploy_watch_scale(t, ((const Fly__V1__ChangeAppReply *)reply.message)->app);
     }
     rpc_reply_fini(&reply);

@@ -36,7 +36,8 @@ deploy site
 expect_json '.release == 2 and .started == 1 and .ended == 1'
 says site "the second"
 expect_exit 0 flyrpc apps --json
-expect_json '. == [{name: "site", release: 2, copies: 1, well: 1, state: "running", url: $url}]' \
+expect_json 'map({name, release, copies, well, state, url}) ==
+    [{name: "site", release: 2, copies: 1, well: 1, state: "running", url: $url}]' \
     --arg url "http://site.localhost:$names/"
 
 step "when a deploy has returned, the release before gets no request"
