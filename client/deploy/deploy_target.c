@@ -2,7 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "client/lib/app_groups.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
 
 enum { ANSWERS_BYTES = 1 << 30 };
@@ -95,8 +98,30 @@ static void want_current(struct deploy_target *t)
         *process = (struct deploy_process){
             .count = p->count, .cores = p->cores, .memory_bytes = p->memory_bytes};
         (void)fly_copy_string(process->name, sizeof process->name, p->name);
+    }
+    /* The spelling is part of the digest, and the record may spell the regions differently. */
+    if (live != NULL && strcasecmp(t->of.region, live->region) != 0) {
         (void)fly_copy_string(t->of.region, sizeof t->of.region, live->region);
     }
+}
+
+/* A new app would share the requests for its name with such a VM. */
+static void find_namesake(struct deploy_target *t)
+{
+    Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name_prefix = (char *)(uintptr_t)t->name;
+    request.subject = t->owner;
+    if (command_try(t->command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
+        for (size_t i = 0; i < page->n_vms; i++) {
+            if (strcmp(page->vms[i]->name, t->name) == 0 && app_groups_release(page->vms[i]) == 0) {
+                (void)fly_copy_string(t->namesake, sizeof t->namesake, page->vms[i]->id);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
 }
 
 int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
@@ -116,6 +141,10 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
     t->releases.count = 0;
     if (permitted) {
         code = deploy_releases_find(&t->releases, t->command, t->owner, t->name, app);
+    }
+    t->namesake[0] = '\0';
+    if (code == EXIT_DONE && app != NULL && !app_exists(app)) {
+        find_namesake(t);
     }
     t->current = find_current(t);
     t->previous = new_program();
@@ -143,6 +172,10 @@ bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC
                        t->owner);
     } else if (t->view.app != NULL && t->view.got->name_taken[0] != '\0') {
         (void)snprintf(why, RPC_TEXT_SIZE, "%s", t->view.got->name_taken);
+    } else if (t->namesake[0] != '\0') {
+        (void)snprintf(why, RPC_TEXT_SIZE,
+                       "your VM %s has the name %s but was not created by your deploys",
+                       t->namesake, t->name);
     }
     return why[0] != '\0';
 }

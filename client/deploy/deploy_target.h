@@ -37,6 +37,7 @@ struct deploy_target {
     struct app_view view;            /* all zero if the edge is too old for app records */
     const Fly__V1__AppRelease *live; /* NULL: the record has no live release */
     char owner[TOKEN_SUBJECT_SIZE];
+    char namesake[VMID_TEXT_SIZE]; /* the owner's VM with the name of a new app; "": none */
     struct deploy_releases releases;
     const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
     struct program *previous;             /* its main process; empty without `current` */

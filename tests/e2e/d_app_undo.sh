@@ -7,7 +7,7 @@
 app=$tmp/db
 deploy() { expect_exit 0 flyrpc deploy "$app" "$@"; }
 inside() { expect_exit 0 flyrpc exec db -- sh -c "$1"; }
-has_logged() { flyrpc logs db 2>/dev/null | grep -q "$1"; }
+has_logged() { flyrpc logs db 2>/dev/null | grep "$1" >/dev/null; }
 # hang WORD - deploys in the background a release that is not healthy until /data/WORD exists
 hang() {
     flyrpc deploy "$app" -- \
@@ -88,12 +88,13 @@ step "a second command waits for the rollout, and builds on it"
 hang first
 flyrpc secrets set db KEY=2 >"$tmp/second" 2>&1 &
 second=$!
-wait_for 60 "the second command to wait" grep -q "waiting for the rollout" "$tmp/second"
+wait_for 60 "the second command to wait" grep -qs "waiting for the rollout" "$tmp/second"
 expect_exit 0 flyrpc run db -- touch /data/first
 client_exits 0
 wait "$second" || fail "$(cat "$tmp/second")"
 inside '[ $KEY = 2 ]'
-has_logged first || fail "the secret undid the deploy"
+deploy --plan
+expect_text "$out" "echo first"
 
 step "a deploy keeps a change that was made during its build"
 mkdir "$tmp/bin"

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/dispatch.h"
@@ -107,7 +108,7 @@ static int apply(struct deploy_target *t, void *user)
         command_say(t->command, "scaling only the process %s; %s=N scales another process",
                     t->processes[0].name, t->processes[1].name);
     }
-    const bool moves = s->size.region[0] != '\0' && strcmp(s->size.region, t->of.region) != 0;
+    const bool moves = s->size.region[0] != '\0' && strcasecmp(s->size.region, t->of.region) != 0;
     if (moves && !fly_copy_string(t->of.region, sizeof t->of.region, s->size.region)) {
         command_usage("--region: the list is limited to %zu bytes", sizeof t->of.region - 1);
     }
