@@ -45,7 +45,8 @@ static bool outcome_is_unknown(const struct failure *failure)
 
 static bool may_pass(const struct session *session, const struct failure *failure)
 {
-    if (session_stopped(session) || app_is_busy(failure) || session->hello == NULL) {
+    if (session_stopped(session) || app_is_busy(failure) || session->hello == NULL ||
+        exit_code(failure->status, failure->reason) == EXIT_NO_PLACEMENT) {
         return false;
     }
     return failure->status == FLY_UNAVAILABLE || outcome_is_unknown(failure) ||
@@ -61,6 +62,7 @@ static enum fly_status call(struct command *command, const struct rpc_method *me
     const int64_t until_ms =
         fly_clock_boot_ms() +
         (command->timeout_given_ms != 0 ? command->timeout_given_ms : retry_ms);
+    int64_t notice_ms = fly_clock_boot_ms() + FIRST_PROGRESS_MS;
     bool sent = false;
 
     /* Renews the limit on all calls together, which a rollout may outlast. */
@@ -76,6 +78,10 @@ static enum fly_status call(struct command *command, const struct rpc_method *me
         if (!may_pass(session, failure) || fly_clock_boot_ms() + RETRY_PAUSE_MS >= until_ms ||
             !session_pause(RETRY_PAUSE_MS)) {
             return status;
+        }
+        if (fly_clock_boot_ms() >= notice_ms) {
+            command_say(command, "retrying: %s", failure->message);
+            notice_ms = INT64_MAX;
         }
         rpc_reply_fini(reply);
         failure_fini(failure);
