@@ -3,6 +3,7 @@
 #include "fly/v1/edge.rpc.h"
 
 enum {
+    RUNS_APPS = TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ,
     CHANGES_APPS = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ | TOKEN_SCOPE_DESTROY,
     DEPLOYS_APPS = CHANGES_APPS | TOKEN_SCOPE_EXEC,
 };
@@ -103,10 +104,10 @@ const struct api_route api_routes[] = {
     {HTTP_PUT, "/v1/apps/{name}/archive", DEPLOYS_APPS, "deployArchive", api_deploy_archive},
     {HTTP_POST, "/v1/apps/{name}/env", CHANGES_APPS, "setEnv", api_set_env},
     {HTTP_POST, "/v1/apps/{name}/secrets", CHANGES_APPS, "setSecrets", api_set_secrets},
-    {HTTP_POST, "/v1/apps/{name}/stop", CHANGES_APPS, "stopApp", api_stop_app},
-    {HTTP_POST, "/v1/apps/{name}/start", CHANGES_APPS, "startApp", api_start_app},
-    {HTTP_POST, "/v1/apps/{name}/cancel", CHANGES_APPS, "cancelRollout", api_cancel_rollout},
-    {HTTP_POST, "/v1/apps/{name}/collaborators", CHANGES_APPS, "shareApp", api_share_app},
+    {HTTP_POST, "/v1/apps/{name}/stop", RUNS_APPS, "stopApp", api_stop_app},
+    {HTTP_POST, "/v1/apps/{name}/start", RUNS_APPS, "startApp", api_start_app},
+    {HTTP_POST, "/v1/apps/{name}/cancel", RUNS_APPS, "cancelRollout", api_cancel_rollout},
+    {HTTP_POST, "/v1/apps/{name}/collaborators", RUNS_APPS, "shareApp", api_share_app},
     {HTTP_GET, "/v1/apps/{name}/releases", TOKEN_SCOPE_READ, "listReleases", api_list_releases},
     {HTTP_POST, "/v1/apps/{name}/rollback", CHANGES_APPS, "rollbackApp", api_rollback_app},
     {HTTP_POST, "/v1/apps/{name}/scale", CHANGES_APPS, "scaleApp", api_scale_app},

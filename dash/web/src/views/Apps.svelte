@@ -97,7 +97,7 @@
           <td class="wide muted"><span class="cut">{where(apps.replicas.get(app.name)?.map((vm) => vm.machine) ?? [])}</span></td>
           <td class="wide right numbers muted">{app.release}</td>
           <td class="right action">
-            {#if apps.mayChange(app)}
+            {#if apps.mayUse(app)}
               <StopStart {app} slim busy={changing.includes(app.name)} onchange={(action) => void change(app.name, action)} />
             {/if}
           </td>
