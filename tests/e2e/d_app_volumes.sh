@@ -77,7 +77,7 @@ step "a one-off command sees the volume of a stopped app"
 expect_exit 0 flyrpc stop "$vm"
 settles '.state == "VM_STATE_STOPPED"'
 prints "release1 start run release1 stop start stop" run shop -- python3 db.py
-expect_exit 0 flyrpc destroy "$vm"
+expect_exit 0 flyrpc apps destroy shop
 
 step "the start script of 0.12.0 erases nothing"
 # shellcheck disable=SC2016

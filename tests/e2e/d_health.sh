@@ -94,4 +94,15 @@ settles '.reason == "VM_REASON_UNHEALTHY"'
 log_has "health check command timed out" || fail "the log does not give the cause"
 inside sh -c ': >/tmp/well'
 settles .healthy
+
+step "a process may have an image of its own, or share the app's image"
+mkdir "$tmp/mixed"
+printf '[processes]\nweb = "python3 -m http.server 8080"\nside = {image = "%s"}\n' "$image.tar" >"$tmp/mixed/flylight.toml"
+expect_exit 0 flyrpc deploy "$tmp/mixed" --disk 10MB --memory 100MB --secret KEY=1
+expect_exit 0 flyrpc exec mixed --process side -- sh -c '[ "$(id -u) $KEY $PORT" = "999 1 " ]'
+printf 'build.image = "%s"\n[processes]\nfirst = "/bin/sleep 1001"\nside = "/bin/sleep 1002"\n' "$image.tar" \
+    >"$tmp/mixed/fly.toml"
+rm "$tmp/mixed/flylight.toml"
+expect_exit 0 flyrpc deploy "$tmp/mixed" --json
+expect_json '.started == 2 and .ended == 2'
 stop_node a
