@@ -56,10 +56,13 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
         return INVALID(refusal, "process %s needs the release's number and a hexadecimal digest",
                        p->name);
     }
-    if (p->cores == 0 || p->cores > CORES_MAX || p->memory_bytes < MEMORY_MIN ||
-        p->memory_bytes > MEMORY_MAX) {
-        return INVALID(refusal, "process %s needs 1 to 1024 cores and 1 MB to 64 TB of memory",
-                       p->name);
+    if (p->cores == 0 || p->memory_bytes < MEMORY_MIN) {
+        return INVALID(refusal, "process %s needs at least 1 core and 1 MB of memory", p->name);
+    }
+    if (p->cores > CORES_MAX || p->memory_bytes > MEMORY_MAX) {
+        return app_refuse(refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
+                          "request smaller replicas",
+                          "process %s is limited to 1024 cores and 64 TB of memory", p->name);
     }
     if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
         !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||

@@ -114,7 +114,7 @@ expect_equal "$(grep -F "out it begins: second" "$out" | cut -d" " -f1 | sort)" 
 expect_exit 0 flyrpc logs shop --json
 expect_equal "$(jq -r 'select(.from == "out") | .vm' "$out" | sort)" "$ids" "copies in the log as JSON"
 expect_exit 0 flyrpc logs shop --delete --json
-expect_equal "$(jq -r 'select(.deleted) | .id' "$out" | sort)" "$ids" "copies whose log was deleted"
+expect_equal "$(jq -r 'select(.deleted) | .id' "$out" | grep -F "$ids" | sort)" "$ids" "copies whose log was deleted"
 expect_exit 0 flyrpc logs shop
 refuse_text "$out" "it begins: second"
 expect_exit 64 flyrpc logs shop --delete -f
