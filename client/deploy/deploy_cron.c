@@ -14,12 +14,10 @@ bool deploy_queue(const struct command *command, const char *prefix, const char 
     return snprintf(out, APP_QUEUE_SIZE, "%s%s.%s", prefix, claims.subject, app) < APP_QUEUE_SIZE;
 }
 
-void deploy_cron_take(const struct command *command, const char *name, const struct app *app,
-                      struct variables *v)
+void deploy_cron_take(const struct app *app, struct variables *v)
 {
     static char before[APP_SCRIPT_SIZE];
     static char text[2 * APP_SCRIPT_SIZE];
-    char queue[APP_QUEUE_SIZE];
     struct fly_error error = {0};
     const char *entry = NULL;
     json_t *value = NULL;
@@ -33,11 +31,6 @@ void deploy_cron_take(const struct command *command, const char *name, const str
         const int size = (int)strcspn(times, "\n");
         (void)snprintf(text, sizeof text, APP_CRON_VARIABLE "%s=# %.*s\n%s%s", entry, size, times,
                        before, times + size + 1);
-        if (!deploy_queue(command, APP_CRON_QUEUE, name, queue)) {
-            command_usage("with [cron], the user name and app name can have at most %zu characters "
-                          "in total: deploy the app with a shorter name",
-                          APP_QUEUE_SIZE - sizeof APP_CRON_QUEUE - 1);
-        }
         if (!variables_take_image(v, text, &error)) {
             command_usage("[cron] %s: %s", entry, error.text);
         }

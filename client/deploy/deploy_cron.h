@@ -14,7 +14,6 @@
 bool deploy_queue(const struct command *command, const char *prefix, const char *app,
                   char out[static APP_QUEUE_SIZE]);
 /* Its entries become variables. May call command_usage. */
-void deploy_cron_take(const struct command *command, const char *name, const struct app *app,
-                      struct variables *v);
+void deploy_cron_take(const struct app *app, struct variables *v);
 
 #endif

@@ -360,7 +360,7 @@ void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *
             command_say(command, "ignored: %s", error.text);
         }
     }
-    deploy_cron_take(command, plan->input.name, app, &program->variables);
+    deploy_cron_take(app, &program->variables);
 }
 
 /* The program as `launch` would have it. */
