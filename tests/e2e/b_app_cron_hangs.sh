@@ -35,4 +35,9 @@ expect_exit 0 put good short --wait --timeout 60s
 step "a restart ends the stuck runs, and the app's entries run again"
 expect_exit 0 flyrpc restart one
 expect_exit 0 put one short --wait --timeout 60s
+
+step "an app with stuck runs is destroyed, and only its plans end"
+expect_exit 0 flyrpc apps destroy two
+expect_exit 0 flyrpc work cron --json
+expect_json 'length == 10 and all(.queue != "flylight.cron.admin.two")'
 stop_node a

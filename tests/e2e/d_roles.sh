@@ -69,6 +69,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
+    [Work/Plans]=peer
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer

@@ -1,5 +1,6 @@
 #include "node/front/queue/front_work.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,57 @@
 enum {
     LOOK_MS = 2000, /* how often other slices are asked for jobs that are left there */
 };
+
+struct front_work *front_work_create(struct front *f)
+{
+    struct front_work *w = calloc(1, sizeof *w);
+    uint64_t seed = 0;
+
+    FLY_CHECK(w != NULL);
+    w->front = f;
+    fly_list_init(&w->copies);
+    fly_list_init(&w->crons);
+    w->schedules = work_schedules_create(w);
+    w->slots = calloc(WORK_CALLS_MAX, sizeof *w->slots);
+    w->workers = calloc(WORK_WORKERS_MAX, sizeof *w->workers);
+    FLY_CHECK(w->slots != NULL && w->workers != NULL);
+    randombytes_buf(&seed, sizeof seed);
+    fly_rng_seed(&w->rng, seed);
+    fly_list_init(&w->searches);
+    w->claims = calloc(1, sizeof *w->claims);
+    w->routes = calloc(WORK_ROUTES_MAX, sizeof *w->routes);
+    FLY_CHECK(w->claims != NULL && w->routes != NULL);
+    w->claims->last_reservation = seed / 2;
+    if (f->config.identity != NULL && work_store_there(f->config.identity->folder.dir)) {
+        w->store = work_store_create(f->config.identity->folder.dir);
+    }
+    return w;
+}
+
+void front_work_destroy(struct front_work *w)
+{
+    if (w != NULL) {
+        work_store_destroy(w->store);
+        work_schedules_destroy(w->schedules);
+        free(w->sweep.used);
+        free(w->sweep.lacks);
+        free(w->claims);
+        free(w->routes);
+        free(w->slots);
+        free(w->workers);
+        free(w);
+    }
+}
+
+int64_t front_work_deadline(const struct front_work *w)
+{
+    if (w->store != NULL && work_store_busy(w->store) > 0) {
+        return host_now().boot_ms + 1;
+    }
+    int64_t due_ms = work_schedules_deadline(w->schedules);
+    due_ms = fly_list_empty(&w->copies) || due_ms < w->copies_ms ? due_ms : w->copies_ms;
+    return fly_list_empty(&w->searches) || due_ms < w->searches_ms ? due_ms : w->searches_ms;
+}
 
 /* --- to another node --- */
 
@@ -245,6 +297,15 @@ static void on_located(struct front_work *w, struct rpc_call *call, enum home_ou
     }
 }
 
+/* The nodes may have moved an app's plans to another slice since the route was cached. */
+static bool needs_search(const Fly__V1__WorkRequest *q)
+{
+    char owner[WORK_NAME_SIZE];
+
+    return q->kind == FLY__V1__WORK_KIND__WORK_KIND_SET ||
+           (q->kind == FLY__V1__WORK_KIND__WORK_KIND_LIST && work_app_owner(q->queue, owner));
+}
+
 static void route_by_name(struct front_work *w, struct rpc_call *call,
                           const Fly__V1__WorkRequest *q, struct owner_now now)
 {
@@ -260,7 +321,7 @@ static void route_by_name(struct front_work *w, struct rpc_call *call,
         lease(w, call, q, now);
     } else if (!enabled) {
         go_to(w, call, work_home(q->queue, slices, work_slices(w, slices)), q, now);
-    } else if (route != NULL && route->parts == 1 && q->kind != FLY__V1__WORK_KIND__WORK_KIND_SET &&
+    } else if (route != NULL && route->parts == 1 && !needs_search(q) &&
                now.boot_ms < route->until_ms && work_slice_live(w, route->slice) &&
                !work_slice_forgotten(w, route->slice)) {
         go_to(w, call, route->slice, q, now);
@@ -313,7 +374,8 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
         rpc_call_turn_away(call, FLY_INVALID_ARGUMENT,
                            "this method does not support the request kind",
                            (struct fly_bytes){.size = 0});
-    } else if (!front_hosts_agree(w->front, call, SOFTWARE_WORK)) {
+    } else if (!front_hosts_agree(w->front, call, SOFTWARE_WORK) ||
+               work_schedules_delay(w->schedules, call, q, in->now.boot_ms)) {
         return;
     } else if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_QUEUES ||
                q->kind == FLY__V1__WORK_KIND__WORK_KIND_WORKERS ||
@@ -321,7 +383,7 @@ static void take(struct front_work *w, const struct front_request *in, bool chan
         work_list_slices(w, call, slices, work_slices(w, slices));
     } else if (work_routed_by_name(q)) {
         if (names_queue(call, q->queue) &&
-            (!changes || work_may_use_queue(call, front_user(call), q->queue))) {
+            (!changes || work_may_use_queue(w, call, front_user(call), q->queue))) {
             route_by_name(w, call, q, in->now);
         }
     } else if (vmid_parse(q->id, &id)) {
@@ -353,7 +415,7 @@ static void serve_node(struct front *f, const struct front_request *in)
     }
     const struct gate_peer *user = front_presented(
         f, call, reads ? TOKEN_SCOPE_READ : TOKEN_SCOPE_RUN, at->token_hash, in->now);
-    if (user == NULL) {
+    if (user == NULL || work_schedules_delay(f->work->schedules, call, q, in->now.boot_ms)) {
         return;
     }
     if (at->probe != NULL) {
@@ -382,6 +444,11 @@ static void serve_cron(struct front *f, const struct front_request *in)
     work_cron_serve(f->work, in->call);
 }
 
+static void serve_plans(struct front *f, const struct front_request *in)
+{
+    work_plans_serve(f->work, in->call);
+}
+
 static void serve_keep(struct front *f, const struct front_request *in)
 {
     work_keep(f->work, in->call, in->now);
@@ -392,6 +459,7 @@ const struct front_method queue_methods[] = {
     {&rpc_work_read, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = serve_read},
     {&rpc_work_at, .roles = NODE_ROLE_EDGE, .handle = serve_node},
     {&rpc_work_cron, .roles = NODE_ROLE_PEER, .handle = serve_cron},
+    {&rpc_work_plans, .roles = NODE_ROLE_PEER, .handle = serve_plans},
     {&rpc_work_keep, .roles = NODE_ROLE_PEER, .handle = serve_keep},
     {.method = NULL},
 };

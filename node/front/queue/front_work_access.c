@@ -1,8 +1,10 @@
 /*
- * front_work_access - who may change a cron schedule or an app's queue: the owner or an admin.
+ * front_work_access - who may change a cron schedule or an app's queue: the owner, an admin, or
+ * a collaborator of the app.
  */
 #include <string.h>
 
+#include "node/front/apps/apps.h"
 #include "node/front/queue/front_work_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
@@ -34,11 +36,37 @@ static bool acts_for(struct rpc_call *call, const struct gate_peer *user, const 
     return false;
 }
 
-bool work_may_use_queue(struct rpc_call *call, const struct gate_peer *user, const char *queue)
+bool work_may_use_queue(const struct front_work *w, struct rpc_call *call,
+                        const struct gate_peer *user, const char *queue)
 {
     char owner[WORK_NAME_SIZE];
 
-    return !work_app_owner(queue, owner) || acts_for(call, user, owner, "app's queue");
+    if (!work_app_owner(queue, owner)) {
+        return true;
+    }
+    const Fly__V1__App *app = apps_find(w->front, owner, strrchr(queue, '.') + 1);
+    return (app != NULL && apps_may_change(app, user)) ||
+           acts_for(call, user, owner, "app's queue");
+}
+
+/* False: refused here, because the nodes would undo the change. */
+static bool may_edit_plans(const struct front_work *w, struct rpc_call *call, const char *queue,
+                           const struct work_command *c)
+{
+    const Fly__V1__App *app = work_app_of(w->front, queue);
+
+    if (!schedules_managed(app)) {
+        return true;
+    }
+    /* a client older than 0.13.0 repeats the app's plans even if its deploy changed nothing */
+    const char *times = c->type == WORK_PLAN ? schedules_times(app, c->plan) : NULL;
+    if (times != NULL && strcmp(times, c->times) == 0) {
+        return true;
+    }
+    front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC, false,
+                    "edit the app's [cron] table and deploy the app",
+                    "the schedules of app %s are part of its release", app->name);
+    return false;
 }
 
 /* Whether another user's command for the same schedule is not committed yet. */
@@ -87,19 +115,22 @@ bool work_authorize(const struct front_work *w, struct rpc_call *call, const str
     if (q->kind == FLY__V1__WORK_KIND__WORK_KIND_GET) {
         return true;
     }
-    if (!work_may_use_queue(call, user, q->queue)) {
+    if (!work_may_use_queue(w, call, user, q->queue)) {
         return false;
     }
     if (work_routed_by_name(q)) {
-        return c->type != WORK_PLAN || may_plan(w, call, work, user, c);
+        return c->type != WORK_PLAN ||
+               (may_edit_plans(w, call, q->queue, c) && may_plan(w, call, work, user, c));
     }
     const struct work_job *job = work_job_at(work, work_find(work, c->number));
     if (job->number == 0) { /* an uncommitted job may get this number, and its owner is unknown */
         work_refuse(call, WORK_NOT_FOUND, vmid_parse(q->id, &id) ? id : 0);
         return false;
     }
-    if (work_app_owner(work_queue_at(work, job->queue)->name, owner)) {
-        return acts_for(call, user, owner, "app's queue");
+    const char *queue = work_queue_at(work, job->queue)->name;
+    if (work_app_owner(queue, owner)) {
+        return work_may_use_queue(w, call, user, queue) &&
+               (job->place != WORK_PLANNED || may_edit_plans(w, call, queue, c));
     }
     if (job->place != WORK_PLANNED) {
         return true;

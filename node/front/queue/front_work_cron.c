@@ -12,7 +12,6 @@
 #include "node/front/queue/front_work_parts.h"
 #include "proto/base/check.h"
 #include "proto/model/app_cron.h"
-#include "proto/model/software.h"
 
 enum {
     LEASE_MS = 60000,
@@ -29,24 +28,16 @@ struct cron_job {
     uint32_t slice;
     uint64_t number;
     uint64_t lease;
-    uint64_t vm;
+    uint64_t vm; /* 0 until a replica is chosen */
     int64_t extend_ms;
     int64_t began_ms;
     char queue[WORK_NAME_SIZE];
-    char entry[APP_CRON_NAME_SIZE]; /* "" until it runs */
+    char entry[APP_CRON_NAME_SIZE];
 };
-
-/* NULL: its log cannot be told anything now, and the lease ends by itself. */
-static struct owner *owner_of(const struct front_work *w, uint32_t slice)
-{
-    struct owner *owner = router_owner(w->front->config.router, slice);
-
-    return owner != NULL && owner_ready(owner) && owner_quarantined(owner) == NULL ? owner : NULL;
-}
 
 static void tell(const struct cron_job *j, enum work_command_type type, const char *words)
 {
-    struct owner *owner = owner_of(j->work, j->slice);
+    struct owner *owner = work_writable(j->work, j->slice); /* NULL: the lease will expire */
     const struct desk_call c = {.command = {.type = type,
                                             .number = j->number,
                                             .lease = j->lease,
@@ -97,45 +88,17 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 
 /* --- where --- */
 
-static bool can_be_asked(const struct front *f, uint64_t vm)
-{
-    const struct gossip_member *host = directory_host(f->config.directory, vmid_tag(vm));
-
-    return vmid_tag(vm) == f->config.tag
-               ? f->config.logs != NULL
-               : host != NULL && directory_serves(host) && host->meta.software >= SOFTWARE_CRON;
-}
-
-/* The newest copy that runs of the app whose queue it is; 0: there is none. */
-static uint64_t copy_of(const struct front *f, const char *queue, char subject[FLY_SUBJECT_SIZE])
-{
-    const struct named_vm *best = NULL;
-    char app[FLY_NAME_SIZE];
-
-    if (!app_cron_queue_read(queue, subject, app)) {
-        return 0;
-    }
-    struct index_cursor cursor = names_find(f->config.names, app);
-    for (const struct named_vm *vm = NULL; (vm = names_next(f->config.names, app, &cursor));) {
-        if (vm->state == VM_STARTED && strcmp(vm->subject, subject) == 0 &&
-            can_be_asked(f, vm->id) && (best == NULL || vm->created_ms > best->created_ms)) {
-            best = vm;
-        }
-    }
-    return best != NULL ? best->id : 0;
-}
-
 /* False: nothing was begun. */
-static bool begin(struct cron_job *j, char *entry)
+static bool begin(struct cron_job *j)
 {
     const struct front_config *config = &j->work->front->config;
     Fly__V1__WorkCronRequest q = FLY__V1__WORK_CRON_REQUEST__INIT;
 
     if (vmid_tag(j->vm) == config->tag) {
-        return cron_runs_begin(config->cron_runs, j->vm, entry, on_ended, j, 0);
+        return cron_runs_begin(config->cron_runs, j->vm, j->entry, on_ended, j, 0);
     }
     q.vm = j->vm;
-    q.entry = entry;
+    q.entry = j->entry;
     const struct remote_call remote = {.to = directory_host(config->directory, vmid_tag(j->vm)),
                                        .method = &rpc_work_cron,
                                        .request = &q.base};
@@ -156,8 +119,9 @@ static bool app_has_capacity(const struct front_work *w, const char *queue)
 
 /* A job that waited for a stuck entry would block the app's other entries behind it in the queue.
  */
-static void run_or_defer(struct cron_job *j, char entry[static APP_CRON_NAME_SIZE])
+static void run_or_defer(void *user, uint64_t vm)
 {
+    struct cron_job *j = user;
     struct front_work *w = j->work;
     char text[WORDS_SIZE];
     uint32_t runs = 0;
@@ -166,22 +130,35 @@ static void run_or_defer(struct cron_job *j, char entry[static APP_CRON_NAME_SIZ
     j->began_ms = host_now().boot_ms;
     for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
         const struct cron_job *other = FLY_CONTAINER(at, struct cron_job, link);
-        if (other->vm == j->vm && strcmp(other->entry, entry) == 0) {
+        if (vm != 0 && other->vm == vm && strcmp(other->entry, j->entry) == 0) {
             runs++;
             stuck += j->began_ms - other->began_ms >= STUCK_MS;
         }
     }
-    memcpy(j->entry, entry, sizeof j->entry);
+    j->vm = vm;
     if (stuck >= ENTRY_RUNS_MAX) {
         (void)snprintf(text, sizeof text,
                        "skipped: %u earlier runs of '%s' are still running; restart the app to "
                        "end them",
-                       stuck, entry);
+                       stuck, j->entry);
         finish(j, WORK_NEVER, text);
-    } else if (runs >= ENTRY_RUNS_MAX || j->vm == 0 || !begin(j, entry)) {
+    } else if (runs >= ENTRY_RUNS_MAX || vm == 0 || w->front->stopping || !begin(j)) {
         finish(j, WORK_GIVE_BACK, "");
         w->cron_ms = host_now().boot_ms + LINK_PAUSE_MAX_MS;
     }
+}
+
+static bool may_run(const struct front *f, const char *queue, const char *user)
+{
+    const Fly__V1__App *app = work_app_of(f, queue);
+    char owner[WORK_NAME_SIZE];
+
+    for (size_t i = 0; app != NULL && i < app->n_collaborators; i++) {
+        if (strcmp(app->collaborators[i], user) == 0) {
+            return true;
+        }
+    }
+    return work_app_owner(queue, owner) && strcmp(owner, user) == 0;
 }
 
 void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
@@ -190,8 +167,6 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
     const struct work *work = slice_work(owner_state(owner));
     const struct work_job *job = work_job_at(work, a->slot);
     struct cron_job *j = malloc(sizeof *j);
-    char entry[APP_CRON_NAME_SIZE] = "";
-    char subject[FLY_SUBJECT_SIZE];
     char who[WORK_NAME_SIZE];
 
     FLY_CHECK(j != NULL);
@@ -199,21 +174,20 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
                            .slice = slice,
                            .number = a->number,
                            .lease = a->lease,
-                           .vm = copy_of(w->front, work_queue_at(work, job->queue)->name, subject),
                            .extend_ms = host_now().boot_ms + LEASE_MS / 3};
     memcpy(j->queue, work_queue_at(work, job->queue)->name, sizeof j->queue);
     fly_list_append(&w->crons, &j->link);
     w->cron_count++;
     w->cron_ms = 0; /* another job may wait behind it */
-    if (work_read_who(work, job->data, job->data_size, who) < sizeof entry && !job->data_away) {
-        work_read(work, job->data, job->data_size, (uint8_t *)entry);
+    if (work_read_who(work, job->data, job->data_size, who) < sizeof j->entry && !job->data_away) {
+        work_read(work, job->data, job->data_size, (uint8_t *)j->entry);
     }
-    if (strcmp(who, subject) != 0) {
-        finish(j, WORK_NEVER, "only the app's owner can run its [cron] entries");
-    } else if (!app_cron_name_ok(entry)) {
+    if (!may_run(w->front, j->queue, who)) {
+        finish(j, WORK_NEVER, "only the app's owner and collaborators can run its [cron] entries");
+    } else if (!app_cron_name_ok(j->entry)) {
         finish(j, WORK_NEVER, "the job's data is not the name of a [cron] entry");
     } else {
-        run_or_defer(j, entry);
+        work_replica_find(w->front, j->queue, run_or_defer, j);
     }
 }
 
@@ -222,7 +196,6 @@ bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, s
     const struct work *work = slice_work(owner_state(owner));
     struct desk_call lease = {.ticket = WORK_CRON_TICKET,
                               .command = {.type = WORK_LEASE, .ms = LEASE_MS}};
-    char subject[FLY_SUBJECT_SIZE];
     bool asked = false;
 
     for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
@@ -235,8 +208,9 @@ bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, s
     (void)fly_copy_string(lease.command.who, sizeof lease.command.who, w->front->config.node_name);
     for (uint32_t i = 0; i < work_queue_slots(work); i++) {
         const struct work_queue *queue = work_queue_at(work, i);
-        if (work_ready(queue) > 0 && copy_of(w->front, queue->name, subject) != 0 &&
-            app_has_capacity(w, queue->name) && owner_of(w, slice) != NULL) {
+        if (work_ready(queue) > 0 && work_replica_expected(w->front, queue->name) &&
+            app_has_capacity(w, queue->name) && work_writable(w, slice) != NULL &&
+            work_schedules_permit(w->schedules, slice, queue->name, now.boot_ms)) {
             memcpy(lease.command.queue, queue->name, sizeof queue->name);
             desk_call(owner_desk(owner), &lease, now.boot_ms);
             asked = true;

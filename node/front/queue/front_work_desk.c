@@ -462,6 +462,7 @@ void front_work_turn(struct front_work *w, struct owner_now now)
     work_copies_turn(w, now);
     work_searches_turn(w, now);
     work_sweep_turn(w, now);
+    work_schedules_turn(w->schedules, now);
     if (now.boot_ms >= w->cron_ms && !w->front->stopping) {
         look_for_crons(w, now);
     }

@@ -9,6 +9,7 @@
 #define FLY_NODE_FRONT_WORK_PARTS_H
 
 #include "fly/v1/work.pb-c.h"
+#include "node/front/apps/schedules.h"
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/queue/front_work.h"
@@ -116,6 +117,7 @@ struct front_work {
     int64_t searches_ms;
     struct fly_list crons; /* jobs of apps that run now */
     uint32_t cron_count;
+    struct work_schedules *schedules;
     int64_t cron_ms;               /* when their queues are looked at again */
     int64_t looked_ms[WORK_LOOKS]; /* by queue: when other slices were asked for jobs of it */
 };
@@ -147,6 +149,8 @@ uint32_t work_slices(const struct front_work *w, uint32_t out[static WORK_SLICES
 /* The same plus the slices that only gossip has announced so far. */
 uint32_t work_known_slices(const struct front_work *w, uint32_t out[static HOME_SLICES_MAX]);
 bool work_slice_forgotten(const struct front_work *w, uint32_t slice);
+/* The slice's leader, if that is this node and the log accepts commands; else NULL. */
+struct owner *work_writable(const struct front_work *w, uint32_t slice);
 /* Whether the slice has a leader that has neither died nor left. */
 bool work_slice_live(const struct front_work *w, uint32_t slice);
 /* The slice to which nodes older than SOFTWARE_QUEUE_HOMES send the queue's requests. */
@@ -183,7 +187,8 @@ void work_probe_serve(struct front_work *w, struct rpc_call *call, struct owner 
 /* front_work_access.c. False: the queue belongs to no app, and `owner` is unchanged. */
 bool work_app_owner(const char *queue, char owner[static WORK_NAME_SIZE]);
 /* False: refused here. */
-bool work_may_use_queue(struct rpc_call *call, const struct gate_peer *user, const char *queue);
+bool work_may_use_queue(const struct front_work *w, struct rpc_call *call,
+                        const struct gate_peer *user, const char *queue);
 /* False: refused here. Sets `c->who` of a schedule, which keeps its owner if an admin edits it. */
 bool work_authorize(const struct front_work *w, struct rpc_call *call, const struct work *work,
                     const struct gate_peer *user, struct work_command *c);
@@ -266,6 +271,32 @@ void work_cron_leased(struct front_work *w, uint32_t slice, struct owner *owner,
                       const struct desk_answer *a);
 /* Another node asks. */
 void work_cron_serve(struct front_work *w, struct rpc_call *call);
+
+/* front_work_replica.c. Whether the app of a cron queue has a running VM that may be suitable. */
+bool work_replica_expected(const struct front *f, const char *queue);
+/* `found` runs once, maybe at once. `vm` 0: no suitable replica is running. */
+typedef void work_replica_found(void *user, uint64_t vm);
+void work_replica_find(struct front *f, const char *queue, work_replica_found *found, void *user);
+
+/* front_work_plans.c. The record of the app whose cron queue this is; NULL: there is none. */
+const Fly__V1__App *work_app_of(const struct front *f, const char *queue);
+size_t work_plans_read(struct owner *owner, struct schedules_part out[static WORK_QUEUES_MAX]);
+void work_plans_serve(struct front_work *w, struct rpc_call *call);
+/* SCHEDULES_WRITE and SCHEDULES_DROP. Both return the number of commands that they submitted. */
+uint32_t work_plans_write(struct owner *owner, const Fly__V1__App *app, const char *queue);
+uint32_t work_plans_drop(struct owner *owner, const char *queue);
+
+/* front_work_schedules.c */
+struct work_schedules *work_schedules_create(struct front_work *w);
+void work_schedules_destroy(struct work_schedules *s);
+void work_schedules_turn(struct work_schedules *s, struct owner_now now);
+int64_t work_schedules_deadline(const struct work_schedules *s);
+/* Whether the slice may start a job of this cron queue now. */
+bool work_schedules_permit(struct work_schedules *s, uint32_t slice, const char *queue,
+                           int64_t now_ms);
+/* True: the call lists plans that are about to change, and its handler will run again later. */
+bool work_schedules_delay(struct work_schedules *s, struct rpc_call *call,
+                          const Fly__V1__WorkRequest *q, int64_t now_ms);
 
 /* What is asked for, by a user or through another node. */
 const Fly__V1__WorkRequest *work_request_of(const struct rpc_call *call);

@@ -2,51 +2,11 @@
  * front_work_slots - what waits of the service Work: calls for the log, for a job or another node,
  * and large data for the disk.
  */
-#include <sodium.h>
 #include <stdlib.h>
 
 #include "fly/v1/work.rpc.h"
 #include "node/front/queue/front_work_parts.h"
 #include "proto/base/check.h"
-
-struct front_work *front_work_create(struct front *f)
-{
-    struct front_work *w = calloc(1, sizeof *w);
-    uint64_t seed = 0;
-
-    FLY_CHECK(w != NULL);
-    w->front = f;
-    fly_list_init(&w->copies);
-    fly_list_init(&w->crons);
-    w->slots = calloc(WORK_CALLS_MAX, sizeof *w->slots);
-    w->workers = calloc(WORK_WORKERS_MAX, sizeof *w->workers);
-    FLY_CHECK(w->slots != NULL && w->workers != NULL);
-    randombytes_buf(&seed, sizeof seed);
-    fly_rng_seed(&w->rng, seed);
-    fly_list_init(&w->searches);
-    w->claims = calloc(1, sizeof *w->claims);
-    w->routes = calloc(WORK_ROUTES_MAX, sizeof *w->routes);
-    FLY_CHECK(w->claims != NULL && w->routes != NULL);
-    w->claims->last_reservation = seed / 2;
-    if (f->config.identity != NULL && work_store_there(f->config.identity->folder.dir)) {
-        w->store = work_store_create(f->config.identity->folder.dir);
-    }
-    return w;
-}
-
-void front_work_destroy(struct front_work *w)
-{
-    if (w != NULL) {
-        work_store_destroy(w->store);
-        free(w->sweep.used);
-        free(w->sweep.lacks);
-        free(w->claims);
-        free(w->routes);
-        free(w->slots);
-        free(w->workers);
-        free(w);
-    }
-}
 
 bool front_work_idle(const struct front_work *w)
 {
@@ -154,13 +114,4 @@ void work_store_turn(struct front_work *w)
         wait->then(w, wait, task);
         store_task_free(task);
     }
-}
-
-int64_t front_work_deadline(const struct front_work *w)
-{
-    if (w->store != NULL && work_store_busy(w->store) > 0) {
-        return host_now().boot_ms + 1;
-    }
-    const int64_t due_ms = fly_list_empty(&w->copies) ? INT64_MAX : w->copies_ms;
-    return fly_list_empty(&w->searches) || due_ms < w->searches_ms ? due_ms : w->searches_ms;
 }

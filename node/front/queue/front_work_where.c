@@ -27,6 +27,13 @@ bool work_slice_forgotten(const struct front_work *w, uint32_t slice)
     return seen_find(w->front->config.seen, slice, NULL, NULL, &forgotten) && forgotten;
 }
 
+struct owner *work_writable(const struct front_work *w, uint32_t slice)
+{
+    struct owner *owner = router_owner(w->front->config.router, slice);
+
+    return owner != NULL && owner_ready(owner) && owner_quarantined(owner) == NULL ? owner : NULL;
+}
+
 bool work_slice_live(const struct front_work *w, uint32_t slice)
 {
     if (router_owner(w->front->config.router, slice) != NULL) {
