@@ -282,7 +282,6 @@ COMMAND_MAIN(command_follow)
     };
 
     return command_dispatch("flyrpc follow",
-                            "Manages the git branch that the cluster deploys for an app. "
-                            "'flyrpc deploy --follow' begins following.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+                            "Manages the git branch that the cluster deploys for an app.", commands,
+                            FLY_ARRAY_COUNT(commands), argc, argv);
 }

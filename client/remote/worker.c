@@ -149,7 +149,7 @@ static int supervise(pid_t child, const char *directory)
         if (control.fd >= 0 && (closed || full)) {
             control.fd = -1;
             kill_ms = fly_clock_boot_ms() + (full ? GRACE_MS / 10 : GRACE_MS);
-            (void)kill(-child, SIGINT);
+            (void)kill(-child, (control.revents & POLLIN) != 0 ? SIGINT : SIGTERM);
         }
     }
     (void)kill(-child, SIGKILL);

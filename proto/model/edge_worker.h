@@ -2,7 +2,8 @@
  * edge_worker - how a node starts `flyrpc` on a user's behalf (client/remote/worker.h). Pure.
  *
  * The only argument is EDGE_WORKER_OPTION. The real arguments may contain secrets, so they are in a
- * file. stdin is a pipe: when the node closes it or dies, the command is interrupted.
+ * file. stdin is a pipe. After a byte on it, the command gets SIGINT, which cancels a rollout. If
+ * it only closes, the node is gone and the command gets SIGTERM.
  */
 #ifndef FLY_MODEL_EDGE_WORKER_H
 #define FLY_MODEL_EDGE_WORKER_H

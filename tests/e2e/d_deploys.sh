@@ -180,7 +180,8 @@ ends 0
 expect_json '(.result | fromjson).name == "idle"'
 
 step "cancelling, and the limit for one user"
-begin "{\"app\":\"idle\",\"image\":\"$git_host/idle:1\",\"port\":80,\"command\":[\"/bin/sleep\",\"999\"]}"
+never_listens="{\"app\":\"idle\",\"image\":\"$git_host/idle:1\",\"port\":80,\"command\":[\"/bin/sleep\",\"999\"]}"
+begin "$never_listens"
 rolls_out() { flyrpc list --json | jq -e 'map(select(.name == "idle")) | length == 2' >/dev/null; }
 wait_for 60 "a replica that never listens" rolls_out
 call 0 Cancel "{\"id\":\"$id\"}"
@@ -199,6 +200,15 @@ for id in "${ids[@]}"; do
     call 0 Cancel "{\"id\":\"$id\"}"
     expect_json '.state == "DEPLOY_STATE_CANCELLED"'
 done
-wait_for 30 "the temporary files to go" no_scratch
+
+step "a rollout continues without the edge that began it"
+use_edges "$scopes" b
+begin "$never_listens"
+wait_for 60 "a replica that never listens" rolls_out
 stop_node b
+use_edges "$scopes" a
+call 75 Get "{\"id\":\"$id\"}"
+wait_for 60 "the temporary files to go" no_scratch
+expect_exit 0 flyrpc apps show idle --json
+expect_json '.rollout != null'
 stop_node a

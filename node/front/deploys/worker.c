@@ -248,6 +248,10 @@ bool deploy_worker_poll(struct deploy_worker *w, struct deploy_output *output)
 
 void deploy_worker_interrupt(struct deploy_worker *w)
 {
+    if (w->control >= 0) {
+        const ssize_t written = write(w->control, "", 1);
+        (void)written; /* it fails only if the process has ended */
+    }
     close_fd(&w->control);
 }
 

@@ -33,8 +33,9 @@ enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front 
                                     int archive, struct fly_error *error);
 /* Reads what the process has printed. True: it has ended with `exit_code`. */
 bool deploy_worker_poll(struct deploy_worker *w, struct deploy_output *output);
+/* Like Ctrl-C: also cancels a rollout. */
 void deploy_worker_interrupt(struct deploy_worker *w);
-/* For a shutdown: interrupts the process, which then cleans up by itself. */
+/* For a shutdown: the process ends and cleans up by itself, and a rollout continues. */
 void deploy_worker_abandon(struct deploy_worker *w);
 
 #endif
