@@ -176,13 +176,17 @@ static bool permits(const struct change *c, const struct rule *rule)
                               region);
         }
     }
-    /* only a deploy narrows the app's regions, so other changes could place a replica elsewhere */
-    return caller->region[0] == '\0' || app->current == NULL ||
-           c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_SCALE ||
-           strcmp(app->current->region, caller->region) == 0 ||
-           app_refuse(c->refusal, FLY_PERMISSION_DENIED, reason, NULL,
-                      "this token is valid only for region %s, not for %s", caller->region,
-                      app->current->region);
+    if (caller->region[0] == '\0' || app->current == NULL) {
+        return true;
+    }
+    /* only a deploy narrows the app's regions, so scaling could place a replica elsewhere */
+    const bool within =
+        c->q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SCALE
+            ? strcmp(app->current->region, caller->region) == 0
+            : place_region_rank(app->current->region, caller->region) != PLACE_NO_REGION;
+    return within || app_refuse(c->refusal, FLY_PERMISSION_DENIED, reason, NULL,
+                                "this token is valid only for region %s, not for %s",
+                                caller->region, app->current->region);
 }
 
 /* Without a record, replicas on an unreachable host may be the whole app. */

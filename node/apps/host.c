@@ -73,6 +73,17 @@ static bool is_replaced(const struct app_share *s, const Fly__V1__AppReplica *r)
     return app_vm_given_up(r->vm) && app_has_replaced(s->app, r->vm->id);
 }
 
+/* A standby keeps the evidence that a lease has ended until the coordinator has used it. A host
+ * that was only cut off keeps serving until the coordinator has seen a healthy replacement. */
+static bool keeps_lost(const struct app_share *s, const Fly__V1__AppProcess *p,
+                       const Fly__V1__AppReplica *r)
+{
+    if (app_is_leased(s->app, p)) {
+        return s->standby;
+    }
+    return !s->standby && s->serves && p->web && app_vm_state(r->vm) == APP_REPLICA_HEALTHY;
+}
+
 /* The record's process if the replica fills a slot; NULL: the replica is surplus. */
 static const Fly__V1__AppProcess *slot_of(const struct app_share *s, size_t index)
 {
@@ -90,10 +101,9 @@ static const Fly__V1__AppProcess *slot_of(const struct app_share *s, size_t inde
         better += (its < rank || (its == rank && i < index)) &&
                   app_process_is(p, other->release, other->digest) && !is_replaced(s, other);
     }
-    /* A standby keeps the evidence that a lease has ended until the coordinator has used it. */
-    const bool keeps_lost = s->standby && app_is_leased(s->app, p);
-    return better < app_slots(s->app, p, s->slice, keeps_lost ? SLOTS_ALL : SLOTS_RUNNING) ? p
-                                                                                           : NULL;
+    return better < app_slots(s->app, p, s->slice, keeps_lost(s, p, r) ? SLOTS_ALL : SLOTS_RUNNING)
+               ? p
+               : NULL;
 }
 
 static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool leased,
@@ -150,6 +160,7 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     const uint32_t slots =
         is_stopped(s->app, p) ? 0 : app_slots(s->app, p, s->slice, SLOTS_RUNNING);
 
+    out->busy = out->busy || (present > slots && !is_stopped(s->app, p));
     if (present >= slots && !app_host_keeps(s->app, p, s->slice)) {
         return;
     }

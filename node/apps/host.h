@@ -22,7 +22,8 @@ struct app_share {
     size_t replica_count;
     bool standby;    /* the slice's own host is absent */
     int64_t away_ms; /* for how long */
-    bool revives;    /* see app_host_revives */
+    bool serves;  /* the host's agent is running its programs, and the host is not shutting down */
+    bool revives; /* see app_host_revives */
     uint32_t cores_free;
     uint64_t memory_free_bytes;
     enum app_stock (*stock)(void *user, const Fly__V1__AppProcess *p);

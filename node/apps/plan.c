@@ -16,8 +16,11 @@ static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
     if (app_slot_in(slot, SLOTS_LOST)) {
         return host->away_ms > 0 && !host->forgotten;
     }
-    return p->n_volumes > 0 || (!host->forgotten && (app_is_leased(app, p) ||
-                                                     host->away_ms < slots_patience_ms(app, p)));
+    if (p->n_volumes > 0 ||
+        app_release_of(app, p)->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
+        return true;
+    }
+    return !host->forgotten && (app_is_leased(app, p) || host->away_ms < slots_patience_ms(app, p));
 }
 
 static bool keepers_are_steady(const Fly__V1__App *app, const struct app_view *v)

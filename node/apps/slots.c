@@ -8,6 +8,8 @@
 #define LEAVING FLY__V1__APP_SLOT_STATE__APP_SLOT_LEAVING
 #define LOST FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST
 
+enum { SPARE_LOST_SLOTS = 4 }; /* a replica that moved twice may still run on its first host */
+
 /* One process of a draft. */
 struct work {
     struct app_draft *d;
@@ -174,22 +176,6 @@ static bool awaits_other_host(const struct work *w)
     return false;
 }
 
-static void look_at_lost(const struct work *w, size_t index, const struct app_host *host)
-{
-    bool ends = host->forgotten;
-
-    if (w->leased) {
-        ends = ends || (!succeed(w, index) && has_vacated(w, host));
-    } else if (host->up != NULL && !host->up->evacuating) {
-        ends = !restore_spread(w, index) && !awaits_other_host(w);
-    } else {
-        ends = ends || app_slots(w->app, w->p, 0, SLOTS_LOST) > w->p->count;
-    }
-    if (ends) {
-        draft_drop_slot(w->d, index);
-    }
-}
-
 /* Whether each active slot has a healthy replica, or one that a user has stopped. */
 static bool is_complete(const struct work *w)
 {
@@ -203,6 +189,37 @@ static bool is_complete(const struct work *w)
                 host_acts(host, w->app) && !host->report->busy;
     }
     return done >= w->p->count;
+}
+
+/* The host of a lost slot has returned. Returns whether the slot is no longer needed. */
+static bool take_back(const struct work *w, size_t index, const struct app_host *host)
+{
+    if (restore_spread(w, index)) {
+        return false;
+    }
+    if (view_healthy(w->v, w->p, host->slice) >
+            app_slots(w->app, w->p, host->slice, SLOTS_RUNNING) &&
+        w->p->web && !is_complete(w)) {
+        set_state(w, index, LEAVING);
+        return false;
+    }
+    return !awaits_other_host(w);
+}
+
+static void look_at_lost(const struct work *w, size_t index, const struct app_host *host)
+{
+    bool ends = host->forgotten;
+
+    if (w->leased) {
+        ends = ends || (!succeed(w, index) && has_vacated(w, host));
+    } else if (host->up != NULL && !host->up->evacuating) {
+        ends = take_back(w, index, host);
+    } else {
+        ends = ends || app_slots(w->app, w->p, 0, SLOTS_LOST) > w->p->count + SPARE_LOST_SLOTS;
+    }
+    if (ends) {
+        draft_drop_slot(w->d, index);
+    }
 }
 
 static void look_at_leaving(const struct work *w, size_t index, const struct app_host *host)

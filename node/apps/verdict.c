@@ -191,7 +191,7 @@ void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdu
             timers->healthy_ms = v->boot_ms;
             timers->restarts = t.restarts;
         }
-        const int64_t healthy_for_ms = v->boot_ms - timers->healthy_ms;
+        const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
         out->deployed = (t.worst == NULL || judge_http(d, v, &t, healthy_for_ms, out)) &&
                         (!t.observes || healthy_for_ms >= OBSERVE_MS);
     }

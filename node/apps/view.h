@@ -24,7 +24,8 @@ struct app_view {
     Fly__V1__AppReplica *const *replicas; /* from hosts and from the standbys of absent hosts */
     size_t replica_count;
     int64_t wall_ms;
-    int64_t boot_ms;  /* when the hosts were asked; a silent host delays the others' answers */
+    int64_t boot_ms;
+    int64_t age_ms;   /* of the oldest report; a silent host delays the others' reports */
     uint64_t step_id; /* random and not 0, for the next version of the record */
 };
 

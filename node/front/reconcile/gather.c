@@ -106,7 +106,10 @@ static void call_others(struct reconciler *r, struct gather *g, int64_t waited_m
                                            .timeout_ms = ANSWER_MS};
         target->ended = target->ended || m == NULL || m->state != GOSSIP_ALIVE ||
                         waited_ms >= ANSWER_MS || r->closed;
-        if (!target->ended && !target->calling) {
+        /* A record that only an edge kept through a crash would hide the peers' record there. */
+        const bool early =
+            !target->peer && g->pushed != NULL && !table_is_durable(&r->table, g->pushed);
+        if (!target->ended && !target->calling && !early) {
             target->calling = front_send(r->f, &remote, on_reply, r->f, g->id << TARGET_BITS | i);
         }
     }
@@ -227,6 +230,7 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     const struct owner_now now = host_now();
     struct app_view v = {.wall_ms = front_wall_ms(r->f, now),
                          .boot_ms = now.boot_ms,
+                         .age_ms = now.boot_ms - g->began_ms,
                          .step_id = fly_rng_next(&r->f->rng) | 1};
 
     members_look(r, now.boot_ms);

@@ -40,7 +40,8 @@ void sync_serve(struct front *f, const struct front_request *in)
     for (size_t i = q->after != NULL ? table_seek(t, q->after->name, q->after->owner) : 0;
          q->n_buckets == TABLE_BUCKETS && i < t->count && reply.next == NULL; i++) {
         const struct app_entry *entry = t->entries[i];
-        if (q->buckets[entry->bucket] == t->buckets[entry->bucket]) {
+        if (q->buckets[entry->bucket] == t->buckets[entry->bucket] ||
+            ((caller->node.roles & NODE_ROLE_PEER) == 0 && !table_is_durable(t, entry))) {
             continue;
         }
         if (size > PAGE_BYTES) {

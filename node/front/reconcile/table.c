@@ -136,6 +136,13 @@ struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed)
         if (entry == NULL && t->count < TABLE_RECORDS_MAX) {
             entry = insert(t, app);
             replace(t, entry, app);
+        } else if (entry != NULL && t->slice == 0) {
+            /* No peer would accept what this node's merge found, so it only copies. */
+            if (app_record_compare(app, entry->app) >= 0 &&
+                (packed.size != entry->size ||
+                 memcmp(packed.data, entry->packed, packed.size) != 0)) {
+                replace(t, entry, app);
+            }
         } else if (entry != NULL && app_merge(t->scratch, entry->app, app)) {
             replace(t, entry, &t->scratch->app);
         }
