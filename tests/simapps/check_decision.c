@@ -7,7 +7,7 @@
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
 #define FAILURE(name) FLY__V1__APP_FAILURE__APP_FAILURE_##name
 
-enum { REJOIN_MS = 4000 }; /* until a node that has started is part of every operation */
+enum { REJOIN_MS = 5000 }; /* until a node that has started is part of every operation */
 
 static struct build *build_in(const struct world *w, const Fly__V1__AppRelease *release)
 {
@@ -148,11 +148,9 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
     const bool explained = event->failure == expected[b->flaw].failure;
     const bool lacks_hosts =
         event->failure == FAILURE(HOST) || event->failure == FAILURE(PLACEMENT);
-    /* These faults end programs, also those of a good release. */
-    const unsigned harmful =
-        1U << FAULT_POWER | 1U << FAULT_SHUTDOWN | 1U << FAULT_PROGRAM | 1U << FAULT_OLD_DISK;
     REQUIRE(w,
-            explained || (w->faults & harmful) != 0 || (!w->etcd && w->apps[b->app].forked) ||
+            explained || (w->faults & HARMFUL_FAULTS) != 0 ||
+                (!w->etcd && w->apps[b->app].forked) ||
                 (w->faults != 0 && (lacks_hosts || event->failure == FAILURE(TIMEOUT) ||
                                     event->failure == FAILURE(COMMAND))),
             "%s has flaw %d, but its history says: %s", made->name, b->flaw, event->text);
@@ -283,7 +281,8 @@ const struct version *check_decision(struct world *w, int node, int app, const s
         decision->parent = base->decision;
         *intent = base->decision->intent;
     }
-    if (app_is_unmanaged(old) && (user == NULL || user->request.change != CHANGE(UNMANAGE))) {
+    const bool unmanaged = base == NULL || intent->unmanaged;
+    if (unmanaged && (user == NULL || user->request.change != CHANGE(UNMANAGE))) {
         adopt(w, old, v, intent);
         w->apps[app].half_seen = w->apps[app].half_seen || count_absent(v) > 0;
     }
@@ -305,7 +304,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
     const struct version *version = version_create(w, made, decision);
     version_trace(w, user != NULL ? "CHANGES" : "PLANS", node, version);
     check_record(w, made, intent);
-    if (user == NULL && !app_is_unmanaged(old) && made->current != NULL) {
+    if (user == NULL && !unmanaged && made->current != NULL) {
         check_moves(w, old, made, v, intent);
     }
     REQUIRE(w, app_record_compare(made, old) > 0, "a new version does not prevail over its base");

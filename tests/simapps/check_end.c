@@ -213,7 +213,9 @@ void check_end(struct world *w, int app)
     const struct version *final = w->nodes[0].disk[app].version;
     const char *name = w->apps[app].name;
 
-    for (int i = 0; i < w->node_count; i++) {
+    /* An edge keeps a record that the peers have lost to a backup. */
+    const bool restored = !w->etcd && (w->faults >> FAULT_OLD_DISK & 1) != 0;
+    for (int i = 0; i < (restored ? w->peer_count : w->node_count); i++) {
         REQUIRE(w, version_equals(w->nodes[i].disk[app].version, final),
                 "n0 and n%d end with different records of %s", i, name);
     }

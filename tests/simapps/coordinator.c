@@ -1,4 +1,4 @@
-/* coordinator - the shell around app_change and app_plan: gather, decide, commit, store, push. */
+/* coordinator - the shell around app_change and app_plan: gather, decide, commit and push. */
 #include "node/apps/plan.h"
 #include "node/apps/status.h"
 #include "tests/simapps/parts.h"
@@ -32,20 +32,22 @@ static void finish(const struct work *k, enum outcome outcome)
 
 /* --- exchanges with all live nodes --- */
 
+/* A change reads the peers first. The record goes out with its push, or with the next plan. */
 static void exchange(const struct work *k, enum stage stage)
 {
     k->op->stage = stage;
-    k->op->sent = own_record(k);
+    k->op->sent = stage == STAGE_PUSH || k->op->user == NULL ? own_record(k) : NULL;
     k->op->asked_ms = k->w->now_ms;
     for (int i = 0; i < k->w->node_count; i++) {
         k->op->calls[i].state = CALL_IDLE;
-        if (node_sees(k->w, k->node, i)) {
+        if (i != k->node && node_sees(k->w, k->node, i) &&
+            (k->w->nodes[i].peer || k->op->sent != NULL)) {
             call_send(k->w, &k->op->calls[i]);
         }
     }
 }
 
-/* Returns whether every call has ended. */
+/* Returns whether every call has ended. The node's own report comes last. */
 static bool await_exchange(const struct work *k)
 {
     struct world *w = k->w;
@@ -53,7 +55,8 @@ static bool await_exchange(const struct work *k)
 
     for (int i = 0; i < w->node_count; i++) {
         struct call *call = &k->op->calls[i];
-        if (call_advance(w, call, k->node, i)) {
+        const bool early = !w->nodes[i].peer && !records_are_durable(w, k->node, k->app);
+        if (!early && call_advance(w, call, k->node, i)) {
             records_receive(w, i, k->app, k->op->sent);
         }
         if (call->state == CALL_ARRIVED && node_reaches(w, i, k->node) &&
@@ -62,14 +65,16 @@ static bool await_exchange(const struct work *k)
             call_reply(w, call);
             (void)call_advance(w, call, k->node, i);
         }
-        open = open || call_is_open(call);
-    }
-    for (int i = 0; i < w->node_count && !open; i++) {
-        if (k->op->calls[i].state == CALL_DONE) {
+        if (call->state == CALL_DONE && w->nodes[i].peer) {
             records_receive(w, k->node, k->app, k->op->answers[i].version);
         }
+        open = open || call_is_open(call);
     }
-    return !open;
+    if (open || !records_are_durable(w, k->node, k->app)) {
+        return false;
+    }
+    report_fill(w, k->node, k->app, &k->op->answers[k->node]);
+    return true;
 }
 
 /* --- the decision --- */
@@ -77,7 +82,7 @@ static bool await_exchange(const struct work *k)
 static bool has_rival(const struct work *k)
 {
     for (int i = 0; i < k->w->node_count; i++) {
-        if (i != k->node && k->op->calls[i].state == CALL_DONE && k->op->answers[i].coordinates) {
+        if (k->op->calls[i].state == CALL_DONE && k->op->answers[i].coordinates) {
             return true;
         }
     }
@@ -127,10 +132,14 @@ static bool apply_change(const struct work *k, struct app_draft *d, const struct
     return false;
 }
 
-static void store(const struct work *k, const struct version *made)
+/* The node's table has the new record. */
+static void publish(const struct work *k)
 {
-    records_receive(k->w, k->node, k->app, made);
-    k->op->stage = STAGE_STORE;
+    if (k->op->user != NULL) {
+        exchange(k, STAGE_PUSH);
+    } else {
+        exchange(k, STAGE_GATHER);
+    }
 }
 
 static void decide(const struct work *k)
@@ -147,15 +156,15 @@ static void decide(const struct work *k)
         return;
     }
     for (int i = 0; i < w->node_count; i++) {
-        answers[i] = op->calls[i].state == CALL_DONE ? &op->answers[i] : NULL;
+        answers[i] = i == k->node || op->calls[i].state == CALL_DONE ? &op->answers[i] : NULL;
     }
     view_fill(w, k->node, answers, &view);
-    view.v.boot_ms = op->asked_ms; /* the answers may be that old */
+    view.v.age_ms = w->now_ms - op->asked_ms;
     struct app_draft *d = version_draft(w, k->app, base);
     if (op->user != NULL ? !apply_change(k, d, &view.v) : !app_plan(d, &view.v, &op->timers)) {
         finish(k, OUTCOME_REFUSED);
     } else if (!d->changed) {
-        op->stage = STAGE_STORE;
+        publish(k);
     } else {
         op->sent = check_decision(w, k->node, k->app, base, &d->app, op->user, &view.v);
         op->etcd_reply = op->in_etcd;
@@ -163,7 +172,8 @@ static void decide(const struct work *k)
             op->stage = STAGE_COMMIT;
             call_send(w, &op->calls[ETCD]);
         } else {
-            store(k, op->sent);
+            records_receive(w, k->node, k->app, op->sent);
+            publish(k);
         }
     }
 }
@@ -184,27 +194,27 @@ static void await_commit(const struct work *k)
         finish(k, OUTCOME_UNKNOWN);
     } else if (call->state == CALL_DONE) {
         op->in_etcd = op->etcd_reply;
-        store(k, op->in_etcd);
-        if (op->in_etcd != op->sent) {
+        records_receive(k->w, k->node, k->app, op->in_etcd);
+        if (op->in_etcd == op->sent) {
+            publish(k);
+        } else {
             cover(COVER_CONFLICT);
-            decide(k);
+            exchange(k, STAGE_GATHER);
         }
     }
 }
 
+/* The node's record now includes whatever the peers replied to the push. */
 static void acknowledge(const struct work *k)
 {
-    bool everywhere = k->op->user != NULL;
-
-    for (int i = 0; i < k->w->node_count && everywhere; i++) {
-        everywhere = k->op->calls[i].state != CALL_DONE ||
-                     app_has_change(k->op->answers[i].version->app, k->op->user->request.id);
-    }
+    const Fly__V1__App *record = own_record(k)->app;
     struct app *app = &k->w->apps[k->app];
-    if (everywhere && k->op->sent->app->generation > app->destroyed_below) {
-        app->destroyed_below = k->op->sent->app->generation;
+    const bool prevails = app_has_change(record, k->op->user->request.id);
+
+    if (prevails && record->generation > app->destroyed_below) {
+        app->destroyed_below = record->generation;
     }
-    finish(k, everywhere ? OUTCOME_ACKNOWLEDGED : OUTCOME_UNKNOWN);
+    finish(k, prevails ? OUTCOME_ACKNOWLEDGED : OUTCOME_UNKNOWN);
 }
 
 /* --- the loop --- */
@@ -251,9 +261,6 @@ void coordinator_tick(struct world *w, int node)
         }
         if (op->stage == STAGE_COMMIT) {
             await_commit(&k);
-        }
-        if (op->stage == STAGE_STORE && records_are_durable(w, node, app)) {
-            exchange(&k, STAGE_PUSH);
         }
         if (op->stage == STAGE_PUSH && await_exchange(&k)) {
             acknowledge(&k);

@@ -1,6 +1,4 @@
 /* hosts - the shell around app_host_step, for each slice that a node leads. */
-#include <string.h>
-
 #include "tests/simapps/parts.h"
 
 struct place {
@@ -9,13 +7,6 @@ struct place {
     int host; /* whose slice it is */
     int app;
 };
-
-static enum app_stock stock(void *user, const Fly__V1__AppProcess *p)
-{
-    const struct place *at = user;
-
-    return stock_of(at->w, at->host, build_of(at->w, p->digest))->state;
-}
 
 static void launch(const struct place *at, const struct deed *deed)
 {
@@ -88,50 +79,21 @@ static void take_action(const struct place *at, struct reconciler *r,
     check_deed(w, at->node, at->host, at->app, deed);
 }
 
-static void step(struct place *at, struct reconciler *r)
+static void step(const struct place *at, struct reconciler *r)
 {
-    static struct answer seen;
-    struct world *w = at->w;
-    const struct memory *m = &w->nodes[at->node].m;
-    const struct stored *record = &m->records[at->app];
-    struct sim_vm *vms[HOST_VMS_MAX];
-    Fly__V1__AppReplica *replicas[HOST_VMS_MAX];
-    struct app_actions actions;
+    const struct step *s = report_step(at->w, at->node, at->host, at->app);
 
-    seen.replica_count = 0;
-    report_replicas(w, at->host, at->app, &seen, vms);
-    if (record->version == NULL) {
-        r->attention = seen.replica_count > 0;
-        return;
-    }
-    for (size_t i = 0; i < seen.replica_count; i++) {
-        replicas[i] = &seen.replicas[i];
-    }
-    const bool standby = at->node != at->host;
-    const struct app_share share = {
-        .app = record->version->app,
-        .slice = slice_of(at->host),
-        .replicas = replicas,
-        .replica_count = seen.replica_count,
-        .standby = standby,
-        .away_ms = standby ? w->now_ms - m->away_since_ms[at->host] : 0,
-        .revives = record->revives,
-        .cores_free = machine_free_cores(w, at->host),
-        .memory_free_bytes = machine_free_cores(w, at->host) * VM_MEMORY,
-        .stock = stock,
-        .user = at,
-    };
-    app_host_step(&share, &actions);
-    r->acted = record->version;
-    r->busy = actions.busy;
-    r->revived = actions.revived;
-    r->attention = actions.attention;
-    cover_if(actions.retires && actions.busy && share.app->rollout != NULL &&
-                 share.app->rollout->release->processes[0]->slice == share.slice,
+    r->acted = at->w->nodes[at->node].m.records[at->app].version;
+    r->busy = s->actions.busy;
+    r->revived = s->actions.revived;
+    r->attention = s->actions.attention;
+    cover_if(s->actions.retires && r->acted->app->rollout != NULL &&
+                 r->acted->app->rollout->release->processes[0]->slice == slice_of(at->host),
              COVER_VOLUME_HANDOVER);
-    for (size_t i = 0; i < actions.count; i++) {
-        const Fly__V1__AppReplica *replica = actions.list[i].replica;
-        take_action(at, r, &actions.list[i], replica != NULL ? vms[replica - seen.replicas] : NULL);
+    for (size_t i = 0; i < s->actions.count; i++) {
+        const struct app_action *action = &s->actions.list[i];
+        take_action(at, r, action,
+                    action->replica != NULL ? s->vms[action->replica - s->seen.replicas] : NULL);
     }
 }
 
@@ -141,7 +103,7 @@ void hosts_tick(struct world *w, int node)
 
     for (int host = 0; host < w->node_count; host++) {
         for (int app = 0; app < APPS && w->machines[host].leader == node; app++) {
-            struct place at = {w, node, host, app};
+            const struct place at = {w, node, host, app};
             struct reconciler *r = &m->reconcilers[host][app];
             const bool urgent = r->busy || r->acted != m->records[app].version;
             if (finish_step(&at, r) && m->unsynced == 0 && records_are_durable(w, node, app) &&

@@ -52,7 +52,7 @@ static void create_cluster(struct world *w)
         struct node *n = &w->nodes[i];
         (void)snprintf(n->name, sizeof n->name, "n%d", i);
         n->peer = i < w->peer_count;
-        n->runs = i > 0 || w->node_count == 1 || chance(w, 850);
+        n->runs = n->peer && (i > 0 || w->peer_count == 1 || chance(w, 850));
         n->skew_ms = between(w, -2000, 2000);
         n->up = true;
         w->machines[i].leader = NOBODY;

@@ -69,9 +69,14 @@ struct view {
     Fly__V1__AppReplica *replicas[NODES_MAX * HOST_VMS_MAX];
 };
 
-/* Appends the slice's replicas. `vms` gets the VM of each one, and may be NULL. */
-void report_replicas(const struct world *w, int host, int app, struct answer *out,
-                     struct sim_vm **vms);
+struct step {
+    struct app_actions actions;
+    struct answer seen;
+    struct sim_vm *vms[HOST_VMS_MAX]; /* of seen.replicas */
+};
+
+/* Runs app_host_step for a slice that the node leads. The result lasts until the next call. */
+const struct step *report_step(struct world *w, int node, int host, int app);
 void report_fill(struct world *w, int node, int app, struct answer *out);
 /* `answers` has NULL for the nodes that did not answer. */
 void view_fill(struct world *w, int node, struct answer *const *answers, struct view *out);

@@ -5,6 +5,13 @@
 #include "node/apps/merge.h"
 #include "tests/simapps/parts.h"
 
+enum {
+    SYNC_TURNS =
+        8, /* besides the coordinator, a node pulls from each peer once in so many seconds */
+    POLL_MS = 10000,
+    SILENT_PEER_MS = 10000, /* a host waits no longer for a live peer that does not answer */
+};
+
 static struct app_draft draft;
 
 static void *allocate(void *user, size_t size)
@@ -95,7 +102,11 @@ void records_receive(struct world *w, int node, int app, const struct version *i
     if (incoming == NULL || incoming == old) {
         return;
     }
-    stored->version = merge(w, old, incoming);
+    if (w->nodes[node].peer) {
+        stored->version = merge(w, old, incoming);
+    } else if (old == NULL || app_record_compare(incoming->app, old->app) >= 0) {
+        stored->version = incoming;
+    }
     if (stored->version != old) {
         stored->revives = stored->revives || app_host_revives(old != NULL ? old->app : NULL,
                                                               stored->version->app, slice_of(node));
@@ -133,6 +144,7 @@ void records_resync(struct world *w, int node)
 {
     struct memory *m = &w->nodes[node].m;
 
+    m->resync_ms = w->now_ms;
     for (int i = 0; i <= ETCD; i++) {
         if (i == ETCD ? w->etcd : i != node && w->nodes[i].peer && node_sees(w, node, i)) {
             m->pulls[i] = (struct pull){.due = true};
@@ -144,7 +156,7 @@ void records_resync(struct world *w, int node)
 static bool asks_for_attention(const struct world *w, int node, int app)
 {
     const struct memory *m = &w->nodes[node].m;
-    bool asks = m->differs[app] || m->evacuating;
+    bool asks = m->evacuating;
 
     for (int host = 0; host < w->node_count; host++) {
         asks = asks || (w->machines[host].leader == node && m->reconcilers[host][app].attention);
@@ -161,7 +173,8 @@ static void serve_pull(struct world *w, int node, int from)
             pull->versions[app] = w->apps[app].in_etcd;
             continue;
         }
-        pull->versions[app] = w->nodes[from].m.records[app].version;
+        const bool sends = w->nodes[node].peer || records_are_durable(w, from, app);
+        pull->versions[app] = sends ? w->nodes[from].m.records[app].version : NULL;
         if (asks_for_attention(w, node, app)) {
             w->nodes[from].m.operations[app].attention = true;
         }
@@ -178,8 +191,6 @@ static void take_pull(struct world *w, int node, int from)
         records_receive(w, node, app, version);
         if (from == ETCD) {
             m->operations[app].in_etcd = version;
-        } else if (from == node_coordinator(w, node)) {
-            m->differs[app] = !version_equals(version, m->records[app].version);
         }
     }
     m->unsynced &= ~(1U << from);
@@ -216,9 +227,19 @@ void records_tick(struct world *w, int node)
     const int coordinator = node_coordinator(w, node);
 
     if (m->sync_ms <= w->now_ms && coordinator != NOBODY) {
+        const unsigned other = m->syncs++ % SYNC_TURNS;
         m->sync_ms = w->now_ms + 1000;
         m->pulls[coordinator].due = true;
-        m->pulls[ETCD].due = m->pulls[ETCD].due || (w->etcd && coordinator == node);
+        if (other < (unsigned)w->peer_count) {
+            m->pulls[other].due = true;
+        }
+    }
+    if (w->etcd && coordinator == node && m->poll_ms <= w->now_ms) {
+        m->poll_ms = w->now_ms + POLL_MS;
+        m->pulls[ETCD].due = true;
+    }
+    if (w->now_ms - m->resync_ms >= SILENT_PEER_MS) {
+        m->unsynced &= 1U << ETCD;
     }
     for (int from = 0; from <= ETCD; from++) {
         if (m->pulls[from].due || m->pulls[from].call.state != CALL_IDLE) {

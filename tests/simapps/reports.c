@@ -2,8 +2,9 @@
 #include "node/apps/adopt.h"
 #include "tests/simapps/parts.h"
 
-void report_replicas(const struct world *w, int host, int app, struct answer *out,
-                     struct sim_vm **vms)
+/* Appends the slice's replicas. `vms` gets the VM of each one, and may be NULL. */
+static void report_replicas(const struct world *w, int host, int app, struct answer *out,
+                            struct sim_vm **vms)
 {
     const struct machine *m = &w->machines[host];
 
@@ -24,6 +25,52 @@ void report_replicas(const struct world *w, int host, int app, struct answer *ou
             vms[at] = vm;
         }
     }
+}
+
+struct shelf {
+    struct world *w;
+    int host;
+};
+
+static enum app_stock stock_state(void *user, const Fly__V1__AppProcess *p)
+{
+    const struct shelf *shelf = user;
+
+    return stock_of(shelf->w, shelf->host, build_of(shelf->w, p->digest))->state;
+}
+
+const struct step *report_step(struct world *w, int node, int host, int app)
+{
+    static struct step step;
+    const struct memory *m = &w->nodes[node].m;
+    struct shelf shelf = {w, host};
+    Fly__V1__AppReplica *replicas[HOST_VMS_MAX];
+
+    step.seen.replica_count = 0;
+    report_replicas(w, host, app, &step.seen, step.vms);
+    for (size_t i = 0; i < step.seen.replica_count; i++) {
+        replicas[i] = &step.seen.replicas[i];
+    }
+    if (m->records[app].version == NULL) {
+        step.actions = (struct app_actions){.attention = step.seen.replica_count > 0};
+        return &step;
+    }
+    const struct app_share share = {
+        .app = m->records[app].version->app,
+        .slice = slice_of(host),
+        .replicas = replicas,
+        .replica_count = step.seen.replica_count,
+        .standby = node != host,
+        .away_ms = node != host ? w->now_ms - m->away_since_ms[host] : 0,
+        .serves = !m->evacuating && w->machines[host].proved_ms >= w->machines[host].led_ms,
+        .revives = m->records[app].revives,
+        .cores_free = machine_free_cores(w, host),
+        .memory_free_bytes = machine_free_cores(w, host) * VM_MEMORY,
+        .stock = stock_state,
+        .user = &shelf,
+    };
+    app_host_step(&share, &step.actions);
+    return &step;
 }
 
 static void report_stock(struct world *w, int node, const Fly__V1__App *record, struct answer *out)
@@ -68,6 +115,7 @@ static void report_unmanaged(const struct world *w, struct answer *out)
         out->releases[i] = b->release;
         out->releases[i].processes = &b->pointers[process_of(out->replicas[i].digest)];
         out->releases[i].n_processes = 1;
+        out->report.stored = b->release.number;
         out->unmanaged[out->report.n_unmanaged++] = &out->releases[i];
     }
 }
@@ -85,12 +133,15 @@ static void report_own_slice(struct world *w, int node, int app, struct answer *
     out->host.memory_bytes = HOST_CORES * VM_MEMORY;
     out->host.memory_free_bytes = out->host.cores_free * VM_MEMORY;
     out->host.evacuating = m->evacuating;
-    out->report.step_id = r->acted != NULL ? r->acted->app->step_id : 0;
-    out->report.busy = r->busy || r->deed_count > 0;
     report_replicas(w, node, app, out, NULL);
     if (out->version == NULL || app_is_unmanaged(out->version->app)) {
         report_unmanaged(w, out);
     } else {
+        if (m->unsynced == 0 && records_are_durable(w, node, app)) {
+            out->report.step_id = out->version->app->step_id;
+            out->report.busy = report_step(w, node, node, app)->actions.busy ||
+                               m->records[app].revives || r->deed_count > 0;
+        }
         report_stock(w, node, out->version->app, out);
         report_http(w, out->version->app, out);
     }
@@ -101,7 +152,7 @@ void report_fill(struct world *w, int node, int app, struct answer *out)
     const struct memory *m = &w->nodes[node].m;
 
     out->version = m->records[app].version;
-    out->coordinates = node_coordinator(w, node) == node || m->operations[app].stage != STAGE_IDLE;
+    out->coordinates = node_coordinator(w, node) == node || m->operations[app].stage > STAGE_GATHER;
     out->hosts = w->machines[node].leader == node;
     out->replica_count = 0;
     fly__v1__app_report__init(&out->report);
@@ -117,14 +168,13 @@ void report_fill(struct world *w, int node, int app, struct answer *out)
     }
 }
 
-/* Of two nodes that report on one slice, its own host counts, or else the first standby. */
+/* A host that answers knows better than its standby. */
 static void add_replicas(const struct world *w, int host, struct answer *const *answers,
                          struct view *out)
 {
     const bool own = answers[host] != NULL && answers[host]->hosts;
-    const size_t before = out->v.replica_count;
 
-    for (int i = 0; i < w->node_count && out->v.replica_count == before; i++) {
+    for (int i = 0; i < w->node_count; i++) {
         for (size_t k = 0;
              answers[i] != NULL && (!own || i == host) && k < answers[i]->replica_count; k++) {
             if (answers[i]->replicas[k].slice == slice_of(host)) {

@@ -27,7 +27,7 @@ enum {
     HOST_VMS_MAX = 64,
     HOST_CORES = 64,
     TICK_MS = 100,
-    CALL_TIMEOUT_MS = 2000,
+    CALL_TIMEOUT_MS = 3000,
     FAILOVER_S = 12,
 };
 
@@ -150,7 +150,7 @@ struct answer {
     size_t replica_count;
 };
 
-enum stage { STAGE_IDLE, STAGE_GATHER, STAGE_COMMIT, STAGE_STORE, STAGE_PUSH };
+enum stage { STAGE_IDLE, STAGE_GATHER, STAGE_COMMIT, STAGE_PUSH };
 
 /* What a coordinator does for one app. */
 struct operation {
@@ -201,8 +201,10 @@ struct memory {
     int64_t notice_ms[NODES_MAX];     /* when membership will change; 0: it is right */
     struct pull pulls[NODES_MAX + 1];
     int64_t sync_ms;
-    bool differs[APPS]; /* from the coordinator's record, after a pull */
-    unsigned unsynced;  /* a bit for each pull that it awaits since it began to lead a slice */
+    int64_t poll_ms; /* of etcd, by the coordinator */
+    unsigned syncs;
+    int64_t resync_ms; /* when it last began to lead a slice */
+    unsigned unsynced; /* a bit for each pull that it awaits since it began to lead a slice */
     struct operation operations[APPS];
     struct reconciler reconcilers[NODES_MAX][APPS];
     bool evacuating;
@@ -216,7 +218,7 @@ struct stock {
 
 struct node {
     char name[8];
-    bool peer;
+    bool peer; /* or else an edge, which only stores records */
     bool runs; /* programs */
     bool up;
     unsigned boot;
@@ -279,6 +281,10 @@ enum fault {
     FAULT_PROGRAM, /* a good replica crashes, or a user stops it */
     FAULTS,
 };
+
+/* These end programs, also good ones. */
+#define HARMFUL_FAULTS                                                                             \
+    (1U << FAULT_POWER | 1U << FAULT_SHUTDOWN | 1U << FAULT_PROGRAM | 1U << FAULT_OLD_DISK)
 
 struct world {
     uint64_t seed;
