@@ -1,4 +1,4 @@
-# The app reconciler in a simulated cluster: fixed seeds, those of today, and the simulator's mutants.
+# The app reconciler in a simulated cluster: a few seeds, many seeds, and the simulator's mutants.
 
 file(GLOB simapps_sources CONFIGURE_DEPENDS *.c)
 add_executable(sim_apps ${simapps_sources})

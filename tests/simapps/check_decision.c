@@ -7,6 +7,10 @@
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
 #define FAILURE(name) FLY__V1__APP_FAILURE__APP_FAILURE_##name
 
+/* These faults end programs, also good ones. */
+#define HARMFUL_FAULTS                                                                             \
+    (1U << FAULT_POWER | 1U << FAULT_SHUTDOWN | 1U << FAULT_PROGRAM | 1U << FAULT_OLD_DISK)
+
 enum { REJOIN_MS = 5000 }; /* until a node that has started is part of every operation */
 
 static struct build *build_in(const struct world *w, const Fly__V1__AppRelease *release)

@@ -10,24 +10,26 @@ static bool may_diverge(const struct world *w, int app)
     return !w->etcd && w->apps[app].forked;
 }
 
-/* The cluster does not stop the last healthy replica of a site that should run. */
-static void check_stop(struct world *w, const struct intent *intent, const struct sim_vm *vm)
+/* A host that was thought lost does not stop the only replica of a site that still runs. */
+static void check_stop(struct world *w, const struct version *record, const struct sim_vm *vm)
 {
+    const struct intent *intent = &record->decision->intent;
     const struct build *b = vm->build;
     bool others = false;
 
-    if (b != intent->current || intent->stopped || intent->counts[0] == 0 || vm->process != 0 ||
-        b->processes[0].n_volumes > 0 || build_is_leased(b, 0) || !vm_is_healthy(w, vm)) {
+    if (b != intent->current || intent->stopped || vm->process != 0 || build_is_leased(b, 0) ||
+        !vm->logged.healthy || w->nodes[vm->host].m.evacuating ||
+        app_slots(record->app, &b->processes[0], slice_of(vm->host), SLOTS_LOST) == 0) {
         return;
     }
     for (int host = 0; host < w->node_count; host++) {
         for (size_t i = 0; i < w->machines[host].vm_count; i++) {
             const struct sim_vm *other = w->machines[host].vms[i];
-            others = others || (other != vm && other->build == b && other->process == 0);
+            others = others || (other != vm && other->build == b && other->process == 0 &&
+                                vm_is_alive(other));
         }
     }
-    REQUIRE(w, others || may_diverge(w, b->app) || (w->faults & HARMFUL_FAULTS) != 0,
-            "n%d stops the only replica of %s", vm->host, w->apps[b->app].name);
+    REQUIRE(w, others, "n%d stops the only replica of %s", vm->host, record->app->name);
 }
 
 void check_deed(struct world *w, int node, int host, int app, const struct deed *deed)
@@ -45,7 +47,7 @@ void check_deed(struct world *w, int node, int host, int app, const struct deed 
     REQUIRE(w, deed->kind != APP_DESTROY || node != host || !vm_is_alive(vm),
             "n%d destroys %s without stopping it first", node, vm->id);
     if (deed->kind == APP_STOP) {
-        check_stop(w, &record->decision->intent, vm);
+        check_stop(w, record, vm);
     }
     const struct decision *first = record->decision;
     REQUIRE(w,

@@ -215,12 +215,12 @@ static void run_program(struct world *w, struct sim_vm *vm)
     const struct machine *m = &w->machines[vm->host];
     const int64_t unproved_ms = w->now_ms - m->proved_ms;
     const bool leased = unproved_ms > 0 && failover_seconds(vm->labels) != 0;
+    const bool killed = leased && vm_is_alive(vm) && unproved_ms >= failover_lease_ms(FAILOVER_S);
 
-    if (leased && vm_is_alive(vm) && unproved_ms >= failover_lease_ms(FAILOVER_S)) {
-        set_program(w, vm, PROGRAM_ABSENT, 0);
-    } else if (vm->next_ms > w->now_ms) {
+    if (!killed && vm->next_ms > w->now_ms) {
         return;
-    } else if (vm->program == PROGRAM_STOPS) {
+    }
+    if (killed || vm->program == PROGRAM_STOPS) {
         set_program(w, vm, PROGRAM_ABSENT, 0);
     } else if (vm->program == PROGRAM_RUNS && vm->process == COMMAND) {
         vm->failed = vm->build->flaw == FLAW_COMMAND;

@@ -159,9 +159,10 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: sim_apps [--seed S] [--seeds N] [--cover] [--verbose]\n");
         return 64;
     }
-    (void)signal(SIGSEGV, name_seed);
-    (void)signal(SIGABRT, name_seed);
-    (void)signal(SIGALRM, name_seed);
+    const struct sigaction action = {.sa_handler = name_seed};
+    (void)sigaction(SIGSEGV, &action, NULL);
+    (void)sigaction(SIGABRT, &action, NULL);
+    (void)sigaction(SIGALRM, &action, NULL);
     for (uint64_t seed = o.seed; seed < o.seed + o.seeds; seed++) {
         (void)snprintf(replay, sizeof replay, "signal\nsim_apps --seed %llu\n",
                        (unsigned long long)seed);

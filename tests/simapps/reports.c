@@ -62,7 +62,7 @@ const struct step *report_step(struct world *w, int node, int host, int app)
         .replica_count = step.seen.replica_count,
         .standby = node != host,
         .away_ms = node != host ? w->now_ms - m->away_since_ms[host] : 0,
-        .serves = !m->evacuating && w->machines[host].proved_ms >= w->machines[host].led_ms,
+        .serves = !m->evacuating,
         .revives = m->records[app].revives,
         .cores_free = machine_free_cores(w, host),
         .memory_free_bytes = machine_free_cores(w, host) * VM_MEMORY,

@@ -282,10 +282,6 @@ enum fault {
     FAULTS,
 };
 
-/* These end programs, also good ones. */
-#define HARMFUL_FAULTS                                                                             \
-    (1U << FAULT_POWER | 1U << FAULT_SHUTDOWN | 1U << FAULT_PROGRAM | 1U << FAULT_OLD_DISK)
-
 struct world {
     uint64_t seed;
     bool verbose;
