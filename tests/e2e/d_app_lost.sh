@@ -18,7 +18,7 @@ wait_for 30 "both hosts" sh -c 'flyrpc machines --json | jq -e "length == 2" >/d
 mkdir "$tmp/site"
 for words in first second; do
     echo "$words" >"$tmp/site/index.html"
-    expect_exit 0 flyrpc deploy "$tmp/site" --secret WORD="$words" --json
+    expect_exit 0 flyrpc deploy "$tmp/site" --secret WORD="$words" --failover off --json
     refuse_text "$err" "only one host"
 done
 cp -r "$tmp/site" "$tmp/both"
@@ -54,11 +54,12 @@ expect_exit 75 flyrpc releases site --json
 expect_json 'map(.release) == [2, 1]'
 
 step "the same release runs on the other one, and the one before it too"
-expect_exit 75 flyrpc rollback site --json
-expect_json '.release == 3 and .started == 1'
+expect_exit 0 flyrpc rollback site --json
+expect_text "$err" "host $lost is unreachable"
+expect_json '.release == 2 and .started == 1'
 expect_equal "$(copy node)" "$left" "its host"
 wait_for 30 "the second release" says second
-expect_exit 75 flyrpc rollback site 1 --json
+expect_exit 0 flyrpc rollback site 1 --json
 wait_for 30 "the first release" says first
 
 step "a secret that no second host can store is refused, unless the user accepts that"
@@ -66,5 +67,5 @@ before=$(copy id)
 expect_exit 75 flyrpc secrets set site WORD=third
 expect_text "$err" "secrets must be stored on two hosts"
 expect_equal "$(copy id)" "$before" "the replica"
-expect_exit 75 flyrpc secrets set site WORD=third --allow-single-host --json
+expect_exit 0 flyrpc secrets set site WORD=third --allow-single-host --json
 expect_json '.started == 1'

@@ -39,9 +39,10 @@ step "an identical deploy replaces the replica of a dead host, and does not wait
 kill -KILL "${node_pid[c]}"
 wait_for 90 "a standby to report the host" replicas job 'any(.reason == "host")'
 deploy
-expect_json '.started == 1 and .ended == 1'
+expect_json '.started == 1'
 expect_text "$err" "host c is unreachable"
 refuse_text "$err" "waiting for replica"
+wait_for 60 "the standby to remove the old replica" replicas job 'map(.node) | sort == ["a", "b"]'
 host c
 expect_exit 0 flyrpc apps destroy job
 expect_exit 0 flyrpc apps destroy db

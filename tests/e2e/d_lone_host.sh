@@ -96,12 +96,16 @@ for name in stopped destroyed missed; do
 done
 wait_for 30 "the link" says shop db x
 expect_exit 0 flyrpc stop "${ids[stopped]}"
-expect_exit 0 flyrpc destroy "${ids[destroyed]}"
+expect_exit 0 flyrpc apps destroy destroyed
 wait_for 30 "the cache to be written" uncached destroyed
 
 step "the host loses power, misses a destroy, and then the others lose power too"
 power_off p3
-wait_for 90 "a standby to destroy the VM" quietly flyrpc destroy "${ids[missed]}" --timeout 5s
+is_destroyed() {
+    flyrpc apps destroy missed --timeout 5s
+    flyrpc status "${ids[missed]}" --json | jq -e '.state == "destroyed"'
+}
+wait_for 90 "a standby to destroy the VM" quietly is_destroyed
 power_off p1
 power_off p2
 : >"$vms/${ids[shop]}/state.json" # not synced while a program runs

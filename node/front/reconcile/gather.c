@@ -233,6 +233,12 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
                          .age_ms = now.boot_ms - g->began_ms,
                          .step_id = fly_rng_next(&r->f->rng) | 1};
 
+    for (size_t i = 0; i < g->target_count; i++) { /* membership may not know a new host yet */
+        if (g->targets[i].reply != NULL && g->targets[i].reply->host != NULL &&
+            g->targets[i].slice != 0) {
+            (void)members_away_ms(r, g->targets[i].slice, now.boot_ms);
+        }
+    }
     members_look(r, now.boot_ms);
     struct app_host *hosts = members_hosts(r, app, now.boot_ms, &g->pool, &v.host_count);
     for (size_t i = 0; i < v.host_count; i++) {

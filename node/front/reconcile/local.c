@@ -40,6 +40,7 @@ static void notice(struct reconciler *r, uint32_t tag, int64_t now_ms)
         slice->term = totals->term;
         slice->boot = totals->boot;
         slice->seq = UINT64_MAX;
+        slice->since_ms = now_ms;
         slice->round = ++r->round;
         r->round_ms = now_ms;
         r->sync_ms = 0;

@@ -35,8 +35,9 @@ struct led_slice {
     uint64_t boot;
     uint64_t round; /* this round of syncs must end before the node acts in the slice */
     bool leads;
-    uint64_t seq;   /* of the slice when `vms` was filled */
-    struct vm *vms; /* ordered by name, subject and age */
+    int64_t since_ms; /* when this term was noticed */
+    uint64_t seq;     /* of the slice when `vms` was filled */
+    struct vm *vms;   /* ordered by name, subject and age */
     size_t count;
 };
 

@@ -8,7 +8,7 @@
 #include "node/front/reconcile/progress.h"
 #include "proto/base/clock.h"
 
-enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256 };
+enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
 
 struct builder {
     struct reconciler *r;
@@ -155,6 +155,17 @@ static size_t owners_of(const struct reconciler *r, const char *name,
     return count;
 }
 
+/* A host whose agent is about to be ready should not be left out of a placement. */
+static bool is_starting(const struct reconciler *r, int64_t now_ms)
+{
+    for (size_t i = 0; i < r->led_count && r->f->config.logs != NULL; i++) {
+        if (r->led[i].tag == r->f->config.tag && r->led[i].leads) {
+            return now_ms - r->led[i].since_ms < STARTING_MS;
+        }
+    }
+    return false;
+}
+
 Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__AppExchangeRequest *q,
                                         struct pool *pool, bool *ready, bool *durable)
 {
@@ -179,7 +190,7 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
         }
     }
     *durable = b.durable;
-    *ready = b.durable && b.described;
+    *ready = b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms));
     return b.reply;
 }
 

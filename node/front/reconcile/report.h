@@ -7,7 +7,8 @@
 #include "node/front/reconcile/parts.h"
 
 /* The reply borrows from the pool and the table. *ready is false while a record is not yet on the
- * disk, or a release that awaits adoption is being read. *durable tells the first of the two. */
+ * disk, the agent is starting, or a release that awaits adoption is being read. *durable tells only
+ * the first. */
 Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__AppExchangeRequest *q,
                                         struct pool *pool, bool *ready, bool *durable);
 /* The apps for which this node's host needs a decision. Returns their number. */

@@ -1,0 +1,106 @@
+#!/bin/bash
+# Two hosts without etcd keep apps in their declared state: through a host's death and return, changes on both sides
+# of an outage, and the loss of all records.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/run.sh"
+
+declare -A ports=() regions=([a]=SIN [b]=NRT)
+scopes=regions,launch,run,read,destroy,watch,admin
+host() { start_member "$1" --host --host-cores 16 --vm-ports "${ports[$1]}"; }
+quietly() { "$@" >"$out" 2>"$err" </dev/null; }
+# The list exits with 75 while a host is down.
+replicas() { { quietly flyrpc list --name "$1" --json --timeout 3s || [ $? = 75 ]; } && jq -e "$2" "$out" >/dev/null; }
+runs_on() { replicas "$1" "map(select(.state == \"started\") | .node) | sort == $2"; }
+only_on() { replicas "$1" "all(.state == \"started\") and (map(.node) | sort) == $2"; }
+says() { replicas "$1" 'length > 0' && [ "$(curl -sS -m 5 "$(json_get '.[0].url')" 2>"$err")" = "$2" ]; }
+has_event() { { quietly flyrpc history "$1" || [ $? = 75 ]; } && grep -q "$2" "$out"; }
+deploy() { expect_exit 0 flyrpc deploy "$tmp/site" --region NRT,any --memory 64MB --name "$@"; }
+ids() { flyrpc list --json | jq -c 'map(.id) | sort'; }
+
+step "two hosts"
+cluster_init a --region SIN
+for node in a b; do
+    [ "$node" = a ] || cluster_join b --roles peer,edge --region "${regions[b]}"
+    take_vm_ports
+    ports[$node]=$vm_ports
+    host "$node"
+done
+use_edges "$scopes" a
+wait_for 30 "both hosts" sh -c 'flyrpc machines --json | jq -e "length == 2" >/dev/null'
+mkdir "$tmp/site" "$tmp/job"
+echo first >"$tmp/site/index.html"
+echo 'worker: sleep 1000' >"$tmp/job/Procfile"
+deploy site
+deploy pair --count 2
+deploy pinned --failover off
+deploy doomed --count 2
+deploy updated
+expect_exit 0 flyrpc deploy "$tmp/job" --region NRT,any --memory 64MB
+only_on site '["b"]' || fail "the preferred region was not used: $(cat "$out")"
+only_on pair '["a", "b"]' || fail "the replicas are not spread: $(cat "$out")"
+
+step "a host dies: web replicas are replaced without a command, and users go on changing apps"
+kill -KILL "${node_pid[b]}"
+wait_for 30 "its end" node_ended b
+wait_for 60 "node a to miss it" members_are dead b
+run flyrpc apps destroy doomed
+echo second >"$tmp/site/index.html"
+deploy updated
+wait_for 60 "the site to move" runs_on site '["a"]'
+says site first || fail "the replacement says: $(cat "$out" "$err")"
+wait_for 60 "the pair to be complete" runs_on pair '["a", "a"]'
+has_event site "moved a replica of web from b to a" || fail "the history says: $(cat "$out")"
+for name in pinned job; do
+    replicas "$name" 'all(.node != "a")' || fail "$name was replaced"
+    run flyrpc apps show "$name"
+    expect_text "$out" "host b is unreachable"
+done
+
+step "the host returns: surplus replicas, the old release and the destroyed app stop, and the pair spreads again"
+host b
+wait_for 60 "one replica of the site" only_on site '["a"]'
+wait_for 60 "the pair to spread" only_on pair '["a", "b"]'
+wait_for 60 "the destroyed app to go" replicas doomed 'length == 0'
+wait_for 60 "the old release to go" only_on updated '["a"]'
+says updated second || fail "the updated app says: $(cat "$out" "$err")"
+only_on pinned '["b"]' || fail "the pinned app runs as: $(cat "$out")"
+
+step "changes on both sides of an outage: one prevails, and the other is reported"
+stop_node b
+expect_exit 0 flyrpc scale site 2
+stop_node a
+host b
+use_edges "$scopes" b
+expect_exit 0 flyrpc scale site 3 --detach
+expect_exit 0 flyrpc scale site 4 --detach
+host a
+wait_for 60 "four replicas" replicas site 'length == 4 and all(.state == "started")'
+wait_for 30 "the history to say so" has_event site '"scaled to web=2" was superseded'
+run flyrpc doctor
+expect_text "$out" superseded
+expect_exit 0 flyrpc scale site 1
+run flyrpc doctor
+refuse_text "$out" superseded
+
+step "replicas without a record are adopted, and nothing restarts"
+wait_for 60 "the pair to settle" only_on pair '["a", "b"]'
+wait_for 60 "one replica" replicas updated 'length == 1'
+before=$(ids)
+stop_node a
+stop_node b
+rm "$tmp/a/state/apps"
+truncate -s -1 "$tmp/b/state/apps"
+host a
+host b
+grep -q apps.not_read "$tmp/b/log" || fail "the damaged file was not reported"
+wait_for 60 "both hosts" members_are alive a b
+wait_for 60 "the pair to be adopted" has_event pair "adopted the running release 1"
+expect_equal "$(ids)" "$before" "the VMs"
+replicas pair 'all(.restarts == 0)' || fail "a replica restarted: $(cat "$out")"
+expect_exit 0 flyrpc destroy "$(json_get '.[0].id')"
+wait_for 60 "the adopted app to heal" only_on pair '["a", "b"]'
+for name in site pair pinned updated job; do
+    expect_exit 0 flyrpc apps destroy "$name"
+done
+stop_node b
+stop_node a
