@@ -9,13 +9,16 @@
 
 static void add(struct app_events *events, const Fly__V1__App *app)
 {
-    struct app_event *grown =
-        reallocarray(events->events, events->count + app->n_history + 1, sizeof *grown);
+    struct app_event *grown = reallocarray(
+        events->events, events->count + app->n_history + app->n_superseded + 1, sizeof *grown);
 
     FLY_CHECK(grown != NULL);
     events->events = grown;
     for (size_t i = 0; i < app->n_history; i++) {
         events->events[events->count++] = (struct app_event){app, app->history[i], i};
+    }
+    for (size_t i = 0; i < app->n_superseded; i++) {
+        events->events[events->count++] = (struct app_event){app, app->superseded[i], i};
     }
 }
 

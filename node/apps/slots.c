@@ -159,7 +159,7 @@ static bool restore_spread(const struct work *w, size_t index)
     }
     set_state(w, index, ACTIVE);
     set_state(w, crowded, LEAVING);
-    note_move(w, w->d->slots[crowded].slice, host->slice, "that host has returned");
+    note_move(w, w->d->slots[crowded].slice, host->slice, "the latter has returned");
     return true;
 }
 
