@@ -158,6 +158,29 @@ bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess 
     return false;
 }
 
+static bool lists(char *const *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_process_declares(const Fly__V1__AppProcess *p, const Fly__V1__Workload *w)
+{
+    bool all = true;
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        all = all && lists(p->volumes, p->n_volumes, w->volumes[i]->name);
+    }
+    for (size_t i = 0; i < w->n_links; i++) {
+        all = all && lists(p->links, p->n_links, w->links[i]->name);
+    }
+    return all;
+}
+
 const Fly__V1__AppProcess *app_probed(const Fly__V1__App *app)
 {
     const Fly__V1__AppRelease *next = app->rollout != NULL ? app->rollout->release : NULL;

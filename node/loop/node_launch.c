@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
+#include "node/apps/record.h"
+#include "node/front/apps/apps.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
@@ -66,22 +68,36 @@ static void pass_on(struct node *n, struct owner_call *call)
     }
 }
 
+/* The record pins a process to the host of its volumes, and limits what a collaborator may use. A
+ * stored workload must not bring more. Another node's word is not enough to mount a volume. */
+static bool is_declared(const struct node *n, const struct owner_call *call,
+                        const Fly__V1__Workload *w)
+{
+    const Fly__V1__App *app = apps_find(n->front, call->subject, call->name);
+    const Fly__V1__AppProcess *p =
+        app != NULL ? app_process_of(app, w->release->number, w->release->digest) : NULL;
+
+    if (ticket_decode(call->ticket).kind != TICKET_APPS) {
+        return w->n_volumes == 0;
+    }
+    return p != NULL && app_process_declares(p, w);
+}
+
 /* False: it is not here. */
-static bool take_release(const Fly__V1__ReleasesReply *reply, struct owner_call *call)
+static bool take_release(const struct node *n, const Fly__V1__ReleasesReply *reply,
+                         struct owner_call *call)
 {
     static _Alignas(16) uint8_t memory[WORKLOAD_ARENA_SIZE]; /* the loop's thread only */
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
     const Fly__V1__HostRelease *kept =
         reply != NULL && reply->n_releases > 0 ? reply->releases[0] : NULL;
     const Fly__V1__Workload *w = NULL;
-    /* another node's word is not enough to mount a volume */
-    const bool own = ticket_decode(call->ticket).kind == TICKET_APPS;
     struct fly_error error;
 
     if (kept == NULL ||
         workload_check((struct fly_bytes){kept->workload.data, kept->workload.len}, &arena, &w,
                        &call->workload, &error) != FLY_OK ||
-        w->release == NULL || (w->n_volumes > 0 && !own) ||
+        w->release == NULL || !is_declared(n, call, w) ||
         !failover_release_is(call->labels, w->release->digest)) {
         return false;
     }
@@ -97,7 +113,7 @@ static void on_release(void *user, uint64_t ticket, const struct agent_told *tol
     Fly__V1__ReleasesReply *reply =
         fly__v1__releases_reply__unpack(NULL, told->bytes.size, told->bytes.data);
 
-    if (n->host != NULL && n->agent.told && take_release(reply, call)) {
+    if (n->host != NULL && n->agent.told && take_release(n, reply, call)) {
         (void)fly_copy_string(call->region, sizeof call->region, n->agent.region);
         store(n, call, host_now());
     } else {
@@ -111,15 +127,18 @@ static void ask_release(struct node *n, const struct owner_call *given)
 {
     struct owner_call *call = malloc(sizeof *call);
     char digest[FLY_LABELS_SIZE];
+    uint8_t env_key[ENV_KEY_SIZE] = {0};
 
     FLY_CHECK(call != NULL);
     *call = *given;
     failover_digest(call->labels, digest);
     const struct release_key key = {call->subject, call->name, failover_release(call->labels),
                                     digest};
+    if (n->agent.told) {
+        agent_env_key(n->agent.agent, env_key);
+    }
     if (!n->agent.told || call->name[0] == '\0' ||
-        !release_read(n->front, &key, node_agent_env_key(n), on_release, n,
-                      (uint64_t)(uintptr_t)call)) {
+        !release_read(n->front, &key, env_key, on_release, n, (uint64_t)(uintptr_t)call)) {
         pass_on(n, call);
         free(call);
     }

@@ -6,11 +6,11 @@
 
 #include "fly/v1/app_nodes.pb-c.h"
 #include "node/apps/view.h"
+#include "node/front/apps/app_table.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_timers.h"
-#include "node/front/reconcile/pool.h"
+#include "node/front/core/pool.h"
 #include "node/front/reconcile/reconcile.h"
-#include "node/front/reconcile/table.h"
 
 enum {
     SYNC_PEERS_MAX = 8, /* a node compares its records with the peers that have the lowest ids */

@@ -6,8 +6,8 @@
 #define FLY_NODE_FRONT_RECONCILE_PROGRESS_H
 
 #include "node/apps/host.h"
+#include "node/front/apps/probe.h"
 #include "node/front/reconcile/parts.h"
-#include "node/front/reconcile/probe.h"
 
 struct stock {
     uint32_t release;

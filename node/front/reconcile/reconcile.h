@@ -1,7 +1,7 @@
 /*
  * reconcile - keeps every app in its declared state: the shell around node/apps.
  *
- * Every node stores the records (table) and pulls them from peers (sync). Each host matches its
+ * Every node stores the records (app_table) and pulls them from peers (sync). Each host matches its
  * replicas to its slots (shares). The coordinator makes changes and plans (watch, operation).
  */
 #ifndef FLY_NODE_FRONT_RECONCILE_RECONCILE_H

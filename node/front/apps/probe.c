@@ -1,4 +1,4 @@
-#include "node/front/reconcile/probe.h"
+#include "node/front/apps/probe.h"
 
 #include <errno.h>
 #include <netdb.h>

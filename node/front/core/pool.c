@@ -1,4 +1,4 @@
-#include "node/front/reconcile/pool.h"
+#include "node/front/core/pool.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /*
  * probe - asks one replica on this host for GET /, without blocking.
  */
-#ifndef FLY_NODE_FRONT_RECONCILE_PROBE_H
-#define FLY_NODE_FRONT_RECONCILE_PROBE_H
+#ifndef FLY_NODE_FRONT_APPS_PROBE_H
+#define FLY_NODE_FRONT_APPS_PROBE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 /*
  * pool - memory for the parts of one message, freed all at once.
  */
-#ifndef FLY_NODE_FRONT_RECONCILE_POOL_H
-#define FLY_NODE_FRONT_RECONCILE_POOL_H
+#ifndef FLY_NODE_FRONT_CORE_POOL_H
+#define FLY_NODE_FRONT_CORE_POOL_H
 
 #include <protobuf-c/protobuf-c.h>
 

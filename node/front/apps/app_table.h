@@ -1,10 +1,10 @@
 /*
- * table - this node's copy of all app records, in memory and in the state directory.
+ * app_table - this node's copy of all app records, in memory and in the state directory.
  *
  * Entries are never removed or moved. The loop's thread only.
  */
-#ifndef FLY_NODE_FRONT_RECONCILE_TABLE_H
-#define FLY_NODE_FRONT_RECONCILE_TABLE_H
+#ifndef FLY_NODE_FRONT_APPS_APP_TABLE_H
+#define FLY_NODE_FRONT_APPS_APP_TABLE_H
 
 #include "node/apps/draft.h"
 #include "node/folder/folder.h"

@@ -2,7 +2,7 @@
  * The file `apps`: "flyapps1", then for each record a flag byte, its size (32 bits, little-endian)
  * and the packed fly.v1.App, then the BLAKE2b-256 of everything before it.
  */
-#include "node/front/reconcile/table.h"
+#include "node/front/apps/app_table.h"
 
 #include <fcntl.h>
 #include <sodium.h>
@@ -14,7 +14,7 @@
 #include "node/apps/host.h"
 #include "node/apps/merge.h"
 #include "node/folder/late_file.h"
-#include "node/front/reconcile/pool.h"
+#include "node/front/core/pool.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
 #include "proto/wire/validate.h"
