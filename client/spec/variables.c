@@ -183,8 +183,14 @@ bool variables_drop(struct variables *v, const char *name)
 
 void variables_replace(struct variables *v, const Fly__V1__Variable *one)
 {
-    (void)variables_drop(v, one->name);
-    variables_take_over(v, one);
+    const size_t at = find(v, one->name);
+
+    if (at == v->count) {
+        variables_take_over(v, one);
+        return;
+    }
+    v->list[at]->value = one->value;
+    v->list[at]->secret = one->secret;
 }
 
 bool variables_is_given(const struct variables *v, const char *name)
