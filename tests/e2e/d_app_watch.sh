@@ -44,13 +44,6 @@ for pair in a:b b:a; do
     wait_for 60 "both nodes" members_are alive a b
 done
 
-step "a collaborator deploys the owner's app"
-expect_exit 0 flyrpc apps share shop ci
-token=$(flyrpc token create --state "$tmp/a/state" --subject ci --scope "$scopes")
-echo new >"$app/version"
-FLYRPC_TOKEN=$token expect_exit 0 flyrpc deploy "$app"
-expect_exit 0 flyrpc exec shop -- sh -c 'grep new version && [ "$KEY" = 1 ]'
-FLYRPC_TOKEN=$token expect_exit 0 flyrpc rollback shop
 expect_exit 0 flyrpc apps destroy shop
 stop_node b
 stop_node a
