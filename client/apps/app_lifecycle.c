@@ -7,25 +7,55 @@
 #include "client/apps/app_print.h"
 #include "client/cli/print.h"
 #include "client/lib/app_groups.h"
+#include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
+
+enum { STEADY_MS = 1000 }; /* a worker that crashes at once is healthy for a moment */
+
+struct watch {
+    struct app_progress progress;
+    int64_t healthy_since_ms; /* 0: not all replicas are healthy */
+};
 
 static bool has_stopped(void *user, const Fly__V1__AppStatus *status)
 {
     if (!status->app->stopped || (status->settled && strcmp(status->state, "stopping") != 0)) {
         return true;
     }
-    app_say_stopping(user, status);
+    app_say_stopping(&((struct watch *)user)->progress, status);
     return false;
+}
+
+static bool has_failed(const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && app_state_of_replica(vm) == REPLICA_FAILED) {
+            return true;
+        }
+    }
+    return strcmp(status->state, "failed") == 0;
 }
 
 static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
-    (void)user;
-    return status->app->stopped || !app_exists(status->app) ||
-           (status->settled &&
-            (status->healthy >= status->desired || strcmp(status->state, "failed") == 0));
+    struct watch *watch = user;
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    if (status->app->stopped || !app_exists(status->app)) {
+        return true;
+    }
+    if (status->healthy < status->desired) {
+        watch->healthy_since_ms = 0;
+        return status->settled && has_failed(status);
+    }
+    if (watch->healthy_since_ms == 0) {
+        watch->healthy_since_ms = now_ms;
+    }
+    return status->settled && now_ms - watch->healthy_since_ms >= STEADY_MS;
 }
 
 /* Scripts read the fields of the VM where an app has one replica. */
@@ -66,8 +96,8 @@ static int judge_wait(const struct command *command, const Fly__V1__AppStatus *s
 
 static int report(struct command *command, const Fly__V1__App *app, bool runs, bool waits)
 {
-    struct app_progress progress = {.command = command};
-    struct app_wait wait = {runs ? start_has_ended : has_stopped, &progress,
+    struct watch watch = {.progress.command = command};
+    struct app_wait wait = {runs ? start_has_ended : has_stopped, &watch,
                             command->timeout_given_ms};
     struct app_view view = {0};
 

@@ -20,6 +20,10 @@ static const char *separator(const char *text)
 
 void app_state_text(const Fly__V1__AppStatus *status, char out[static RPC_TEXT_SIZE])
 {
+    if (strncmp(status->cause, status->state, strlen(status->state)) == 0) {
+        (void)snprintf(out, RPC_TEXT_SIZE, "%s", status->cause); /* "stopped by a user" */
+        return;
+    }
     (void)snprintf(out, RPC_TEXT_SIZE, "%s%s%s", status->state, separator(status->cause),
                    status->cause);
 }

@@ -131,7 +131,7 @@ static int put_replicas(struct command *command, const struct app_list *list)
         const Fly__V1__AppStatus *status = list->apps[i];
         if (!command->json) {
             app_health_text(status, health);
-            command_say(command, "%s is %s, %s", status->app->name, status->state, health);
+            command_say(command, "%s has %s", status->app->name, health);
         }
         if (lacks_replicas(status)) {
             command_say(command, "incomplete result: host %s does not answer",

@@ -90,7 +90,8 @@ done
 expect_exit 0 flyrpc scale app 0
 app_is '.desired == 0 and .copies == 0' || fail "the app is not listed: $(cat "$out")"
 expect_exit 1 flyrpc restart app
-expect_exit 0 flyrpc apps destroy app
+destroyer=$(flyrpc token create --state "$tmp/one/state" --subject admin --scope read,destroy)
+FLYRPC_TOKEN=$destroyer expect_exit 0 flyrpc apps destroy app
 expect_exit 1 flyrpc apps show app
 expect_exit 0 flyrpc history app --json
 expect_json '.[0].type == "app_destroyed"'
