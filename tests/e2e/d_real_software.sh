@@ -2,38 +2,14 @@
 # PostgreSQL, Redis, a gunicorn app and a worker on three hosts. Customers send slow POSTs during deploys, secret
 # changes, rollbacks and refused commands. No acknowledged order is lost, no request fails while the web app is
 # replaced, PostgreSQL never recovers from a crash, and another host needs its password.
-#
-# Nodes have default settings, except for --host-cores: each replica reserves a whole core.
+# Then the client and each host in turn are killed during a deploy, and the cluster converges by itself.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-. "$root/tests/e2e/run.sh"
-. "$root/tests/e2e/hosts.sh"
+. "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/e2e/database_images.sh"
 
 call_s=$((3 * call_s))
 password=correct-horse
-laptop=4
-hosts_up 4
-# shellcheck disable=SC2317
-end_all() {
-    local code=$? i
-    touch "$tmp/enough"
-    (cleanup() { :; } && cleanup_vms)
-    for i in 1 2 3 4; do ip netns pids "$(space "$i")" | xargs -r kill -KILL; done 2>/dev/null
-    (exit "$code")
-    hosts_end
-}
-trap end_all EXIT
 
-start_host() {
-    env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
-        setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
-        flynode run --host-cores 8 </dev/null >>"$tmp/h$1/log" 2>&1 &
-    node_pid[h$1]=$!
-    node_port[h$1]=7401
-    wait_for "$ready_s" "host $1 to serve" serves "$1"
-}
-fly() { at "$laptop" flyrpc "$@"; }
-three_hosts() { [ "$(fly machines --json | jq length)" = 3 ]; }
 page_is() { [ "$(at 1 curl -s -H 'Host: shop.localhost' http://127.0.0.1:7480/)" = "$1" ]; }
 expect_page() { wait_for 30 "the page '$1'" page_is "$1"; }
 replicas() { fly list --json | jq -c 'map([.id, .state, .restarts]) | sort'; }
@@ -51,10 +27,11 @@ has_all() {
 
 acknowledged_over() { [ "$(wc -l <"$tmp/acknowledged")" -gt "$1" ]; }
 more_orders() { wait_for 90 "more orders" acknowledged_over "$(wc -l <"$tmp/acknowledged")"; }
+# customers_come PHASE [HOST]
 customers_come() {
     rm -f "$tmp/enough" "$tmp/failed"
     touch "$tmp/acknowledged"
-    call_s=1000 at 1 python3 "$root/tests/e2e/shop/customers.py" 127.0.0.1:7480 "$tmp" "$1" &
+    call_s=1000 at "${2:-1}" python3 "$root/tests/e2e/shop/customers.py" 127.0.0.1:7480 "$tmp" "$1" &
     customers=$!
     more_orders
 }
@@ -75,17 +52,29 @@ refused() {
     expect_equal "$(replicas)" "$before" "the replicas after a refused command"
 }
 
+app_is() {
+    fly rpc call --json fly.v1.Apps/Get "{\"name\":\"$1\"}" >"$out" 2>"$err" </dev/null &&
+        jq -e ".status | $2" "$out" >/dev/null
+}
+converged() {
+    # shellcheck disable=SC2016
+    app_is "$1" '.app.current.number as $live | .state == "running" and .settled and .app.rollout == null and
+        (.unreachable // []) == [] and (.replicas | length) == .desired and all(.replicas[]; .release == $live)'
+}
+seen_dead() { grep "member node=host$2 " "$tmp/h$1/log" | tail -n 1 | grep -q state=dead; }
+# deploy_and_die VERSION PHASE - kills the client once its rollout is in that phase. Sets `number` to its release.
+deploy_and_die() {
+    echo "$1" >"$tmp/shop/version"
+    fly deploy "$tmp/shop" --count 3 >"$tmp/deploy.log" 2>&1 </dev/null &
+    local client=$!
+    wait_for 120 "the rollout to reach $2" app_is shop ".app.rollout.phase == \"APP_PHASE_$2\""
+    number=$(json_get .status.app.rollout.release.number)
+    kill_processes_of "$laptop"
+    wait "$client" 2>/dev/null || true
+}
+
 step "three hosts and a laptop"
-expect_exit 0 at 1 flynode init --host --region SIN --advertise 10.74.0.1 --json
-join_token=$(json_get .join_token)
-start_host 1
-for i in 2 3; do
-    expect_exit 0 at "$i" flynode join --host --region SIN "$join_token"
-    start_host "$i"
-done
-expect_exit 0 at 1 flyrpc invite ada
-expect_exit 0 fly login "$(cat "$out")"
-wait_for 60 "three hosts" three_hosts
+app_hosts_up 3
 
 step "two databases, a web app and a worker"
 postgres_image "$tmp/postgres.tar"
@@ -152,4 +141,46 @@ expect_exit 0 fly exec db -- cat /data/log
 expect_equal "$(grep -c 'database system was shut down at' "$out")" 4 "clean starts of PostgreSQL"
 refuse_text "$out" "automatic recovery"
 refuse_text "$out" "was interrupted"
+
+step "Redis switches to a log that survives a crash"
+find_port cache
+expect_exit 0 at "$laptop" redis-cli "${address[@]}" config set appendonly yes
+log_written() { at "$laptop" redis-cli "${address[@]}" info persistence | grep -q '^aof_base_size:[1-9]'; }
+wait_for 30 "Redis to write its log" log_written
+expect_exit 0 fly deploy "$tmp/redis.tar" --name cache -- redis-server --protected-mode no --appendonly yes \
+    --appendfsync always
+
+step "the cluster finishes a deploy whose client is killed"
+cp "$root/tests/e2e/shop/Procfile" "$tmp/shop"
+deploy_and_die v3 COMMAND
+wait_for 120 "shop to converge" converged shop
+expect_json ".status.app.current.number == $number"
+live=v3
+expect_page "$live fresh"
+
+for victim in 1 2 3; do
+    step "the client and host $victim are killed during a deploy"
+    survivor=$((victim % 3 + 1))
+    customers_come "host$victim" "$survivor"
+    deploy_and_die "v3.$victim" START
+    power_off "$victim"
+    wait_for 30 "host $survivor to notice" seen_dead "$survivor" "$victim"
+    power_on "$victim"
+    for app in db cache shop-worker shop; do
+        wait_for 180 "$app to converge" converged "$app"
+    done
+    if [ "$(json_get .status.app.current.number)" = "$number" ]; then
+        live=v3.$victim
+    else
+        expect_json "any(.status.app.history[]; .kind == \"APP_EVENT_FAILED\" and .release == $number)"
+    fi
+    expect_page "$live fresh"
+    customers_leave
+done
+
+step "the crashes lost no acknowledged order"
+find_port cache
+has_all at "$laptop" redis-cli "${address[@]}" smembers orders || fail "Redis lost orders"
+find_port db
+has_all query 'select id from orders' || fail "PostgreSQL lost orders"
 echo "$script: $(wc -l <"$tmp/acknowledged") acknowledged orders"
