@@ -31,20 +31,47 @@ static void refuse(struct agent *a, uint64_t ticket, enum fly_status status, con
     a->hooks.told(a->hooks.user, ticket, &told);
 }
 
-static void list(struct agent *a, const Fly__V1__AgentLogRequest *q, uint64_t ticket)
+static bool is_of(const Fly__V1__RetainedLog *log, const Fly__V1__RetainedLogsRequest *which)
 {
-    struct retained_logs *r = &a->logs;
-    Fly__V1__RetainedLog *logs[RETAINED_APP_LOGS];
+    return strcmp(log->app, which->app) == 0 && strcmp(log->owner, which->owner) == 0;
+}
+
+static bool is_destroyed(struct agent *a, uint64_t vm)
+{
+    FLY_CHECK(pthread_mutex_lock(&a->lock) == 0);
+    const bool destroyed = a->settled && !agent_core_has(a->core, vm);
+    FLY_CHECK(pthread_mutex_unlock(&a->lock) == 0);
+    return destroyed;
+}
+
+/* Includes destroyed replicas that are still stopping, because no list of VMs has them. */
+static void list(struct agent *a, const Fly__V1__RetainedLogsRequest *which, uint64_t ticket)
+{
+    const struct retained_logs *r = &a->logs;
+    Fly__V1__RetainedLog *logs[2 * RETAINED_APP_LOGS];
     Fly__V1__RetainedLogsReply reply = FLY__V1__RETAINED_LOGS_REPLY__INIT;
 
     reply.logs = logs;
-    for (size_t i = r->count; i-- > 0 && reply.n_logs < RETAINED_APP_LOGS;) {
-        Fly__V1__RetainedLog *log = r->list[i].log;
-        if (strcmp(log->app, q->list->app) == 0 && strcmp(log->owner, q->list->owner) == 0) {
+    for (struct fly_list *at = a->locals.next; at != &a->locals && reply.n_logs < RETAINED_APP_LOGS;
+         at = at->next) {
+        const uint64_t vm = FLY_CONTAINER(at, struct local, link)->id;
+        Fly__V1__RetainedLog *log = is_destroyed(a, vm) ? retained_logs_pending(a, vm) : NULL;
+        if (log != NULL && is_of(log, which)) {
             logs[reply.n_logs++] = log;
+        } else {
+            fly__v1__retained_log__free_unpacked(log, NULL);
+        }
+    }
+    const size_t stopping = reply.n_logs;
+    for (size_t i = 0; i < r->count && reply.n_logs < FLY_ARRAY_COUNT(logs); i++) {
+        if (is_of(r->list[i].log, which)) {
+            logs[reply.n_logs++] = r->list[i].log;
         }
     }
     tell(a, ticket, &reply.base);
+    for (size_t i = 0; i < stopping; i++) {
+        fly__v1__retained_log__free_unpacked(logs[i], NULL);
+    }
 }
 
 /* `parent` is vms/ or logs/. `text` has PAGE_SIZE bytes. */
@@ -139,7 +166,7 @@ void retained_logs_answer(struct agent *a, struct fly_bytes question, uint64_t t
     if (q == NULL) {
         refuse(a, ticket, FLY_INVALID_ARGUMENT, "invalid request for a log");
     } else if (q->list != NULL) {
-        list(a, q, ticket);
+        list(a, q->list, ticket);
     } else if (!answer_page(a, q, ticket)) {
         wait_for_more(a, q, ticket);
     }

@@ -14,7 +14,7 @@ i=0; while :; do echo "count \$FLY_VM \$((i += 1))"; sleep 0.1; done
 SH
 }
 as() { FLYRPC_TOKEN=$(flyrpc token create --state "$tmp/host/state" --subject "$1" --scope read,run) flyrpc "${@:2}"; }
-followed() { [ "$(grep -c "$1" "$tmp/followed")" -ge "$2" ]; }
+followed() { [ -e "$tmp/followed" ] && [ "$(grep -c "$1" "$tmp/followed")" -ge "$2" ]; }
 retained() { [ "$(find "$tmp/host/state/logs" -name replica | wc -l)" -eq "$1" ]; }
 
 step "an app with one replica"
@@ -62,8 +62,18 @@ expect_exit 77 as eve logs "$first" --delete
 expect_exit 77 as eve rpc call fly.v1.AppLogs/Retained '{"app":"shop","owner":"admin"}'
 expect_exit 0 flyrpc rpc call --json fly.v1.AppLogs/Retained '{"app":"shop"}'
 expect_json "(.logs | length) == 1 and .logs[0].vm == \"$first\" and .logs[0].release == 1"
-expect_exit 0 flyrpc logs "$first" --delete
-expect_exit 1 flyrpc logs "$first"
+
+step "it stays readable after a restart, and when the slice no longer knows the VM"
+stop_node host
+[ "${first:0:1}" = 7 ] && unknown=6${first:1} || unknown=7${first:1}
+mv "$tmp/host/state/logs/$first" "$tmp/host/state/logs/$unknown"
+start_member host --host --host-cores 12
+wait_for 30 "the log" flyrpc logs "$unknown" >"$out" 2>"$err"
+expect_text "$out" "last words of one"
+expect_exit 1 flyrpc status "$unknown"
+expect_exit 77 as eve logs "$unknown"
+expect_exit 0 flyrpc logs "$unknown" --delete
+expect_exit 1 flyrpc logs "$unknown"
 wait_for 30 "the log to be deleted" retained 0
 
 step "exec chooses a replica of the main process, or of another"
@@ -84,6 +94,7 @@ expect_exit 0 flyrpc logs shop --process clock
 refuse_text "$out" "worker begins"
 
 step "a follower continues across a deploy, a restart of the edge, and scaling to zero"
+rm "$tmp/followed"
 flyrpc logs shop -f --json >"$tmp/followed" 2>"$tmp/follower.err" </dev/null &
 follower=$!
 wait_for 30 "the follower" followed 'begins three' 2
@@ -117,6 +128,7 @@ expect_exit 77 as eve logs shop --release 5
 expect_exit 0 flyrpc apps share shop eve
 wait_for 30 "access for eve" as eve logs shop --release 5 >"$out" 2>"$err"
 expect_text "$out" the-error
+expect_exit 77 as eve logs shop --release 5 --delete
 expect_exit 0 flyrpc apps unshare shop eve
 expect_exit 77 as eve logs shop --release 5
 

@@ -51,6 +51,12 @@ static void offer_replicas(struct search *search)
     }
 }
 
+/* A replica that is still stopping has no end yet. */
+static int64_t end_of(const Fly__V1__RetainedLog *log)
+{
+    return log->ended_ms != 0 ? log->ended_ms : INT64_MAX;
+}
+
 static void offer_retained(struct search *search, const Fly__V1__RetainedLogsReply *list)
 {
     const Fly__V1__App *app = search->status->app;
@@ -61,7 +67,9 @@ static void offer_retained(struct search *search, const Fly__V1__RetainedLogsRep
         /* an earlier app of this name had the same release numbers */
         const bool earlier_app = app_exists(app) && log->release_ms <= app->destroyed_ms;
         fly_time_format(log->ended_ms, ended);
-        if (!earlier_app && strncmp(ended, search->since, strlen(search->since)) >= 0 &&
+        const bool recent =
+            log->ended_ms == 0 || strncmp(ended, search->since, strlen(search->since)) >= 0;
+        if (!earlier_app && recent &&
             (search->release_ms == 0 || search->release_ms == log->release_ms)) {
             offer(search, log->vm, log->release,
                   log->process[0] != '\0' ? log->process : app_word_main_process(app),
@@ -85,7 +93,7 @@ static int64_t last_release_ms(const Fly__V1__RetainedLogsReply *list)
     const Fly__V1__RetainedLog *last = NULL;
 
     for (size_t i = 0; i < list->n_logs; i++) {
-        last = last == NULL || list->logs[i]->ended_ms > last->ended_ms ? list->logs[i] : last;
+        last = last == NULL || end_of(list->logs[i]) > end_of(last) ? list->logs[i] : last;
     }
     return last != NULL ? last->release_ms : 0;
 }

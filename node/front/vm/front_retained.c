@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fly/v1/app_logs.rpc.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/apps/apps.h"
 #include "node/front/core/front_round.h"
 #include "node/front/vm/vm.h"
@@ -14,14 +15,15 @@
 
 enum { QUESTION_MAX = 256 };
 
-/* A collaborator may not read the logs of an earlier app that had the same name. */
-static bool may_read_app(const struct front *f, const struct gate_peer *user, const char *owner,
-                         const char *name, int64_t release_ms)
+/* A collaborator may not delete logs, nor read those of an earlier app that had the same name. */
+static bool may_use(const struct front *f, const struct gate_peer *user,
+                    const Fly__V1__RetainedLog *log, bool deletes)
 {
-    const Fly__V1__App *app = apps_find(f, owner, name);
+    const Fly__V1__App *app = apps_find(f, log->owner, log->app);
 
-    return strcmp(user->subject, owner) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
-           (app != NULL && apps_may_change(app, user) && release_ms > app->destroyed_ms);
+    return strcmp(user->subject, log->owner) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
+           (!deletes && app != NULL && apps_may_change(app, user) &&
+            log->release_ms > app->destroyed_ms);
 }
 
 static bool may_be_here(const struct front *f, const struct gate_peer *user)
@@ -66,7 +68,7 @@ static void check_page(const struct page_read *read, const Fly__V1__AgentLogRepl
 
     if (log == NULL) {
         (void)fly_error_set(error, FLY_INTERNAL, "the host's agent sent an invalid reply");
-    } else if (!may_read_app(read->front, &read->user, log->owner, log->app, log->release_ms)) {
+    } else if (!may_use(read->front, &read->user, log, q->deletes)) {
         (void)fly_error_set(error, FLY_PERMISSION_DENIED,
                             "this VM belonged to %s, but the token belongs to %s", log->owner,
                             read->user.subject);
@@ -182,7 +184,7 @@ static void list(struct front *f, const struct front_request *in)
     }
     which.app = given->app;
     which.owner = given->owner[0] != '\0' ? given->owner : (char *)(uintptr_t)in->user->subject;
-    if (!may_read_app(f, in->user, which.owner, which.app, INT64_MAX)) {
+    if (!app_access_allows(f, in->user, which.owner, which.app)) {
         (void)front_may_run(in->call, in->user, which.owner);
         return;
     }

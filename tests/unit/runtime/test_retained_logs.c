@@ -184,6 +184,27 @@ static void test_read_and_delete(void **state)
     assert_int_equal(status, FLY_NOT_FOUND);
 }
 
+static void test_listed_while_stopping(void **state)
+{
+    struct local local = {.id = start("shop", "shop")};
+    const struct agent_vm vm = {.id = local.id, .want = VM_WANT_RUN, .turn = 1};
+
+    (void)state;
+    agent.core = agent_core_init(calloc(1, agent_core_size()));
+    agent.settled = true;
+    assert_int_equal(pthread_mutex_init(&agent.lock, NULL), 0);
+    fly_list_append(&agent.locals, &local.link);
+    assert_true(agent_core_want(agent.core, &vm, 0));
+    assert_int_equal(listed("ann", "shop"), 0);
+    agent_core_gone(agent.core, vm.id, 0);
+    assert_int_equal(listed("ann", "shop"), 1);
+    assert_int_equal(listed("bob", "shop"), 0);
+    retained_logs_keep(&agent, vm.id);
+    assert_int_equal(listed("ann", "shop"), 1);
+    fly_list_drop(&local.link);
+    free(agent.core);
+}
+
 static void test_only_replicas(void **state)
 {
     const uint64_t vm = start("shop-run", "shop");
@@ -243,6 +264,7 @@ static int set_up(void **state)
     assert_int_equal(place_make(state), 0);
     parent = folder_part(((const struct place *)*state)->parent);
     agent.hooks.told = on_told;
+    fly_list_init(&agent.locals);
     assert_int_equal(store_open(&agent.workloads, &parent, "workloads", &error), FLY_OK);
     assert_int_equal(store_open(&agent.vms, &parent, "vms", &error), FLY_OK);
     retained_logs_init(&agent.logs);
@@ -263,6 +285,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_read_and_delete, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_listed_while_stopping, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_replicas, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_age, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_limits, set_up, tear_down),
