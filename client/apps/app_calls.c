@@ -99,8 +99,8 @@ static enum fly_status get(struct command *command, const char *owner, const cha
     enum fly_status status = call(command, &rpc_apps_get, &request.base, retry_ms, &reply, failure);
     const Fly__V1__GetAppReply *got = (const Fly__V1__GetAppReply *)reply.message;
     if (status == FLY_OK && (got->status == NULL || got->status->app == NULL)) {
-        status =
-            failure_set(failure, FLY_INTERNAL, "the edge reported success but returned no app");
+        (void)failure_set(failure, FLY_INTERNAL, "the edge reported success but returned no app");
+        status = FLY_INTERNAL;
     }
     if (status != FLY_OK) {
         rpc_reply_fini(&reply);
@@ -296,7 +296,7 @@ int app_wait(struct command *command, const char *owner, const char *name,
     int64_t pause_ms = POLL_FIRST_MS;
     int code = app_get(command, owner, name, view);
 
-    while (code == EXIT_DONE && !wait->done(wait->user, view->status)) {
+    while (code == EXIT_DONE && view->status != NULL && !wait->done(wait->user, view->status)) {
         if (wait->timeout_ms != 0 && fly_clock_boot_ms() >= until_ms) {
             return EXIT_DEADLINE;
         }
