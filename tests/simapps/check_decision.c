@@ -246,7 +246,11 @@ static void note_forks(struct world *w, int app, const struct version *made, boo
         const bool stopped = !w->nodes[i].up || w->now_ms - w->nodes[i].start_ms <= REJOIN_MS;
         if (stopped && kept != NULL && !builds_on(made->decision, kept->decision)) {
             a->forked = true;
-            for (size_t k = 0; k < kept->app->n_changes && by_user; k++) {
+            /* The crash of one coordinator excuses nothing while its successor was up. */
+            const bool witnessed =
+                kept->decision->node == i && kept->decision->change != 0 &&
+                w->nodes[made->decision->node].start_ms + REJOIN_MS < kept->decision->time_ms;
+            for (size_t k = witnessed; k < kept->app->n_changes && by_user; k++) {
                 a->disjoint = a->disjoint || !app_has_change(made->app, kept->app->changes[k]);
             }
         }
@@ -281,6 +285,8 @@ const struct version *check_decision(struct world *w, int node, int app, const s
     struct decision *decision = world_alloc(w, sizeof *decision);
     struct intent *intent = &decision->intent;
 
+    decision->node = node;
+    decision->time_ms = w->now_ms;
     if (base != NULL) {
         decision->parent = base->decision;
         *intent = base->decision->intent;

@@ -36,12 +36,14 @@ static void finish(const struct work *k, enum outcome outcome)
 static void exchange(const struct work *k, enum stage stage)
 {
     k->op->stage = stage;
-    k->op->sent = stage == STAGE_PUSH || k->op->user == NULL ? own_record(k) : NULL;
+    if (stage != STAGE_OFFER) {
+        k->op->sent = stage == STAGE_PUSH || k->op->user == NULL ? own_record(k) : NULL;
+    }
     k->op->asked_ms = k->w->now_ms;
     for (int i = 0; i < k->w->node_count; i++) {
         k->op->calls[i].state = CALL_IDLE;
         if (i != k->node && node_sees(k->w, k->node, i) &&
-            (k->w->nodes[i].peer || k->op->sent != NULL)) {
+            (k->w->nodes[i].peer || (k->op->sent != NULL && stage != STAGE_OFFER))) {
             call_send(k->w, &k->op->calls[i]);
         }
     }
@@ -171,6 +173,8 @@ static void decide(const struct work *k)
         if (w->etcd) {
             op->stage = STAGE_COMMIT;
             call_send(w, &op->calls[ETCD]);
+        } else if (op->user != NULL) {
+            exchange(k, STAGE_OFFER);
         } else {
             records_receive(w, k->node, k->app, op->sent);
             publish(k);
@@ -258,6 +262,10 @@ void coordinator_tick(struct world *w, int node)
         }
         if (op->stage == STAGE_GATHER && await_exchange(&k)) {
             decide(&k);
+        }
+        if (op->stage == STAGE_OFFER && await_exchange(&k)) {
+            records_receive(w, node, app, op->sent);
+            publish(&k);
         }
         if (op->stage == STAGE_COMMIT) {
             await_commit(&k);

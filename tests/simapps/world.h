@@ -73,6 +73,8 @@ struct intent {
 struct decision {
     const struct decision *parent;
     uint64_t change; /* 0: the cluster's own step */
+    int node;
+    int64_t time_ms;
     struct intent intent;
 };
 
@@ -150,7 +152,7 @@ struct answer {
     size_t replica_count;
 };
 
-enum stage { STAGE_IDLE, STAGE_GATHER, STAGE_COMMIT, STAGE_PUSH };
+enum stage { STAGE_IDLE, STAGE_GATHER, STAGE_OFFER, STAGE_COMMIT, STAGE_PUSH };
 
 /* What a coordinator does for one app. */
 struct operation {

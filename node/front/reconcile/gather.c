@@ -47,8 +47,10 @@ static Fly__V1__AppExchangeRequest request_of(struct gather *g, ProtobufCBinaryD
     q.apps = g->keys;
     q.n_apps = g->key_count;
     q.with_records = g->with_records;
-    if (g->pushed != NULL) {
-        *record = (ProtobufCBinaryData){g->pushed->size, g->pushed->packed};
+    if (g->pushed != NULL || g->offered.size > 0) {
+        *record = g->pushed != NULL ? (ProtobufCBinaryData){g->pushed->size, g->pushed->packed}
+                                    : (ProtobufCBinaryData){g->offered.size,
+                                                            (uint8_t *)(uintptr_t)g->offered.data};
         q.records = record;
         q.n_records = 1;
     }

@@ -32,6 +32,7 @@ struct gather {
     size_t key_count;
     bool with_records;
     const struct app_entry *pushed; /* its record goes to every node; may be NULL */
+    struct fly_bytes offered;       /* or this packed record, to the peers only; borrowed */
     int64_t began_ms;
     struct gather_target *targets; /* the first one is this node */
     size_t target_count;

@@ -21,7 +21,7 @@ enum {
     CONTEST_MS = 50,
 };
 
-enum stage { WAITING, GATHERING, COUNTING, SWAPPING, PUSHING };
+enum stage { WAITING, GATHERING, COUNTING, OFFERING, SWAPPING, PUSHING };
 
 struct operation {
     struct fly_list link;
@@ -176,6 +176,24 @@ static void on_etcd_silent(struct front *f, struct front_timer *timer)
     fail(op, true, "etcd does not answer, and may have lost its quorum");
 }
 
+static void on_offered(struct reconciler *r, struct gather *g)
+{
+    (void)table_merge(&r->table, g->offered);
+    push(FLY_CONTAINER(g, struct operation, gather));
+}
+
+/* Without etcd, the other peers store a change before this node does. If only this node had it and
+ * then crashed, the change could later supersede one that the next coordinator has acknowledged. */
+static void offer(struct operation *op, struct fly_bytes record)
+{
+    gather_free(&op->gather);
+    gather_add(&op->gather, op->name, op->owner);
+    op->gather.with_records = true;
+    op->gather.offered = record;
+    op->stage = OFFERING;
+    gather_begin(op->r, &op->gather, on_offered);
+}
+
 static void commit(struct operation *op, const struct app_draft *d)
 {
     struct reconciler *r = op->r;
@@ -191,6 +209,10 @@ static void commit(struct operation *op, const struct app_draft *d)
     for (size_t i = 0; i < d->event_count; i++) {
         fly_log_info("app.event", F_STR("app", op->name), F_STR("owner", op->owner),
                      F_STR("text", d->events[i].text));
+    }
+    if (!store_is_used(r) && op->request != NULL) {
+        offer(op, record);
+        return;
     }
     if (!store_is_used(r)) {
         (void)table_merge(&r->table, record);
