@@ -97,8 +97,8 @@ void draft_sign_change(struct app_draft *d, uint64_t id, uint64_t step_id)
     app->revision++;
     app->step = 0;
     app->step_id = step_id;
-    for (size_t i = 0; i < d->event_count; i++) {
-        d->events[i].revision = app->revision;
+    for (size_t i = 0; i < d->event_count; i++) { /* an adoption precedes the change */
+        d->events[i].revision = d->events[i].by[0] != '\0' ? app->revision : d->events[i].revision;
     }
     d->changed = true;
 }

@@ -240,6 +240,13 @@ bool changes_yield(struct front *f, const struct front_request *in, const char *
         (strcmp(owner, in->user->subject) != 0 && (in->user->scopes & TOKEN_SCOPE_ADMIN) == 0)) {
         return false;
     }
+    /* Such a client would take the other processes for old replicas, and remove them. */
+    if (app_exists(app) && app_target(app)->n_processes > 1) {
+        front_turn_away(in->call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
+                        "upgrade flyrpc to 0.13.0",
+                        "%s has several processes, which this client cannot manage", name);
+        return true;
+    }
     q.name = app->name;
     q.owner = app->owner;
     q.change = FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE;

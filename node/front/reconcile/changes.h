@@ -7,7 +7,7 @@
 #include "node/front/core/method.h"
 
 /* Clients older than 0.13.0 launch, destroy and start replicas themselves, which hosts would undo.
- * True: the app is being marked as unmanaged, and the call will be dispatched again or refused. */
+ * True: the call was refused, or will be dispatched again once the app is marked as unmanaged. */
 bool changes_yield(struct front *f, const struct front_request *in, const char *name,
                    const char *owner);
 
