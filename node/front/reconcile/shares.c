@@ -11,6 +11,7 @@
 enum {
     DISK_POLL_MS = 2, /* plus a sixteenth of the time waited */
     DISK_WAIT_MAX_MS = 16000,
+    DISK_FULL_MS = 2000, /* after this wait, replicas are removed anyway: that may free the disk */
 };
 
 /* One pass over all records. */
@@ -132,6 +133,26 @@ static bool step(struct pass *pass, struct app_entry *entry, const struct led_sl
     return actions.attention || is_evacuated(r, &share);
 }
 
+/* Unlike a launch, a removal is harmless if a crash then brings back the previous record. */
+static void remove_surplus(struct pass *pass, struct app_entry *entry)
+{
+    struct reconciler *r = pass->r;
+    struct app_actions actions = {.count = 0};
+
+    for (size_t i = 0; i < r->led_count && progress_of(entry)->calls == 0; i++) {
+        if (r->led[i].tag == r->f->config.tag && local_may_act(r, &r->led[i])) {
+            const struct app_share share =
+                progress_share(r, entry, &r->led[i], pass->host, &pass->pool, pass->now.boot_ms);
+            app_host_step(&share, &actions);
+        }
+    }
+    for (size_t i = 0; i < actions.count && entry->progress->retry_ms <= pass->now.boot_ms; i++) {
+        if (actions.list[i].kind == APP_STOP || actions.list[i].kind == APP_DESTROY) {
+            (void)actions_run(r, entry, &actions.list[i], pass->host, pass->now);
+        }
+    }
+}
+
 static void look_at(struct pass *pass, struct app_entry *entry)
 {
     struct reconciler *r = pass->r;
@@ -142,6 +163,9 @@ static void look_at(struct pass *pass, struct app_entry *entry)
     if (!table_is_durable(&r->table, entry)) {
         pass->due_ms = earlier_ms(pass->due_ms, now_ms + DISK_POLL_MS + waited_ms / 16);
         r->awaits_disk = true;
+        if (waited_ms >= DISK_FULL_MS) {
+            remove_surplus(pass, entry);
+        }
         return;
     }
     finish_revival(r, entry);

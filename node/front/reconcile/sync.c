@@ -130,7 +130,8 @@ static size_t lower_peers(const struct directory *d, const struct gossip_member 
 
 static bool is_chosen(const struct reconciler *r, const struct gossip_member *m)
 {
-    return m != NULL && !m->self && members_stores(m, NODE_ROLE_PEER) &&
+    return (r->f->config.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 && m != NULL && !m->self &&
+           members_stores(m, NODE_ROLE_PEER) &&
            (m == members_coordinator(r) ||
             lower_peers(r->f->config.directory, m) < SYNC_PEERS_MAX - 1);
 }
