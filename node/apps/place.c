@@ -265,3 +265,20 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
         return explain_capacity(app, v, p, host, out);
     }
 }
+
+void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
+                           const Fly__V1__AppProcess *p, const struct app_host *host, char *out,
+                           size_t size)
+{
+    struct app_refusal why = {.status = FLY_OK};
+
+    if (p->n_volumes == 0 && place_choose(app, v, p, host->slice) == 0) {
+        (void)place_explain(app, v, p, &why);
+    }
+    const bool stuck = why.status != FLY_OK && why.status != FLY_UNAVAILABLE;
+    (void)snprintf(out, size, "host %s is unreachable%s%s", host->name,
+                   p->n_volumes > 0 ? ", and has the volume"
+                   : stuck          ? ", and its replica cannot move: "
+                                    : "",
+                   stuck ? why.text : "");
+}

@@ -35,5 +35,9 @@ uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
 /* Explains why place_choose found no host. Returns false. */
 bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                    struct app_refusal *out);
+/* "host b is unreachable", and why no other host takes its replica, if that is so. */
+void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
+                           const Fly__V1__AppProcess *p, const struct app_host *host, char *out,
+                           size_t size);
 
 #endif

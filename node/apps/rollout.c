@@ -49,6 +49,24 @@ void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFai
     }
 }
 
+/* An absent host's slots pass to the new release as lost ones, so that the replicas spread again
+ * when the host returns. */
+static void remember_absent_hosts(struct app_draft *d, const struct app_view *v)
+{
+    for (size_t i = 0; i < d->app.n_slots; i++) {
+        Fly__V1__AppSlot *slot = &d->slots[i];
+        const Fly__V1__AppProcess *old = app_process_of(&d->app, slot->release, slot->digest);
+        const Fly__V1__AppProcess *p =
+            old != NULL ? app_process_named(&d->next.pb, old->name) : NULL;
+        if (p != NULL && p != old && p->count > 1 && !app_is_leased(&d->app, p) &&
+            view_host(v, slot->slice)->up == NULL) {
+            slot->release = p->release;
+            slot->digest = p->digest;
+            slot->state = FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST;
+        }
+    }
+}
+
 void rollout_succeed(struct app_draft *d, const struct app_view *v)
 {
     const char *what = d->rollout.what;
@@ -59,6 +77,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
 
     event->release = d->next.pb.number;
     event->warning = d->warning;
+    remember_absent_hosts(d, v);
     draft_set_current(d, &d->next.pb);
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
@@ -175,15 +194,15 @@ struct delay {
     bool failed;
 };
 
-static void await_host(struct app_draft *d, const struct app_view *v, const struct app_host *host,
-                       int64_t limit_ms, struct delay *delay)
+static void await_host(struct app_draft *d, const struct app_view *v, const Fly__V1__AppProcess *p,
+                       const struct app_host *host, int64_t limit_ms, struct delay *delay)
 {
     char cause[APP_TEXT_SIZE];
 
     delay->paused =
         delay->paused || host->up == NULL || (host->report != NULL && host->report->fetching);
     if (!delay->failed && host->up == NULL && (host->forgotten || host->away_ms >= limit_ms)) {
-        (void)snprintf(cause, sizeof cause, "host %s is unreachable", host->name);
+        place_explain_absence(&d->app, v, p, host, cause, sizeof cause);
         rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_HOST, "", cause);
         delay->failed = true;
     }
@@ -229,7 +248,7 @@ static struct delay await_all(struct app_draft *d, const struct app_view *v,
         for (size_t k = 0; k < v->host_count && p->count > 0 && !delay.failed; k++) {
             const struct app_host *host = &v->hosts[k];
             if (p->slice == host->slice || app_slots(&d->app, p, host->slice, SLOTS_ACTIVE) > 0) {
-                await_host(d, v, host, limit_ms, &delay);
+                await_host(d, v, p, host, limit_ms, &delay);
             }
         }
         const bool awaits_volume = p->slice != 0 && view_host(v, p->slice)->up == NULL;

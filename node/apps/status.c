@@ -9,14 +9,14 @@
 enum { CAUSE_SIZE = 2 * APP_TEXT_SIZE };
 
 /* Why a host runs fewer replicas than it has slots. Returns the state that this amounts to. */
-static enum app_replica_state explain_host(const struct app_host *host,
+static enum app_replica_state explain_host(const Fly__V1__App *app, const struct app_view *v,
+                                           const struct app_host *host,
                                            const Fly__V1__AppProcess *p, char *cause)
 {
     const Fly__V1__AppRefusal *refusal = host_refusal(host, p);
 
     if (host->up == NULL) {
-        (void)snprintf(cause, CAUSE_SIZE, "host %s is unreachable%s", host->name,
-                       p->n_volumes > 0 ? ", and has the volume" : "");
+        place_explain_absence(app, v, p, host, cause, CAUSE_SIZE);
         return APP_REPLICA_UNKNOWN;
     }
     if (refusal != NULL) {
@@ -41,7 +41,7 @@ static enum app_replica_state explain(const Fly__V1__App *app, const struct app_
         const struct app_host *host = &v->hosts[i];
         const uint32_t slots = app_slots(app, p, host->slice, SLOTS_ACTIVE);
         if (slots > 0 && (host->up == NULL || view_replicas(v, p, host->slice) < slots)) {
-            return explain_host(host, p, cause);
+            return explain_host(app, v, host, p, cause);
         }
     }
     for (size_t i = 0; i < v->replica_count; i++) {
@@ -77,7 +77,7 @@ static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, c
         if (starts && view_healthy_active(v, app, p) < p->count) {
             (void)explain(app, v, p, why);
         } else if (!starts && p->slice != 0 && view_host(v, p->slice)->up == NULL) {
-            (void)explain_host(view_host(v, p->slice), p, why);
+            (void)explain_host(app, v, view_host(v, p->slice), p, why);
         }
     }
     (void)snprintf(cause, CAUSE_SIZE, "release %u: %.500s", rollout->release->number,

@@ -122,13 +122,14 @@ static const char names_rules[] =
 /* url_enc: the name is anybody's text. */
 static const char not_found[] = PAGE(
     "App not found",
-    "<p>No app or VM is running at <b>%[var(txn.host),url_enc]</b>. Run <code>flyrpc list</code> "
-    "to see what is running. Names consist of the letters a to z, digits and hyphens.</p>");
+    "<p>No app or VM is running at <b>%[var(txn.host),url_enc]</b>. The app may be scaled to 0. "
+    "Run <code>flyrpc apps</code> or <code>flyrpc list</code> to see what is running. Names "
+    "consist of the letters a to z, digits and hyphens.</p>");
 
-static const char not_healthy[] =
-    PAGE("The app is not responding",
-         "<p>A VM with this name exists, but its program did not respond. Run <code>flyrpc status "
-         "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
+static const char not_healthy[] = PAGE(
+    "The app is not responding", "<p>A VM with this name exists, but its program is stopped or did "
+                                 "not respond. Run <code>flyrpc status "
+                                 "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
 
 static FILE *begin(int dir, const char *name)
 {

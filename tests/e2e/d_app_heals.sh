@@ -34,7 +34,7 @@ deploy site
 deploy pair --count 2
 deploy pinned --failover off
 deploy doomed --count 2
-deploy updated
+deploy updated --count 2
 expect_exit 0 flyrpc deploy "$tmp/job" --region NRT,any --memory 64MB
 only_on site '["b"]' || fail "the preferred region was not used: $(cat "$out")"
 only_on pair '["a", "b"]' || fail "the replicas are not spread: $(cat "$out")"
@@ -61,7 +61,9 @@ host b
 wait_for 60 "one replica of the site" only_on site '["a"]'
 wait_for 60 "the pair to spread" only_on pair '["a", "b"]'
 wait_for 60 "the destroyed app to go" replicas doomed 'length == 0'
-wait_for 60 "the old release to go" only_on updated '["a"]'
+wait_for 60 "the old release to go, and the new one to spread" \
+    replicas updated 'all(.labels[0] | startswith("release=2-")) and (map(.node) | sort) == ["a", "b"]'
+wait_for 60 "its replicas to start" only_on updated '["a", "b"]'
 says updated second || fail "the updated app says: $(cat "$out" "$err")"
 only_on pinned '["b"]' || fail "the pinned app runs as: $(cat "$out")"
 
@@ -84,7 +86,7 @@ refuse_text "$out" superseded
 
 step "replicas without a record are adopted, and nothing restarts"
 wait_for 60 "the pair to settle" only_on pair '["a", "b"]'
-wait_for 60 "one replica" replicas updated 'length == 1'
+wait_for 60 "the updated app to settle" only_on updated '["a", "b"]'
 before=$(ids)
 stop_node a
 stop_node b
