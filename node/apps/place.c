@@ -166,12 +166,15 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
                              struct app_refusal *out)
 {
     const char *list = app_release_of(app, p)->region;
-    const char *region = list[0] == '\0' || region_is_any(list) ? "the cluster" : list;
+    const char *region = place_region_rank(list, "") != PLACE_NO_REGION ? "the cluster" : list;
     const bool too_small = obstacle_of(app, v, p, host) == OBSTACLE_SIZE;
     const struct room room = too_small
                                  ? (struct room){host->up->cores, (int64_t)host->up->memory_bytes}
                                  : room_of(app, v, host);
     const long long cores = room.cores > 0 ? room.cores : 0;
+    const uint32_t slots = app_slots(app, p, 0, SLOTS_ACTIVE);
+    const uint32_t placed = slots < p->count ? slots : 0;
+    char fit[128] = "";
     char asked[FLY_TIME_TEXT_SIZE];
     char most[FLY_TIME_TEXT_SIZE];
 
@@ -193,12 +196,16 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
             "no host in %s is large enough for %u cores and %s: the largest has %lld cores and %s",
             region, p->cores, asked, cores, most);
     }
+    if (placed > 0) {
+        (void)snprintf(fit, sizeof fit, "only %u of the %u replicas of %s fit: after those, ",
+                       placed, p->count, p->name);
+    }
     return app_refuse(
         out, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
         "request fewer or smaller replicas; new replicas need capacity while the old ones still "
         "run",
-        "no host in %s has %u cores and %s free; the most available is %lld cores and %s", region,
-        p->cores, asked, cores, most);
+        "%sno host in %s has %u core%s and %s free; the most available is %lld core%s and %s", fit,
+        region, p->cores, p->cores == 1 ? "" : "s", asked, cores, cores == 1 ? "" : "s", most);
 }
 
 /* The host that is nearest to taking the replica; NULL: no host is a candidate. */
@@ -271,13 +278,17 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
                            size_t size)
 {
     struct app_refusal why = {.status = FLY_OK};
+    const Fly__V1__AppFailover failover = app_release_of(app, p)->failover;
+    const bool stays = app_release_of(app, p) == app->current && !app_is_leased(app, p) &&
+                       (!p->web || failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
 
-    if (p->n_volumes == 0 && place_choose(app, v, p, host->slice) == 0) {
+    if (p->n_volumes == 0 && !stays && place_choose(app, v, p, host->slice) == 0) {
         (void)place_explain(app, v, p, &why);
     }
     const bool stuck = why.status != FLY_OK && why.status != FLY_UNAVAILABLE;
     (void)snprintf(out, size, "host %s is unreachable%s%s", host->name,
                    p->n_volumes > 0 ? ", and has the volume"
+                   : stays          ? ", and its replica is not replaced automatically"
                    : stuck          ? ", and its replica cannot move: "
                                     : "",
                    stuck ? why.text : "");

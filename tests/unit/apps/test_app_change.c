@@ -129,7 +129,8 @@ static void test_regions(void **state)
          "valid only for region FRA, not for SIN"},
         {"a region without hosts", "LAX", "", 1, FLY_FAILED_PRECONDITION,
          "no machine in region LAX runs programs"},
-        {"a full region", "FRA", "", 5, FLY_RESOURCE_EXHAUSTED, "no host in FRA has 1 cores"},
+        {"a full region", "FRA", "", 5, FLY_RESOURCE_EXHAUSTED,
+         "only 4 of the 5 replicas of web fit"},
     };
 
     (void)state;
