@@ -1,3 +1,4 @@
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -153,6 +154,26 @@ static enum fly_status find_dockerfile(struct app *app, const char *folder)
     return FLY_OK;
 }
 
+/* As in an archive that was made with a prefix. */
+static bool has_only_a_subdirectory(const char *folder)
+{
+    DIR *dir = opendir(folder);
+    size_t directories = 0;
+    size_t others = 0;
+
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        if (entry->d_name[0] != '.') {
+            directories += entry->d_type == DT_DIR;
+            others += entry->d_type != DT_DIR;
+        }
+    }
+    (void)closedir(dir);
+    return directories == 1 && others == 0;
+}
+
 /* Files of other platforms that nothing here reads, and what does instead. */
 static enum fly_status say_nothing_found(const char *folder, struct fly_error *error)
 {
@@ -167,6 +188,11 @@ static enum fly_status say_nothing_found(const char *folder, struct fly_error *e
                                  "python3 app.py, or deploy the app's image by name",
                                  others[i]);
         }
+    }
+    if (has_only_a_subdirectory(folder)) {
+        return fly_error_set(error, FLY_NOT_FOUND,
+                             "cannot detect a start command: the app's files must be at the top "
+                             "level of the directory or archive, not in a subdirectory");
     }
     return fly_error_set(error, FLY_NOT_FOUND,
                          "cannot detect a start command: give the command after --, or add a "

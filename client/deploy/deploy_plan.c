@@ -219,11 +219,27 @@ static void put_process(const json_t *process)
     command_put_line("process", text);
 }
 
+static void put_replicas(const struct launch_input *input)
+{
+    const char *last = strrchr(input->region, ',');
+    const bool anywhere = strcasecmp(last != NULL ? last + 1 : input->region, "any") == 0;
+    const size_t named = !anywhere      ? strlen(input->region)
+                         : last != NULL ? (size_t)(last - input->region)
+                                        : 0;
+    char text[COMMAND_SIZE_TEXT + COMMAND_REGIONS_SIZE + 64];
+    char size[COMMAND_SIZE_TEXT];
+
+    command_size_text(input->cores, input->memory_bytes, size);
+    (void)snprintf(text, sizeof text, "%u with %s each, in %s%.*s%s%s", input->count, size,
+                   named > 0 ? "region " : "", (int)named, input->region,
+                   named > 0 && anywhere ? ", or else " : "", anywhere ? "any region" : "");
+    command_put_line("replicas", text);
+}
+
 void deploy_plan_put(const struct deploy_plan *plan, const struct command *command)
 {
     const struct app *app = &plan->app;
     char text[COMMAND_SIZE_TEXT + 64];
-    char size[COMMAND_SIZE_TEXT];
     const char *name = NULL;
     json_t *entry = NULL;
 
@@ -268,10 +284,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     put_lines("mounts", describe_mounts(&plan->input.program.volumes));
     put_lines("links", describe_links(&plan->input.program.links));
     put_lines("keeps", json_incref(plan->kept));
-    command_size_text(plan->input.cores, plan->input.memory_bytes, size);
-    (void)snprintf(text, sizeof text, "%u with %s each, in region %.32s", plan->input.count, size,
-                   plan->input.region);
-    command_put_line("replicas", text);
+    put_replicas(&plan->input);
     for (size_t i = 0; i < json_array_size(plan->processes); i++) {
         put_process(json_array_get(plan->processes, i));
     }

@@ -243,6 +243,10 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
     if (branch != NULL) {
         command_usage("cannot select a branch: '%.200s' is not a git repository", word);
     }
+    if (here && S_ISDIR(info.st_mode) && app_has(word, "oci-layout")) {
+        source->kind = DEPLOY_IMAGE;
+        return;
+    }
     if (here && S_ISDIR(info.st_mode)) {
         find_repository(source);
         return;
@@ -345,16 +349,29 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
     free(to);
 }
 
+/* "3f9a1c2 Fix the cart". The note about changes precedes the subject, which may be cut. */
+static void describe_commit(const char *path, char *out, size_t max)
+{
+    const char *const status[] = {
+        "git", "--no-optional-locks", "-C", path, "status", "--porcelain", "--", ".", NULL};
+    char change[8];
+
+    ask_git(status, change, sizeof change);
+    const char *format =
+        change[0] != '\0' ? "--format=%h + uncommitted changes: %s" : "--format=%h %s";
+    const char *const log[] = {"git", "-C", path, "log", "-1", format, NULL};
+    ask_git(log, out, max);
+}
+
 void deploy_source_tell(const struct deploy_source *source,
                         char out[static WORKLOAD_SOURCE_MAX + 1])
 {
-    const char *const argv[] = {"git", "-C", source->path, "log", "-1", "--format=%h %s", NULL};
     char text[4 * WORKLOAD_SOURCE_MAX] = "";
 
     if (source->commit[0] != '\0') {
         (void)fly_copy_string(text, sizeof text, source->commit);
     } else if (source->kind == DEPLOY_FOLDER) {
-        ask_git(argv, text, sizeof text);
+        describe_commit(source->path, text, sizeof text);
     }
     fly_text_copy(text[0] != '\0'                 ? text
                   : source->kind == DEPLOY_FOLDER ? source->name

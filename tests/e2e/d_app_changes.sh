@@ -90,6 +90,8 @@ for _ in 1 2 3 4; do
 done
 none_failed
 says "third"
+expect_exit 0 flyrpc releases shop
+grep -Eq '^ *10 .* rollback to release [0-9]+$' "$out" || fail "the rollback is not named: $(cat "$out")"
 expect_exit 64 flyrpc rollback shop 2
 expect_text "$err" "available releases: 10, 9, 8, 1"
 release second # as it was
@@ -187,6 +189,11 @@ kill "$follower"
 wait "$follower" || expect_equal "$?" 130 "the follower's exit code"
 expect_exit 0 flyrpc releases followed
 expect_text "$out" "it says two"
+refuse_text "$out" uncommitted
+echo three >"$tmp/repo/index.html"
+expect_exit 0 flyrpc deploy "$tmp/repo" --name followed
+expect_exit 0 flyrpc releases followed
+expect_text "$out" "+ uncommitted changes: it says two"
 
 step "an app that is destroyed leaves nothing to go back to"
 expect_exit 0 flyrpc apps destroy shop

@@ -30,6 +30,9 @@ host a
 use_edges regions,launch,run,read,destroy,exec a
 KEY=hush-hush expect_exit 0 flyrpc deploy "$tmp/job" --memory 64MB --disk 20MB --secret KEY
 expect_exit 0 flyrpc deploy "$tmp/image" --name box --memory 64MB --disk 20MB --worker -- /bin/sleep 1000
+expect_exit 0 flyrpc deploy "$tmp/image" --name box --plan --region SIN,any
+grep -q "^image  *$tmp/image" "$out" || fail "the OCI layout is not an image: $(cat "$out")"
+expect_text "$out" "in region SIN, or else any region"
 expected=$(sha256sum <"$tmp/job/assets/large")
 rm -r "$tmp/job" "$tmp/image"
 

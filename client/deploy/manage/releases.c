@@ -15,6 +15,8 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
+enum { CHANGE_SIZE = 64 };
+
 static uint32_t count_replicas(const struct deploy_releases *of, const struct deploy_release *one)
 {
     uint32_t count = one->vms;
@@ -25,13 +27,35 @@ static uint32_t count_replicas(const struct deploy_releases *of, const struct de
     return count;
 }
 
-static void put_table(const struct deploy_releases *of)
+/* What made a release of stored files: its event reads "deployed release 3 (secrets changed)".
+ * "": a deploy made it, or the record no longer has the event. */
+static void find_change(const Fly__V1__App *app, uint32_t number, char out[static CHANGE_SIZE])
 {
-    static const struct table_column columns[] = {
-        {"RELEASE", true}, {"DEPLOYED", false}, {"FROM", false}, {"REPLICAS", true}};
+    out[0] = '\0';
+    for (size_t i = 0; app != NULL && i < app->n_history; i++) {
+        const Fly__V1__AppEvent *event = app->history[i];
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED) {
+            return;
+        }
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED &&
+            event->release == number) {
+            (void)sscanf(event->text, "%*[^(](%63[^)]", out);
+            return;
+        }
+    }
+}
+
+static void put_table(const struct deploy_releases *of, const Fly__V1__App *app)
+{
+    static const struct table_column columns[] = {{"RELEASE", true},
+                                                  {"DEPLOYED", false},
+                                                  {"FROM", false},
+                                                  {"REPLICAS", true},
+                                                  {"CHANGE", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
     char number[16];
     char copies[16];
+    char change[CHANGE_SIZE];
     char time[FLY_TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < of->count; i++) {
@@ -39,7 +63,9 @@ static void put_table(const struct deploy_releases *of)
         (void)snprintf(number, sizeof number, "%u", one->number);
         (void)snprintf(copies, sizeof copies, "%u", count_replicas(of, one));
         fly_time_format(one->time_ms, time);
-        FLY_CHECK(table_add(table, (const char *const[]){number, time, one->source, copies}));
+        find_change(app, one->number, change);
+        FLY_CHECK(
+            table_add(table, (const char *const[]){number, time, one->source, copies, change}));
     }
     table_finish(table, stdout);
 }
@@ -82,7 +108,7 @@ COMMAND_MAIN(command_releases)
         code = command_fail_text(
             &command, "no host stores a release of this app: 'flyrpc apps' lists the running apps");
     } else if (code == EXIT_DONE) {
-        command.json ? put_json(releases) : put_table(releases);
+        command.json ? put_json(releases) : put_table(releases, target.view.app);
     }
     if (code == EXIT_DONE && releases->missing[0] != '\0') {
         command_say(&command, "incomplete result: %s does not answer", releases->missing);
@@ -235,6 +261,12 @@ static int restore_processes(struct deploy_target *t, const struct deploy_releas
 static int restore(struct deploy_target *t, void *user)
 {
     const struct command *command = user;
+
+    if (t->releases.count == 0 && t->releases.missing[0] != '\0') {
+        return deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "host %s is unreachable, and no other host stores a release of %s",
+                             t->releases.missing, t->name);
+    }
     const struct deploy_release *to = choose(t, command->word_count > 1 ? command->words[1] : NULL);
     const struct deploy_release now = t->of;
 
