@@ -209,6 +209,19 @@ int app_fail_missing(const struct command *command, const char *name)
     return command_fail(command, &failure);
 }
 
+int app_fail_not_shared(const struct command *command, const Fly__V1__App *app)
+{
+    struct failure failure = {.connected = true,
+                              .status = FLY_PERMISSION_DENIED,
+                              .reason = FLY__V1__REASON__REASON_SCOPE_MISSING};
+
+    (void)snprintf(failure.message, sizeof failure.message, "the app %.64s belongs to %.64s",
+                   app->name, app->owner);
+    (void)snprintf(failure.hint, sizeof failure.hint,
+                   "the owner can add you with `flyrpc apps share`");
+    return command_fail(command, &failure);
+}
+
 int app_fail_without_record(struct command *command, const char *name)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;

@@ -47,6 +47,8 @@ int app_fail(struct command *command, struct failure *failure);
 int app_fail_missing(const struct command *command, const char *name);
 /* The same for an app without a record, unless a node is too old for records: then it says that. */
 int app_fail_without_record(struct command *command, const char *name);
+/* Says that the caller is neither the owner, a collaborator nor an admin. */
+int app_fail_not_shared(const struct command *command, const Fly__V1__App *app);
 
 struct app_wait {
     /* Called with each status that is read. It may print progress. */

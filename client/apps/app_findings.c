@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
 #include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
@@ -40,6 +41,35 @@ static void report_replicas(const Fly__V1__AppStatus *status, app_finding *repor
     }
 }
 
+/* Names the remedy that needs the most from the user. */
+static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static TEXT_SIZE])
+{
+    const Fly__V1__AppRelease *release = status->app->current;
+    const char *host = status->unreachable[0];
+    bool has_volume = false;
+    bool needs_start = false;
+
+    for (size_t i = 0; i < status->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app_outage_process(status, status->processes[i]->name);
+        if (p != NULL && p->n_volumes > 0) {
+            has_volume = true;
+        } else if (p != NULL && release->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
+            needs_start = needs_start || !p->web ||
+                          release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF;
+        }
+    }
+    if (needs_start) {
+        (void)snprintf(fix, TEXT_SIZE,
+                       "start the node on %.64s, or replace its replicas%s: flyrpc start %.64s",
+                       host, has_volume ? " that have no volume" : "", status->app->name);
+    } else {
+        (void)snprintf(fix, TEXT_SIZE, "start the node on %.64s%s", host,
+                       has_volume ? ": a replica with a volume cannot move"
+                                  : ", or wait: the cluster replaces its replicas if another host "
+                                    "has capacity");
+    }
+}
+
 void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user)
 {
     const Fly__V1__App *app = status->app;
@@ -51,10 +81,7 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
         app_health_text(status, health);
         (void)snprintf(problem, sizeof problem, "%.64s has %s", app->name, health);
         if (status->n_unreachable > 0) {
-            (void)snprintf(fix, sizeof fix,
-                           "start the node on %.64s; to replace its replicas that have no volume: "
-                           "flyrpc start %.64s",
-                           status->unreachable[0], app->name);
+            advise_on_outage(status, fix);
         } else {
             (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", app->name);
         }

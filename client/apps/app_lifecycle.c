@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
 #include "client/cli/print.h"
 #include "client/lib/app_groups.h"
@@ -50,7 +51,7 @@ static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
     }
     if (status->healthy < status->desired) {
         watch->healthy_since_ms = 0;
-        return status->settled && has_failed(status);
+        return (status->settled && has_failed(status)) || app_outage_blocks_start(status);
     }
     if (watch->healthy_since_ms == 0) {
         watch->healthy_since_ms = now_ms;
@@ -83,6 +84,10 @@ static int judge_wait(const struct command *command, const Fly__V1__AppStatus *s
         command_say(command, "another command changed the app meanwhile");
         return EXIT_ERROR;
     }
+    if (runs && app_outage_blocks_start(status)) {
+        command_say(command, "the replica starts when host %s is back", status->unreachable[0]);
+        return EXIT_TRY_AGAIN;
+    }
     if (runs && status->healthy < status->desired) {
         app_health_text(status, health);
         command_say(command, "%s; see 'flyrpc logs %s'", health, status->app->name);
@@ -113,7 +118,9 @@ static int report(struct command *command, const Fly__V1__App *app, bool runs, b
                         "host %s is unreachable: its replicas may run until the host is back",
                         view.status->unreachable[i]);
         }
-        code = waits ? judge_wait(command, view.status, runs, code == EXIT_DEADLINE) : code;
+        if (waits || (runs && app_outage_blocks_start(view.status))) {
+            code = judge_wait(command, view.status, runs, code == EXIT_DEADLINE);
+        }
     }
     app_view_fini(&view);
     return code;
@@ -178,6 +185,9 @@ int app_choose_restarts(struct command *command, struct app_view *view)
     }
     if (command->copy_count > 0) {
         return EXIT_DONE;
+    }
+    if (status->n_unreachable > 0) {
+        return app_outage_fail(command, status);
     }
     (void)snprintf(text, sizeof text,
                    "%.63s has no replica to restart: see 'flyrpc apps show %.63s'",

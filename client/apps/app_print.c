@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/apps/app_list.h"
+#include "client/apps/app_outage.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
@@ -61,6 +62,55 @@ void app_put_summary(const Fly__V1__AppStatus *status)
     command_put_line("replicas", line);
 }
 
+static bool is_unreported(const Fly__V1__AppStatus *status, const Fly__V1__AppSlot *slot)
+{
+    return slot->state != FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST &&
+           !app_outage_has_report(status, slot->slice);
+}
+
+/* Slots name slices, and the status names hosts, so they match only if there is one of each. */
+static const char *unreported_host(const Fly__V1__AppStatus *status, uint32_t slice)
+{
+    for (size_t i = 0; i < status->app->n_slots; i++) {
+        if (is_unreported(status, status->app->slots[i]) && status->app->slots[i]->slice != slice) {
+            return "";
+        }
+    }
+    return status->n_unreachable == 1 ? status->unreachable[0] : "";
+}
+
+static const char *process_of_slot(const Fly__V1__App *app, const Fly__V1__AppSlot *slot)
+{
+    const Fly__V1__AppRelease *const releases[] = {
+        app->current, app->rollout != NULL ? app->rollout->release : NULL};
+
+    for (size_t r = 0; r < FLY_ARRAY_COUNT(releases); r++) {
+        for (size_t i = 0; releases[r] != NULL && i < releases[r]->n_processes; i++) {
+            const Fly__V1__AppProcess *p = releases[r]->processes[i];
+            if (p->release == slot->release && strcmp(p->digest, slot->digest) == 0) {
+                return p->name;
+            }
+        }
+    }
+    return "";
+}
+
+/* The replicas that the record expects on unreachable hosts. */
+static void add_unreported(struct table *table, const Fly__V1__AppStatus *status)
+{
+    char release[NUMBER_SIZE];
+
+    for (size_t i = 0; app_outage_hides_replicas(status) && i < status->app->n_slots; i++) {
+        const Fly__V1__AppSlot *slot = status->app->slots[i];
+        if (is_unreported(status, slot)) {
+            (void)snprintf(release, sizeof release, "%u", slot->release);
+            FLY_CHECK(table_add(table, (const char *const[]){"", release, "unknown", "",
+                                                             unreported_host(status, slot->slice),
+                                                             process_of_slot(status->app, slot)}));
+        }
+    }
+}
+
 void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
 {
     static const struct table_column columns[] = {{"ID", false},      {"RELEASE", true},
@@ -83,6 +133,7 @@ void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
             FLY_CHECK(table_add(table, (const char *const[]){vm->id, release, state, vm->region,
                                                              vm->machine, replica->process}));
         }
+        add_unreported(table, apps[i]);
     }
     table_finish(table, stdout);
 }
@@ -199,7 +250,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         (void)putchar('\n');
         put_processes(status);
     }
-    if (status->n_replicas > 0) {
+    if (status->n_replicas > 0 || app_outage_hides_replicas(status)) {
         (void)putchar('\n');
         app_put_replicas(&status, 1);
     }

@@ -4,6 +4,7 @@
 
 #include "client/apps/app_commands.h"
 #include "client/apps/app_list.h"
+#include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
@@ -95,18 +96,6 @@ static int put_details(struct command *command, const struct app_list *list)
     return EXIT_DONE;
 }
 
-/* Whether a silent host has replicas that no standby reports either. */
-static bool lacks_replicas(const Fly__V1__AppStatus *status)
-{
-    size_t reported = 0;
-
-    for (size_t i = 0; i < status->n_replicas; i++) {
-        const Fly__V1__Vm *vm = status->replicas[i]->vm;
-        reported += vm != NULL && vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST;
-    }
-    return reported < status->n_unreachable;
-}
-
 static int put_replicas(struct command *command, const struct app_list *list)
 {
     char health[RPC_TEXT_SIZE];
@@ -133,7 +122,7 @@ static int put_replicas(struct command *command, const struct app_list *list)
             app_health_text(status, health);
             command_say(command, "%s has %s", status->app->name, health);
         }
-        if (lacks_replicas(status)) {
+        if (app_outage_hides_replicas(status)) {
             command_say(command, "incomplete result: host %s does not answer",
                         status->unreachable[0]);
             code = EXIT_TRY_AGAIN;
@@ -148,7 +137,7 @@ COMMAND_MAIN(command_ps)
         .name = "flyrpc ps",
         .args_doc = "APP",
         .doc = "Lists the replicas of an app, and says how many of the desired ones are healthy.\v"
-               "Exit code 75 means that a host does not answer, so its replicas are not listed.",
+               "Exit code 75 means that a host does not answer, so its replicas are unknown.",
         .words_min = 1,
         .words_max = 1,
     };

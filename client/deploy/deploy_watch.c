@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/apps/app_outage.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_report.h"
 #include "client/lib/logs.h"
@@ -272,6 +273,9 @@ static bool has_settled(void *user, const Fly__V1__AppStatus *status)
     if (status->settled && (status->healthy >= w->healthy || status->healthy >= status->desired ||
                             (strcmp(status->state, "failed") == 0 &&
                              now_ms >= w->until_ms - w->timeout_ms + FAILED_MS))) {
+        return true;
+    }
+    if (app_outage_blocks_start(status)) {
         return true;
     }
     if (stopping != NULL) { /* its stop timeout limits this wait */

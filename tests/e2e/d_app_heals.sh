@@ -5,7 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
 declare -A ports=() regions=([a]=SIN [b]=NRT)
-scopes=regions,launch,run,read,destroy,watch,admin
+scopes=regions,launch,run,read,destroy,exec,watch,admin
 host() { start_member "$1" --host --host-cores 16 --vm-ports "${ports[$1]}"; }
 quietly() { "$@" >"$out" 2>"$err" </dev/null; }
 # The list exits with 75 while a host is down.
@@ -35,6 +35,7 @@ deploy pair --count 2
 deploy pinned --failover off
 deploy doomed --count 2
 deploy updated --count 2
+expect_exit 0 flyrpc deploy "$tmp/job" --name db --region NRT --memory 64MB --volume data:/var/db:10MB
 expect_exit 0 flyrpc deploy "$tmp/job" --region NRT,any --memory 64MB
 only_on site '["b"]' || fail "the preferred region was not used: $(cat "$out")"
 only_on pair '["a", "b"]' || fail "the replicas are not spread: $(cat "$out")"
@@ -56,6 +57,23 @@ for name in pinned job; do
     expect_text "$out" "host b is unreachable"
 done
 
+step "commands for an app whose volume is on the dead host name that host, and do not wait for it"
+expect_exit 75 flyrpc ps db
+grep -Eq ' 1 +unknown .* b[-0-9a-f]* +worker$' "$out" || fail "the replica is missing: $(cat "$out")"
+for command in "exec db -- true" "restart db" "start db" "start db --wait --timeout 1h" "scale db 1 --timeout 1h" \
+    "rollback db"; do
+    # shellcheck disable=SC2086
+    expect_exit 75 flyrpc $command
+    expect_text "$err" "host b"
+done
+run flyrpc doctor
+expect_text "$out" "a replica with a volume cannot move"
+refuse_text "$out" "flyrpc start db"
+expect_text "$out" "flyrpc start job"
+expect_text "$out" "flyrpc slice forget"
+has_event site 'replica created' || fail "the history names no replica: $(cat "$out")"
+! grep -q 'admin  *replica created' "$out" || fail "a user created the replacement: $(cat "$out")"
+
 step "the host returns: surplus replicas, the old release and the destroyed app stop, and the pair spreads again"
 host b
 wait_for 60 "one replica of the site" only_on site '["a"]'
@@ -75,9 +93,13 @@ host b
 use_edges "$scopes" b
 expect_exit 0 flyrpc scale site 3 --detach
 expect_exit 0 flyrpc scale site 4 --detach
+run flyrpc doctor
+refuse_text "$out" "members forget a"
 host a
 wait_for 60 "four replicas" replicas site 'length == 4 and all(.state == "started")'
 wait_for 30 "the history to say so" has_event site '"scaled to web=2" was superseded'
+run flyrpc history
+expect_text "$err" "the newest 50 events"
 run flyrpc doctor
 expect_text "$out" superseded
 expect_exit 0 flyrpc scale site 1
@@ -101,7 +123,7 @@ expect_equal "$(ids)" "$before" "the VMs"
 replicas pair 'all(.restarts == 0)' || fail "a replica restarted: $(cat "$out")"
 expect_exit 0 flyrpc destroy "$(json_get '.[0].id')"
 wait_for 60 "the adopted app to heal" only_on pair '["a", "b"]'
-for name in site pair pinned updated job; do
+for name in site pair pinned updated job db; do
     expect_exit 0 flyrpc apps destroy "$name"
 done
 stop_node b

@@ -123,13 +123,24 @@ expect_text "$out" migrating
 refuse_text "$out" four
 expect_exit 1 flyrpc logs shop --release 99
 
-step "a collaborator reads it, for as long as the app is shared"
+step "the log of a failed release command is readable as soon as the deploy returns"
+printf '%s\n' 'worker: sh count.sh worker' 'release: echo bad-migration; exit 3' >"$app/Procfile"
+expect_exit 1 flyrpc deploy "$app"
+expect_exit 0 flyrpc logs shop --release 6
+expect_text "$out" bad-migration
+
+step "a collaborator reads such logs, for as long as the app is shared"
 expect_exit 77 as eve logs shop --release 5
+expect_text "$err" "flyrpc apps share"
 expect_exit 0 flyrpc apps share shop eve
 wait_for 30 "access for eve" as eve logs shop --release 5 >"$out" 2>"$err"
 expect_text "$out" the-error
 expect_exit 77 as eve logs shop --release 5 --delete
+expect_exit 0 as eve history shop # without the scope watch
+expect_text "$out" "release 6 failed"
+expect_text "$err" "scope watch"
 expect_exit 0 flyrpc apps unshare shop eve
+expect_exit 77 as eve rpc call fly.v1.AppLogs/Retained '{"app":"shop","owner":"admin"}'
 expect_exit 77 as eve logs shop --release 5
 
 step "the follower ends with the app, and has printed every line once"

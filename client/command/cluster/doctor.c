@@ -72,6 +72,41 @@ static bool lives(const Fly__V1__Member *m)
     return m->state == FLY__V1__MEMBER_STATE__MEMBER_ALIVE;
 }
 
+static bool admits(const Fly__V1__Member *m)
+{
+    for (size_t i = 0; i < m->n_roles; i++) {
+        if (strcmp(m->roles[i], "admit") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Member *m,
+                           char mend[static WORDS_SIZE])
+{
+    bool has_only_keys = admits(m);
+    char slice[48] = "";
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        has_only_keys = has_only_keys && (all->members[i] == m || !admits(all->members[i]));
+    }
+    if (has_only_keys) {
+        (void)snprintf(mend, WORDS_SIZE,
+                       "on %s: sudo systemctl restart flynode; if the node is permanently lost, "
+                       "restore it from a backup, because it holds the cluster's signing keys",
+                       m->name);
+        return;
+    }
+    if (m->n_slices > 0) {
+        (void)snprintf(slice, sizeof slice, "flyrpc slice forget %.6s, then ", m->slices[0]->slice);
+    }
+    (void)snprintf(mend, WORDS_SIZE,
+                   "on %s: sudo systemctl restart flynode; if the node is permanently lost and has "
+                   "no backup: %sflyrpc members forget %s",
+                   m->name, slice, m->name);
+}
+
 static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -81,10 +116,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
         const Fly__V1__Member *m = all->members[i];
         if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
-            (void)snprintf(mend, sizeof mend,
-                           "on %s: sudo systemctl restart flynode; if the node is permanently "
-                           "lost: flyrpc members forget %s",
-                           m->name, m->name);
+            advise_on_loss(all, m, mend);
             put(d, "nodes", words(d, "%s is unreachable", m->name), mend);
         } else if (lives(m) && !m->serving) {
             (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);

@@ -16,6 +16,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "client/apps/app_outage.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
@@ -337,15 +338,21 @@ static int choose_replica(struct talk *t, const struct app_view *view)
     if (!app_exists(view->app)) {
         return app_fail_missing(&t->command, name);
     }
+    if (!view->got->may_change) {
+        return app_fail_not_shared(&t->command, view->app);
+    }
     if (t->process != NULL) {
         app_word_need_process(view->app, t->process);
     }
     const Fly__V1__Vm *vm = app_word_best_replica(view->status, t->process);
+    const char *process = t->process != NULL ? t->process : app_word_main_process(view->app);
+    if (vm == NULL && app_outage_process(view->status, process) != NULL) {
+        return app_outage_fail(&t->command, view->status);
+    }
     if (vm == NULL) {
         struct failure failure = {.connected = true, .status = FLY_FAILED_PRECONDITION};
         (void)snprintf(failure.message, sizeof failure.message,
-                       "%s has no running replica of the process %s", name,
-                       t->process != NULL ? t->process : app_word_main_process(view->app));
+                       "%s has no running replica of the process %s", name, process);
         (void)snprintf(failure.hint, sizeof failure.hint,
                        "'flyrpc run %s -- PROGRAM' starts a VM for one command", name);
         return command_fail(&t->command, &failure);

@@ -160,6 +160,7 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     char time[FLY_TIME_TEXT_SIZE];
     char size[COMMAND_SIZE_TEXT];
     char what[SHAPE_VM_WORDS_SIZE + 16];
+    const char *by = event->by;
     json_t *object = shape_event(event, NULL);
 
     fly_time_format(event->time_ms, time);
@@ -167,10 +168,13 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     (void)snprintf(what, sizeof what, "%s", shape_event_type(event->type));
     if (event->vm[0] != '\0' && app_events_covers(&h->apps, event->name)) {
         describe_replica(event, what, sizeof what);
+        if (event->type == FLY__V1__EVENT_TYPE__EVENT_VM_STARTED) {
+            by = ""; /* the cluster launches replicas in the name of the app's owner */
+        }
         FLY_CHECK(json_object_set_new(object, "app", shape_text(event->name)) == 0);
     }
-    FLY_CHECK(table_add(h->table, (const char *const[]){time, event->by, what, event->vm,
-                                                        event->name, event->machine, size}));
+    FLY_CHECK(table_add(h->table, (const char *const[]){time, by, what, event->vm, event->name,
+                                                        event->machine, size}));
     FLY_CHECK(json_array_append_new(h->array, object) == 0);
 }
 
@@ -210,11 +214,21 @@ static int read_pages(struct history *h, Fly__V1__HistoryRequest *request)
             command_say(h->command, "older events of replicas are not shown: give a replica's id");
             break;
         }
-        if (command_call(h->command, &rpc_edge_history, &request->base, false, &reply, &code) ==
+        struct failure failure = {0};
+        if (command_try(h->command, &rpc_edge_history, &request->base, &reply, &failure) ==
             FLY_OK) {
             const Fly__V1__HistoryReply *page = (const Fly__V1__HistoryReply *)reply.message;
             more = take_page(h, page) && fly_copy_string(next, sizeof next, page->next);
+        } else if (failure.reason == FLY__V1__REASON__REASON_SCOPE_MISSING && h->apps.count > 0 &&
+                   h->apps.name != NULL) {
+            command_say(h->command,
+                        "the events of replicas are not shown: they need the scope watch");
+            more = false;
+        } else {
+            command_explain_old(h->command, &failure);
+            code = command_fail(h->command, &failure);
         }
+        failure_fini(&failure);
         rpc_reply_fini(&reply);
     }
     return code;
@@ -258,8 +272,8 @@ COMMAND_MAIN(command_history)
         .args_doc = "[VM|APP]",
         .doc = "Lists past events of apps, VMs and machines and who caused them, newest first.\v"
                "History survives restarts. Events of VMs and machines are kept for 90 days, up to "
-               "1 GB per slice, and an app keeps its latest events. Needs a token with scope "
-               "watch, and scope read for the events of apps.",
+               "1 GB per slice, and an app keeps its latest events. The events of VMs and "
+               "machines need scope watch, and those of apps need scope read.",
         .words_max = 1,
         .options = options,
         .take = take,
@@ -273,12 +287,20 @@ COMMAND_MAIN(command_history)
 
     FLY_CHECK(h.array != NULL);
     command_begin(&command, &spec, argc, argv);
-    input.limit = input.limit != 0 ? input.limit : input.since_ms != 0 ? LIMIT_MAX : LIMIT_DEFAULT;
+    const bool limit_given = input.limit != 0;
+    input.limit = limit_given ? input.limit : input.since_ms != 0 ? LIMIT_MAX : LIMIT_DEFAULT;
     const int code = read_history(&h, &input);
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(h.array));
     } else if (code == EXIT_DONE) {
         table_print(h.table, stdout);
+        (void)fflush(stdout);
+        if (!limit_given && is_full(&h)) {
+            command_say(
+                &command,
+                "these are the newest %zu events: use --limit, --since or --type for others",
+                input.limit);
+        }
     }
     table_destroy(h.table);
     json_decref(h.array);

@@ -320,7 +320,8 @@ COMMAND_MAIN(command_logs)
         if (input.choice.process != NULL && input.choice.release == 0) {
             app_word_need_process(view.app, input.choice.process);
         }
-        const int code = run_for_app(&input, &view);
+        const int code = view.got->may_change ? run_for_app(&input, &view)
+                                              : app_fail_not_shared(command, view.app);
         app_view_fini(&view);
         return command_end(command, code);
     }
