@@ -56,6 +56,14 @@ expect_exit 0 flyrpc ps app --json
 expect_json 'map(.state) == ["stopped", "stopped"]'
 run flyrpc doctor --json
 expect_json 'map(select(.about == "apps") | .ok) == [true]'
+# as after a reboot of the host
+keeper=$(cat "$(vms_of one)/$id/lock")
+kill -KILL "$keeper"
+wait_for 30 "the keeper to end" flock -n "$(vms_of one)/$id/lock" true
+expect_exit 0 flyrpc logs "$id"
+expect_text "$out" "fly stopped"
+expect_exit 0 flyrpc logs app --lines 1
+expect_equal "$(wc -l <"$out")" 2 "the last lines of the stopped replicas"
 expect_exit 0 flyrpc start app --wait --json
 expect_json '.app | .state == "running" and .healthy == 2'
 

@@ -147,6 +147,20 @@ bool front_runs_program(const struct front *f, uint64_t vm, struct fly_error *er
     return false;
 }
 
+/* The VM exists, and runs a program. */
+static void ask_here(struct front *f, const struct gate_peer *user, const struct log_question *q,
+                     log_page_done *done, uint64_t context)
+{
+    const struct slice_state *s = owner_state(host_owner(f->host));
+    const enum vm_state state = slice_record_at(s, slice_vm_find(s, q->vm))->state;
+
+    if ((state == VM_STOPPED || state == VM_FAILED) && !q->stats && !q->deletes) {
+        front_stopped_read(f, user, q, done, context);
+    } else {
+        log_pages_ask(f->config.logs, q, done, f, context);
+    }
+}
+
 static void ask(struct front *f, struct log_reader *r)
 {
     struct fly_error error;
@@ -156,7 +170,7 @@ static void ask(struct front *f, struct log_reader *r)
     if (here && front_vm_is_gone(f, r->next.vm)) {
         front_retained_read(f, front_user(r->call), &r->next, on_page, r->id);
     } else if (here && front_runs_program(f, r->next.vm, &error)) {
-        log_pages_ask(f->config.logs, &r->next, on_page, f, r->id);
+        ask_here(f, front_user(r->call), &r->next, on_page, r->id);
     } else if (here) {
         finish(f, r, &error);
     } else if (!ask_away(f, r)) {
@@ -270,7 +284,7 @@ void front_ask_keeper(struct front *f, const struct front_request *in,
     } else if (retained) {
         front_retained_read(f, in->user, question, done, ticket);
     } else {
-        log_pages_ask(f->config.logs, question, done, f, ticket);
+        ask_here(f, in->user, question, done, ticket);
     }
 }
 

@@ -1,6 +1,7 @@
 /*
  * front_retained - the logs that this host's agent retains of destroyed replicas. The slice no
  * longer knows whose they are, so access is checked against what the agent stored with each log.
+ * The agent also reads the log of a stopped replica that has lost its keeper.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +45,7 @@ struct page_read {
     struct gate_peer user;
     struct log_question question;
     bool permitted; /* a deletion is sent only after a first answer has shown whose log it is */
+    struct fly_error keeper; /* why the keeper of a stopped replica gave no page */
     log_page_done *done;
     uint64_t context;
 };
@@ -55,7 +57,9 @@ static void finish(struct page_read *read, const struct fly_error *error,
         read->done(read->front, read->context, error,
                    (struct fly_bytes){page->text.data, page->text.len}, page->next);
     } else {
-        read->done(read->front, read->context, error, (struct fly_bytes){.size = 0}, 0);
+        read->done(read->front, read->context,
+                   read->keeper.status != FLY_OK ? &read->keeper : error,
+                   (struct fly_bytes){.size = 0}, 0);
     }
     free(read);
 }
@@ -120,15 +124,24 @@ static bool ask_agent(struct page_read *read)
     return fetch_ask(read->front->config.fetch, AGENT_LOGS, &about, on_page, read, 0);
 }
 
-void front_retained_read(struct front *f, const struct gate_peer *user,
-                         const struct log_question *question, log_page_done *done, uint64_t context)
+static struct page_read *begin(struct front *f, const struct gate_peer *user,
+                               const struct log_question *question, log_page_done *done,
+                               uint64_t context)
 {
     struct page_read *read = malloc(sizeof *read);
-    struct fly_error error;
 
     FLY_CHECK(read != NULL);
     *read = (struct page_read){
         .front = f, .user = *user, .question = *question, .done = done, .context = context};
+    return read;
+}
+
+void front_retained_read(struct front *f, const struct gate_peer *user,
+                         const struct log_question *question, log_page_done *done, uint64_t context)
+{
+    struct page_read *read = begin(f, user, question, done, context);
+    struct fly_error error;
+
     if (f->config.fetch == NULL) {
         (void)fly_error_set(&error, FLY_NOT_FOUND, "the VM was destroyed, and its log is gone");
         finish(read, &error, NULL);
@@ -136,6 +149,25 @@ void front_retained_read(struct front *f, const struct gate_peer *user,
         (void)fly_error_set(&error, FLY_UNAVAILABLE, "the host's agent is busy: try again");
         finish(read, &error, NULL);
     }
+}
+
+static void on_keeper_page(void *user, uint64_t context, const struct fly_error *error,
+                           struct fly_bytes text, uint64_t next)
+{
+    struct page_read *read = user;
+
+    read->keeper = *error;
+    if (error->status != FLY_UNAVAILABLE || read->front->config.fetch == NULL || !ask_agent(read)) {
+        read->done(read->front, context, error, text, next);
+        free(read);
+    }
+}
+
+void front_stopped_read(struct front *f, const struct gate_peer *user,
+                        const struct log_question *question, log_page_done *done, uint64_t context)
+{
+    log_pages_ask(f->config.logs, question, on_keeper_page, begin(f, user, question, done, context),
+                  context);
 }
 
 /* --- lists --- */

@@ -24,6 +24,10 @@ bool front_vm_is_gone(const struct front *f, uint64_t vm);
 void front_retained_read(struct front *f, const struct gate_peer *user,
                          const struct log_question *question, log_page_done *done,
                          uint64_t context);
+/* The same for a stopped VM. Its keeper is asked first, but a reboot of the host ends the keeper.
+ */
+void front_stopped_read(struct front *f, const struct gate_peer *user,
+                        const struct log_question *question, log_page_done *done, uint64_t context);
 /* Asks the keeper of a VM of the slice here; `done` finds the call by its ticket in `served`. Else
  * refused here. */
 void front_ask_keeper(struct front *f, const struct front_request *in,
