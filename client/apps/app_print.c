@@ -129,6 +129,9 @@ void app_put_replicas(const Fly__V1__AppStatus *const *apps, size_t count)
             }
             const struct running running = running_of_vm(vm);
             shape_vm_words(&running, state);
+            if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST) {
+                (void)snprintf(state, sizeof state, "unknown: the host is unreachable");
+            }
             (void)snprintf(release, sizeof release, "%u", replica->release);
             FLY_CHECK(table_add(table, (const char *const[]){vm->id, release, state, vm->region,
                                                              vm->machine, replica->process}));

@@ -33,11 +33,18 @@ expect_exit 2 flyrpc drain a
 expect_text "$out" "volume 'data' is on this host"
 refuse_text "$err" "limited to one replica"
 replicas job 'map(.node) | sort == ["b", "c"]' || fail "the replicas are not spread: $(cat "$out")"
+run flyrpc run db -- true
+expect_text "$err" "has the app's volumes and is cordoned"
 expect_exit 0 flyrpc uncordon a
 
 step "an identical deploy replaces the replica of a dead host, and does not wait for it to stop"
 kill -KILL "${node_pid[c]}"
 wait_for 90 "a standby to report the host" replicas job 'any(.reason == "host")'
+expect_exit 0 flyrpc ps job
+expect_text "$out" "unknown: the host is unreachable"
+expect_exit 75 flyrpc logs job
+expect_text "$out" "fly started"
+grep -q 'machine c.* is unreachable, so the log of replica' "$err" || fail "the host is not named"
 deploy
 expect_json '.started == 1'
 expect_text "$err" "host c is unreachable"

@@ -146,17 +146,34 @@ int logs_app_each(struct command *command, const struct app_view *view,
 
 struct reading {
     struct command *command;
-    const Fly__V1__App *app; /* as it was at the start; NULL: the set of logs is fixed */
+    const Fly__V1__App *app;          /* as it was at the start; NULL: the set of logs is fixed */
+    const Fly__V1__AppStatus *status; /* of `app` */
     const struct log_choice *choice;
     struct log_merge *merge;
     char started[FLY_TIME_TEXT_SIZE];
+    bool follow;
     bool more_may_come;
+    bool incomplete; /* a replica was skipped */
     int code;
 };
 
+/* Only a follower waits for the replicas of unreachable hosts. */
 static void add(void *user, const struct log_origin *origin)
 {
-    log_merge_add(user, origin, false);
+    struct reading *r = user;
+
+    for (size_t i = 0; !r->follow && r->status != NULL && i < r->status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = r->status->replicas[i]->vm;
+        if (vm != NULL && vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST &&
+            strcmp(vm->id, origin->vm) == 0) {
+            command_say(r->command,
+                        "machine %s is unreachable, so the log of replica %s is missing",
+                        vm->machine, vm->id);
+            r->incomplete = true;
+            return;
+        }
+    }
+    log_merge_add(r->merge, origin, false);
 }
 
 static void add_whole(void *user, const struct log_origin *origin)
@@ -218,7 +235,7 @@ static void poll_logs(struct reading *r)
 }
 
 /* False: the time is over, or log_merge_run has given up. */
-static bool read_logs(struct reading *r, bool follow, int64_t until_ms)
+static bool read_logs(struct reading *r, int64_t until_ms)
 {
     bool warned = false;
 
@@ -228,7 +245,7 @@ static bool read_logs(struct reading *r, bool follow, int64_t until_ms)
         if (time_ms <= 0 || !log_merge_run(r->merge, time_ms)) {
             return false;
         }
-        if (follow && !warned && log_merge_active(r->merge) > LOG_MERGE_OPEN_MAX) {
+        if (r->follow && !warned && log_merge_active(r->merge) > LOG_MERGE_OPEN_MAX) {
             command_say(r->command, "following only %d of %zu replicas", LOG_MERGE_OPEN_MAX,
                         log_merge_active(r->merge));
             warned = true;
@@ -237,7 +254,7 @@ static bool read_logs(struct reading *r, bool follow, int64_t until_ms)
         if (r->more_may_come && rest_ms > 0 && !session_pause(rest_ms)) {
             return false;
         }
-        if (follow && r->app != NULL) {
+        if (r->follow && r->app != NULL) {
             poll_logs(r);
         }
     }
@@ -270,18 +287,20 @@ int logs_app_read(struct command *command, const struct app_view *view,
     const int64_t until_ms = timeout_ms != 0 ? fly_clock_boot_ms() + timeout_ms : INT64_MAX;
     struct reading r = {.command = command,
                         .app = view != NULL ? view->app : NULL,
+                        .status = view != NULL ? view->status : NULL,
                         .choice = choice,
-                        .merge = merge};
+                        .merge = merge,
+                        .follow = follow};
     struct failure late = {.connected = true};
 
     fly_time_format(session_wall_ms(&command->session), r.started);
     r.more_may_come = follow && r.app != NULL && may_get_replicas(r.app, choice->release);
-    r.code = logs_app_each(command, view, choice, add, merge);
+    r.code = logs_app_each(command, view, choice, add, &r);
     if (r.code == EXIT_DONE && r.app != NULL && log_merge_count(merge) == 0 && !r.more_may_come) {
-        return fail_empty(command, r.app, choice->release);
+        return r.incomplete ? EXIT_TRY_AGAIN : fail_empty(command, r.app, choice->release);
     }
     session_limit(&command->session, 0, 0);
-    const bool complete = read_logs(&r, follow, until_ms);
+    const bool complete = read_logs(&r, until_ms);
     if (r.code != EXIT_DONE || session_interrupted()) {
         return r.code != EXIT_DONE ? r.code : EXIT_INTERRUPTED;
     }
@@ -289,7 +308,7 @@ int logs_app_read(struct command *command, const struct app_view *view,
         return command_fail_vm(command, log_merge_failure(merge), false);
     }
     if (complete || follow || fly_clock_boot_ms() < until_ms) {
-        return EXIT_DONE;
+        return r.incomplete ? EXIT_TRY_AGAIN : EXIT_DONE;
     }
     (void)failure_set(&late, FLY_DEADLINE_EXCEEDED, "timed out before all logs were received");
     return command_fail(command, &late);

@@ -1,5 +1,6 @@
 /* flyrpc run - one more program with the files, packages and variables of an app. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/arguments.h"
@@ -7,10 +8,35 @@
 #include "client/deploy/deploy_side.h"
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/manage/run_job.h"
+#include "fly/v1/edge.rpc.h"
 #include "proto/model/run_label.h"
 
-static int run_as_job(struct command *command, const struct launch_input *input)
+/* A refusal speaks of regions, but only the host with the volumes can run the VM. */
+static void explain_cordon(const struct deploy_target *t)
 {
+    const uint32_t slice = t->live != NULL ? t->live->processes[0]->slice : 0;
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    if (slice != 0 &&
+        command_try(t->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines; i++) {
+            const Fly__V1__Machine *m = list->machines[i];
+            if (m->programs && m->cordoned && strtoul(m->slice, NULL, 16) == slice) {
+                command_say(t->command,
+                            "machine %s has the app's volumes and is cordoned: use 'flyrpc exec "
+                            "%s', or 'flyrpc uncordon %s'",
+                            m->name, t->name, m->name);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
+static int run_as_job(const struct deploy_target *t, const struct launch_input *input)
+{
+    struct command *command = t->command;
     static struct run_job job;
     char machine[FLY_NAME_SIZE];
     char words[2 * FLY_NAME_SIZE] = "the temporary replica did not start";
@@ -21,6 +47,8 @@ static int run_as_job(struct command *command, const struct launch_input *input)
         deploy_side_run(command, input, command->program, command->program_count, &ended, machine);
     if (code == EXIT_DONE) {
         (void)snprintf(words, sizeof words, "exit code %d, on %s", ended, machine);
+    } else if (!session_interrupted()) {
+        explain_cordon(t);
     }
     run_job_end(&job, code == EXIT_DONE && ended == 0, words);
     return code == EXIT_DONE ? ended : code;
@@ -81,5 +109,5 @@ COMMAND_MAIN(command_run)
     input.name = command_plain(command.words[0]);
     deploy_target_init(&target, &command, input.name);
     const int code = read_app(&target, &input);
-    return command_end(&command, code == EXIT_DONE ? run_as_job(&command, &input) : code);
+    return command_end(&command, code == EXIT_DONE ? run_as_job(&target, &input) : code);
 }

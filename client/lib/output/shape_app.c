@@ -59,7 +59,8 @@ const Fly__V1__Vm *shape_app_web_replica(const Fly__V1__AppStatus *status)
 
     for (size_t i = 0; i < status->n_replicas; i++) {
         const Fly__V1__Vm *vm = status->replicas[i]->vm;
-        if (vm != NULL && vm->port != 0 && (best == NULL || (vm->healthy && !best->healthy))) {
+        if (vm != NULL && vm->port != 0 && vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST &&
+            (best == NULL || (vm->healthy && !best->healthy))) {
             best = vm;
         }
     }
