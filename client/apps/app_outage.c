@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/output/app_state.h"
+
 /* A standby reports the replicas of an unreachable host with this reason. */
 static bool is_from_standby(const Fly__V1__AppReplica *replica)
 {
@@ -67,6 +69,17 @@ bool app_outage_blocks_start(const Fly__V1__AppStatus *status)
         }
     }
     return status->settled && status->n_unreachable > 0 && status->healthy < status->desired;
+}
+
+bool app_outage_has_settled(const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && app_state_of_replica(vm) == REPLICA_STARTING) {
+            return false;
+        }
+    }
+    return status->settled && status->n_unreachable > 0;
 }
 
 int app_outage_fail(const struct command *command, const Fly__V1__AppStatus *status)

@@ -16,6 +16,8 @@ bool app_outage_has_report(const Fly__V1__AppStatus *status, uint32_t slice);
 const Fly__V1__AppProcess *app_outage_process(const Fly__V1__AppStatus *status, const char *name);
 /* Whether all missing replicas have a volume on an unreachable host, so that waiting is useless. */
 bool app_outage_blocks_start(const Fly__V1__AppStatus *status);
+/* Whether a host is unreachable, and no replica on the other hosts is still starting. */
+bool app_outage_has_settled(const Fly__V1__AppStatus *status);
 
 /* Says that the command needs a replica on an unreachable host, and returns the exit code. */
 int app_outage_fail(const struct command *command, const Fly__V1__AppStatus *status);

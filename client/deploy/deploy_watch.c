@@ -33,11 +33,13 @@ struct watch {
     uint64_t log_offset;
     int64_t log_ms; /* when to read its log next */
     bool log_ended;
+    bool command_ended;
     bool said_stops_first;
 
     uint32_t healthy;   /* how many healthy replicas to wait for after the change … */
     int64_t timeout_ms; /* … and for how long */
     int64_t until_ms;
+    bool recovers; /* the rollout has failed, so lost replicas are not awaited */
 };
 
 /* --- signals --- */
@@ -162,6 +164,7 @@ static void follow_command(struct watch *w, const Fly__V1__AppStatus *status, bo
             exited = deploy_report_has_exited(r->vm);
         }
     }
+    w->command_ended = w->command_ended || exited;
     if (w->command_vm[0] != '\0' && !w->log_ended &&
         (over || exited || fly_clock_boot_ms() >= w->log_ms)) {
         read_command_log(w);
@@ -218,7 +221,9 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
                                    "app, so the app stops first");
         w->said_stops_first = true;
     }
-    follow_command(w, status, ended || rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START);
+    const bool starts = !ended && rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
+    w->command_ended = w->command_ended || starts;
+    follow_command(w, status, ended || starts);
     if (!ended) {
         show_progress(w, status->cause);
     }
@@ -275,7 +280,7 @@ static bool has_settled(void *user, const Fly__V1__AppStatus *status)
                              now_ms >= w->until_ms - w->timeout_ms + FAILED_MS))) {
         return true;
     }
-    if (app_outage_blocks_start(status)) {
+    if (app_outage_blocks_start(status) || (w->recovers && app_outage_has_settled(status))) {
         return true;
     }
     if (stopping != NULL) { /* its stop timeout limits this wait */
@@ -302,6 +307,7 @@ static void report_recovery(struct watch *w)
     struct deploy_target *t = w->t;
     const bool json = t->command->json;
 
+    w->recovers = true;
     t->command->json = false; /* the failure of the rollout is the result */
     if (settle(w, t->view.status->healthy, app_start_limit_ms(t->view.app)) == EXIT_DONE &&
         !t->is_worker) {
@@ -343,6 +349,11 @@ static int finish_failed(struct watch *w, const Fly__V1__AppEvent *event, bool i
         command_say(t->command, "the rollout of release %u was cancelled", w->number);
     } else {
         code = t->is_worker ? EXIT_ERROR : deploy_report_failure(t, event, w->log_offset > 0);
+    }
+    if (w->command_vm[0] != '\0' && !w->command_ended &&
+        (event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_HOST ||
+         event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED)) {
+        command_say(t->command, "warning: the release command may have run only in part");
     }
     report_recovery(w);
     return session_interrupted() ? EXIT_INTERRUPTED : code;

@@ -37,6 +37,11 @@ deploy doomed --count 2
 deploy updated --count 2
 expect_exit 0 flyrpc deploy "$tmp/job" --name db --region NRT --memory 64MB --volume data:/var/db:10MB
 expect_exit 0 flyrpc deploy "$tmp/job" --region NRT,any --memory 64MB
+expect_exit 0 flyrpc deploy "$tmp/job" --name migrates --region NRT --memory 64MB
+echo 'release: echo began; sleep 1000' >>"$tmp/job/Procfile"
+flyrpc deploy "$tmp/job" --name migrates >"$tmp/migration" 2>&1 </dev/null &
+migration=$!
+wait_for 60 "the release command" grep -qx began "$tmp/migration"
 only_on site '["b"]' || fail "the preferred region was not used: $(cat "$out")"
 only_on pair '["a", "b"]' || fail "the replicas are not spread: $(cat "$out")"
 
@@ -73,6 +78,12 @@ expect_text "$out" "flyrpc start job"
 expect_text "$out" "flyrpc slice forget"
 has_event site 'replica created' || fail "the history names no replica: $(cat "$out")"
 ! grep -q 'admin  *replica created' "$out" || fail "a user created the replacement: $(cat "$out")"
+
+step "a deploy that has failed does not wait for a lost worker"
+expect_exit 0 flyrpc rollback migrates --detach
+wait "$migration" && fail "the deploy succeeded"
+expect_text "$tmp/migration" "may have run only in part"
+! sed -n '/release 2 failed/,$p' "$tmp/migration" | grep ' s)$' || fail "the deploy waited"
 
 step "the host returns: surplus replicas, the old release and the destroyed app stop, and the pair spreads again"
 host b
@@ -123,7 +134,7 @@ expect_equal "$(ids)" "$before" "the VMs"
 replicas pair 'all(.restarts == 0)' || fail "a replica restarted: $(cat "$out")"
 expect_exit 0 flyrpc destroy "$(json_get '.[0].id')"
 wait_for 60 "the adopted app to heal" only_on pair '["a", "b"]'
-for name in site pair pinned updated job db; do
+for name in site pair pinned updated job db migrates; do
     expect_exit 0 flyrpc apps destroy "$name"
 done
 stop_node b
