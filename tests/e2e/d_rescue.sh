@@ -25,6 +25,9 @@ wait_for 30 "two to be silent" copies 1
 expect_exit 75 launch --timeout 3s
 expect_exit 0 flyrpc replicas
 expect_text "$out" "Slices are unavailable"
+expect_exit 1 flyrpc doctor
+expect_text "$out" "etcd has no quorum"
+refuse_text "$out" "does not serve requests"
 
 step "the third one counts, though it has started again and knows of no others"
 kill9_node e

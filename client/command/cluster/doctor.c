@@ -107,6 +107,23 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
                    m->name, slice, m->name);
 }
 
+/* The summary is that of node/council/replicas.c. */
+static bool lacks_quorum(const Fly__V1__MembersReply *all)
+{
+    static const char start[] = "Slices are unavailable";
+
+    return strncmp(all->copies, start, strlen(start)) == 0;
+}
+
+static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    if (lacks_quorum(all)) {
+        put(d, "store", words(d, "etcd has no quorum. %s", all->copies),
+            "start the unreachable nodes; running programs continue, unless they have a failover "
+            "time; if those nodes are permanently lost: flyrpc store rescue");
+    }
+}
+
 static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -118,7 +135,7 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
             advise_on_loss(all, m, mend);
             put(d, "nodes", words(d, "%s is unreachable", m->name), mend);
-        } else if (lives(m) && !m->serving) {
+        } else if (lives(m) && !m->serving && !lacks_quorum(all)) {
             (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);
             put(d, "nodes", words(d, "%s is alive but does not serve requests", m->name), mend);
         }
@@ -266,7 +283,7 @@ static void look_at_runtimes(struct doctor *d)
         for (size_t i = 0; i < list.count; i++) {
             const Fly__V1__Machine *m = list.machines[i];
             hosts += m->programs ? 1 : 0;
-            if (m->host != NULL && !m->programs) {
+            if (m->host != NULL && !m->programs && strcmp(m->state, "unreachable") != 0) {
                 (void)snprintf(
                     mend, sizeof mend,
                     "on %s: sudo apt install crun slirp4netns e2fsprogs && sudo systemctl "
@@ -364,13 +381,16 @@ COMMAND_MAIN(command_doctor)
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__MembersReply *all = (const Fly__V1__MembersReply *)reply.message;
         int64_t now_ms = session_wall_ms(&command.session);
+        look_at_quorum(&d, all);
         look_at_life(&d, all);
         look_at_ports(&d, all);
         look_at_clocks(&d, all);
         look_at_certificates(&d, all, now_ms);
         look_at_versions(&d, all);
-        look_at_runtimes(&d);
-        look_at_apps(&d);
+        if (!lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
+            look_at_runtimes(&d);
+            look_at_apps(&d);
+        }
         look_at_disk(&d);
         look_at_token(&d, now_ms);
         if (command.json) {
