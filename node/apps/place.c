@@ -282,6 +282,18 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
     const bool stays = app_release_of(app, p) == app->current && !app_is_leased(app, p) &&
                        (!p->web || failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
 
+    if (host->report != NULL) {
+        (void)snprintf(out, size,
+                       "host %s answers, but cannot manage its replicas: etcd may lack a quorum",
+                       host->name);
+        return;
+    }
+    if (app_is_command(app, p)) {
+        (void)snprintf(out, size,
+                       "host %s is unreachable, and may have run the release command in part",
+                       host->name);
+        return;
+    }
     if (p->n_volumes == 0 && !stays && place_choose(app, v, p, host->slice) == 0) {
         (void)place_explain(app, v, p, &why);
     }

@@ -80,6 +80,12 @@ static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, c
             (void)explain_host(app, v, view_host(v, p->slice), p, why);
         }
     }
+    for (size_t i = 0; rollout->command != NULL && i < v->host_count; i++) {
+        if (v->hosts[i].up == NULL &&
+            app_slots(app, rollout->command, v->hosts[i].slice, SLOTS_ACTIVE) > 0) {
+            place_explain_absence(app, v, rollout->command, &v->hosts[i], why, sizeof why);
+        }
+    }
     (void)snprintf(cause, CAUSE_SIZE, "release %u: %.500s", rollout->release->number,
                    why[0] != '\0' ? why
                    : starts       ? "checking that the new replicas stay healthy"

@@ -120,6 +120,10 @@ for name in leased stopped destroyed; do
 done
 answers destroyed.localhost 404 || fail "a destroyed VM has its name"
 keeper=$(keeper_of shop)
+use_edges regions,launch,run,read,destroy,admin p3
+expect_exit 75 flyrpc stop shop --timeout 8s
+expect_text "$err" quorum
+use_edges regions,launch,run,read,destroy,admin p1
 
 if [ -n "${LONE_FLYAGENT:-}" ]; then
     step "a new flyagent takes over"

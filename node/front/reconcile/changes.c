@@ -16,7 +16,7 @@
 #include "proto/model/region_list.h"
 #include "proto/model/software.h"
 
-enum { RETRY_MS = 20, CONNECT_MS = 4000, COMMIT_MS = 30000 };
+enum { RETRY_MS = 20, CONNECT_MS = 2000, COMMIT_MS = 30000 };
 
 /* --- checks, at the edge and again at the coordinator --- */
 
@@ -159,9 +159,10 @@ static void try_submit(struct front *f, struct front_timer *timer)
             front_timer_set(f, timer, RETRY_MS, try_submit);
             return;
         }
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "try again; `flyrpc doctor` shows why",
-                        "no peer can change apps at the moment: nothing was changed");
+        front_turn_away(
+            call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+            "try again; `flyrpc doctor` shows why",
+            "no peer can change apps, perhaps because etcd lacks a quorum: nothing was changed");
     }
     message_free(s->request);
     free(s);

@@ -309,6 +309,8 @@ static void on_gathered(struct reconciler *r, struct gather *g)
 
     if (r->closed || !members_coordinates(r)) {
         fail(op, op->packed != NULL, "this node no longer coordinates apps");
+    } else if (op->request != NULL && store_is_silent(r)) {
+        fail(op, op->packed != NULL, "etcd does not answer, and may have lost its quorum");
     } else if (gather_is_contested(g)) {
         begin_again(op, CONTEST_MS);
     } else if (op->request != NULL) {

@@ -21,6 +21,14 @@ bool store_is_used(const struct reconciler *r)
     return etcd_of(r) != NULL && r->f->host != NULL && host_shares(r->f->host);
 }
 
+bool store_is_silent(const struct reconciler *r)
+{
+    const struct front *f = r->f;
+
+    return store_is_used(r) && host_owner(f->host) == NULL &&
+           !directory_led_by_another(f->config.directory, f->config.tag);
+}
+
 static ProtobufCBinaryData key_of(const struct reconciler *r, const char *rest,
                                   char out[static KEY_SIZE])
 {

@@ -9,6 +9,9 @@
 /* Whether changes must go through etcd. */
 bool store_is_used(const struct reconciler *r);
 
+/* Whether this node has lost contact with a quorum, as its own slice shows. */
+bool store_is_silent(const struct reconciler *r);
+
 /* Embed it in the operation. */
 struct store_swap {
     struct reconciler *r;
