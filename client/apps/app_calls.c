@@ -13,7 +13,7 @@
 enum {
     RETRY_MS = 30000, /* long enough for another peer to become the coordinator */
     RETRY_PAUSE_MS = 200,
-    POLL_FIRST_MS = 10,
+    POLL_FIRST_MS = 10, /* plus a fiftieth of the time waited */
     POLL_MAX_MS = 100,
     START_MS = 60000,
     FIRST_PROGRESS_MS = 3000,
@@ -305,18 +305,18 @@ bool app_is_settled(void *user, const Fly__V1__AppStatus *status)
 int app_wait(struct command *command, const char *owner, const char *name,
              const struct app_wait *wait, struct app_view *view)
 {
-    const int64_t until_ms = fly_clock_boot_ms() + wait->timeout_ms;
-    int64_t pause_ms = POLL_FIRST_MS;
+    const int64_t began_ms = fly_clock_boot_ms();
+    const int64_t until_ms = began_ms + wait->timeout_ms;
     int code = app_get(command, owner, name, view);
 
     while (code == EXIT_DONE && view->status != NULL && !wait->done(wait->user, view->status)) {
         if (wait->timeout_ms != 0 && fly_clock_boot_ms() >= until_ms) {
             return EXIT_DEADLINE;
         }
-        if (!session_pause(pause_ms)) {
+        const int64_t pause_ms = POLL_FIRST_MS + (fly_clock_boot_ms() - began_ms) / 50;
+        if (!session_pause(pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS)) {
             return EXIT_INTERRUPTED;
         }
-        pause_ms = pause_ms * 2 < POLL_MAX_MS ? pause_ms * 2 : POLL_MAX_MS;
         code = app_get(command, view->app->owner, view->app->name, view);
     }
     return code;

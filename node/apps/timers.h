@@ -6,6 +6,8 @@
 
 #include "node/apps/record.h"
 
+enum { APP_OBSERVE_MS = 1000 }; /* new replicas must stay healthy for this long */
+
 /* The coordinator's own timers for one app, all zero at first. They are not replicated: a new
  * coordinator gives a phase its whole time again. */
 struct app_timers {

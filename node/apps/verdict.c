@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 enum {
-    OBSERVE_MS = 1000,  /* new replicas must stay healthy for this long */
     WARM_UP_MS = 10000, /* for 502 and 503, which servers send while they start */
     PROBE_MS = 6000,    /* for a host to report a response */
 };
@@ -158,7 +157,7 @@ static bool judge_http(struct app_draft *d, const struct app_view *v, const stru
         return true;
     }
     const int64_t warm_up_ms = (int64_t)app_probed(&d->app)->start_period_ms + WARM_UP_MS;
-    if (healthy_for_ms >= (status == 502 || status == 503 ? warm_up_ms : OBSERVE_MS)) {
+    if (healthy_for_ms >= (status == 502 || status == 503 ? warm_up_ms : APP_OBSERVE_MS)) {
         out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_HTTP;
         out->vm = t->worst->vm->id;
         (void)snprintf(
@@ -193,6 +192,6 @@ void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdu
         }
         const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
         out->deployed = (t.worst == NULL || judge_http(d, v, &t, healthy_for_ms, out)) &&
-                        (!t.observes || healthy_for_ms >= OBSERVE_MS);
+                        (!t.observes || healthy_for_ms >= APP_OBSERVE_MS);
     }
 }

@@ -116,6 +116,7 @@ struct reconciler {
     struct fly_list watches;
     int64_t watches_ms;
     uint64_t scanned_records;
+    uint64_t watched_programs;
     uint64_t scanned_version;
     uint64_t scanned_members;
     struct summary *summary;

@@ -13,7 +13,8 @@
 #include "proto/model/software.h"
 
 enum {
-    PAUSE_MS = 5, /* between two looks, plus a sixteenth of the time since the last change */
+    PAUSE_MS = 5,  /* between two looks, plus a sixteenth of the time since the last change */
+    HASTE_MS = 10, /* between two looks while programs change */
     ROLLOUT_PAUSE_MAX_MS = 500,
     PAUSE_MAX_MS = 5000,
     ADOPTION_PAUSE_MS = 2000,
@@ -29,6 +30,7 @@ struct app_watch {
     struct app_entry *entry; /* NULL: the app has no record */
     struct app_timers timers;
     int64_t changed_ms;
+    int64_t began_ms;     /* of the latest look */
     int64_t attention_ms; /* until when a host's request lasts */
     int64_t due_ms;
     bool planning;
@@ -118,6 +120,8 @@ static void on_planned(struct reconciler *r, void *user, bool changed)
         w->due_ms =
             now_ms + earlier_ms(PAUSE_MS + (now_ms - w->changed_ms) / 16,
                                 entry->app->rollout != NULL ? ROLLOUT_PAUSE_MAX_MS : PAUSE_MAX_MS);
+        const int64_t observed_ms = w->timers.healthy_ms + APP_OBSERVE_MS;
+        w->due_ms = observed_ms > w->began_ms ? earlier_ms(w->due_ms, observed_ms) : w->due_ms;
     }
     r->watches_ms = now_ms;
 }
@@ -148,6 +152,19 @@ static bool may_plan(const struct reconciler *r, const struct app_watch *w)
            front_older_than(r->f, SOFTWARE_APPS) == NULL;
 }
 
+/* A program somewhere has changed, which may be what a rollout waits for. */
+static void hasten_rollouts(struct reconciler *r)
+{
+    r->watched_programs = names_version(r->f->config.names);
+    for (struct fly_list *at = r->watches.next; at != &r->watches; at = at->next) {
+        struct app_watch *w = FLY_CONTAINER(at, struct app_watch, link);
+        if (w->entry != NULL && w->entry->app->rollout != NULL) {
+            w->due_ms = earlier_ms(w->due_ms, w->began_ms + HASTE_MS);
+            r->watches_ms = earlier_ms(r->watches_ms, w->due_ms);
+        }
+    }
+}
+
 void watch_turn(struct reconciler *r, int64_t now_ms)
 {
     size_t planning = 0;
@@ -155,6 +172,9 @@ void watch_turn(struct reconciler *r, int64_t now_ms)
     if (r->coordinates &&
         (r->scanned_records != r->table.changes || r->scanned_members != r->members_version)) {
         scan(r, now_ms);
+    }
+    if (r->watched_programs != names_version(r->f->config.names)) {
+        hasten_rollouts(r);
     }
     if (now_ms < r->watches_ms) {
         return;
@@ -179,6 +199,7 @@ void watch_turn(struct reconciler *r, int64_t now_ms)
         } else if (planning < PLANS_MAX) {
             planning++;
             w->planning = true;
+            w->began_ms = now_ms;
             w->due_ms = INT64_MAX;   /* a scan that finds news meanwhile lowers it */
             fly_list_drop(&w->link); /* to the end, so that every app gets its turn */
             fly_list_append(&r->watches, &w->link);
