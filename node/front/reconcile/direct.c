@@ -43,9 +43,11 @@ static const Fly__V1__App *app_of(const struct front *f, const char *text)
 
 static bool intercept_run(struct front *f, const struct front_request *in)
 {
-    const Fly__V1__LaunchRequest *q = ((const Fly__V1__RunRequest *)in->message)->launch;
+    const Fly__V1__RunRequest *run = in->message;
+    const Fly__V1__LaunchRequest *q = run->launch;
 
-    if (q == NULL) {
+    if (q == NULL ||
+        (rpc_call_method(in->call) == &rpc_edge_launch_many && run->workload.len == 0)) {
         return false;
     }
     /* While replicas run, the table of names refuses the launch. */
@@ -90,6 +92,6 @@ bool direct_intercepts(struct front *f, const struct front_request *in)
         const Fly__V1__App *app = app_of(f, ((const Fly__V1__DestroyRequest *)in->message)->vm);
         return app != NULL && changes_yield(f, in, app->name, app->owner);
     }
-    return (method == &rpc_edge_run && intercept_run(f, in)) ||
+    return ((method == &rpc_edge_run || method == &rpc_edge_launch_many) && intercept_run(f, in)) ||
            (method == &rpc_edge_want && intercept_want(f, in, peer->predates_apps));
 }

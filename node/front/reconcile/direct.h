@@ -1,6 +1,6 @@
 /*
- * direct - calls that act on a VM directly, and that concern an app's record: Run, Destroy and
- * Want.
+ * direct - calls that act on a VM directly, and that concern an app's record: Run, LaunchMany,
+ * Destroy and Want.
  */
 #ifndef FLY_NODE_FRONT_RECONCILE_DIRECT_H
 #define FLY_NODE_FRONT_RECONCILE_DIRECT_H
