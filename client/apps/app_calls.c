@@ -296,12 +296,6 @@ bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status)
     return status->app->rollout == NULL;
 }
 
-bool app_is_settled(void *user, const Fly__V1__AppStatus *status)
-{
-    (void)user;
-    return status->app->rollout == NULL && status->settled;
-}
-
 int app_wait(struct command *command, const char *owner, const char *name,
              const struct app_wait *wait, struct app_view *view)
 {

@@ -57,9 +57,8 @@ struct app_wait {
     int64_t timeout_ms; /* 0: no limit */
 };
 
-/* Conditions for `done`, which ignore `user`. */
+/* A condition for `done`, which ignores `user`. */
 bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status);
-bool app_is_settled(void *user, const Fly__V1__AppStatus *status);
 
 /* How long to wait for new replicas of the current release to become healthy. */
 int64_t app_start_limit_ms(const Fly__V1__App *app);

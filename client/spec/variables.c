@@ -210,13 +210,6 @@ void variables_copy(struct variables *to, const struct variables *from)
     }
 }
 
-void variables_clear(struct variables *v)
-{
-    while (v->count > 0) {
-        free(v->list[--v->count]);
-    }
-}
-
 struct variables variables_open(const struct variables *v)
 {
     struct variables out = *v;

@@ -42,8 +42,6 @@ void variables_replace(struct variables *v, const Fly__V1__Variable *one);
 bool variables_is_given(const struct variables *v, const char *name);
 /* Fills an empty `to`, which borrows only the texts. */
 void variables_copy(struct variables *to, const struct variables *from);
-/* None are left. */
-void variables_clear(struct variables *v);
 /* Some came by --env. */
 bool variables_in_line(const struct variables *v);
 /* On stderr, for a launch that is to be run again: no values. */

@@ -158,7 +158,7 @@ bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess 
     return false;
 }
 
-static bool lists(char *const *names, size_t count, const char *name)
+bool app_names_include(char *const *names, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
         if (strcmp(names[i], name) == 0) {
@@ -173,10 +173,10 @@ bool app_process_declares(const Fly__V1__AppProcess *p, const Fly__V1__Workload 
     bool all = true;
 
     for (size_t i = 0; i < w->n_volumes; i++) {
-        all = all && lists(p->volumes, p->n_volumes, w->volumes[i]->name);
+        all = all && app_names_include(p->volumes, p->n_volumes, w->volumes[i]->name);
     }
     for (size_t i = 0; i < w->n_links; i++) {
-        all = all && lists(p->links, p->n_links, w->links[i]->name);
+        all = all && app_names_include(p->links, p->n_links, w->links[i]->name);
     }
     return all;
 }

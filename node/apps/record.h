@@ -50,6 +50,7 @@ bool app_is_command(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 /* Whether the process's replicas have a lease, and so must never run twice. */
 bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess *b);
+bool app_names_include(char *const *names, size_t count, const char *name);
 /* Whether the process lists every volume and link of the workload. */
 bool app_process_declares(const Fly__V1__AppProcess *p, const Fly__V1__Workload *w);
 /* The process whose answers to GET / a rollout compares; NULL: none. */

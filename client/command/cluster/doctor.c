@@ -83,7 +83,7 @@ static bool admits(const Fly__V1__Member *m)
 }
 
 static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Member *m,
-                           char mend[static WORDS_SIZE])
+                           char advice[static WORDS_SIZE])
 {
     bool has_only_keys = admits(m);
     char slice[48] = "";
@@ -92,7 +92,7 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
         has_only_keys = has_only_keys && (all->members[i] == m || !admits(all->members[i]));
     }
     if (has_only_keys) {
-        (void)snprintf(mend, WORDS_SIZE,
+        (void)snprintf(advice, WORDS_SIZE,
                        "on %s: sudo systemctl restart flynode; if the node is permanently lost, "
                        "restore it from a backup, because it holds the cluster's signing keys",
                        m->name);
@@ -101,7 +101,7 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
     if (m->n_slices > 0) {
         (void)snprintf(slice, sizeof slice, "flyrpc slice forget %.6s, then ", m->slices[0]->slice);
     }
-    (void)snprintf(mend, WORDS_SIZE,
+    (void)snprintf(advice, WORDS_SIZE,
                    "on %s: sudo systemctl restart flynode; if the node is permanently lost and has "
                    "no backup: %sflyrpc members forget %s",
                    m->name, slice, m->name);

@@ -121,7 +121,7 @@ static void replace(struct app_table *t, struct app_entry *entry, const Fly__V1_
     t->changes++;
 }
 
-struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed)
+static struct app_entry *merge(struct app_table *t, struct fly_bytes packed)
 {
     struct fly_error error;
 
@@ -148,6 +148,18 @@ struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed)
         }
     }
     message_free(app);
+    return entry;
+}
+
+struct app_entry *table_merge(struct app_table *t, struct fly_bytes packed)
+{
+    struct app_entry *entry = merge(t, packed);
+
+    /* Every sync offers such a record again, so the log gets the 1st, 2nd, 4th … rejection. */
+    t->rejected += entry == NULL;
+    if (entry == NULL && (t->rejected & (t->rejected - 1)) == 0) {
+        fly_log_warn("apps.rejected", F_U64("count", t->rejected), F_U64("records", t->count));
+    }
     return entry;
 }
 

@@ -39,8 +39,9 @@ struct app_table {
     size_t count;
     uint64_t buckets[TABLE_BUCKETS]; /* each is the XOR of its records' digests */
     uint64_t digest;
-    uint64_t changes; /* counts changes of records */
-    uint32_t slice;   /* of this node's host */
+    uint64_t changes;  /* counts changes of records */
+    uint64_t rejected; /* counts records that could not be merged */
+    uint32_t slice;    /* of this node's host */
     struct late_file *file;
     uint64_t version; /* of the file's next contents */
     uint64_t handed;  /* the version that the file was last given */

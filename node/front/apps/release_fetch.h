@@ -29,7 +29,7 @@ void release_fetch(struct front *f, const struct release_key *key, release_fetch
 void release_fetch_abandon(struct front *f);
 
 /* Asks this host's agent for a stored process, with its variables sealed for `env_key`. `done` gets
- * a packed ReleasesReply. False: the agent cannot be asked now. */
+ * a packed ReleasesReply. False: the agent is busy or not ready. */
 bool release_read(struct front *f, const struct release_key *key, const uint8_t *env_key,
                   fetch_done *done, void *user, uint64_t ticket);
 

@@ -45,16 +45,6 @@ static bool removes_replicas(const Fly__V1__App *app, const Fly__V1__ChangeAppRe
     return q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY && app->n_slots > 0;
 }
 
-static bool has_text(char *const *texts, size_t count, const char *text)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(texts[i], text) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A volume or link of `p` that no process of `release` has; NULL: there is none. */
 static const char *addition(const Fly__V1__AppProcess *p, const Fly__V1__AppRelease *release)
 {
@@ -64,8 +54,8 @@ static const char *addition(const Fly__V1__AppProcess *p, const Fly__V1__AppRele
         bool known = false;
         for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
             const Fly__V1__AppProcess *old = release->processes[k];
-            known = known || (volume ? has_text(old->volumes, old->n_volumes, name)
-                                     : has_text(old->links, old->n_links, name));
+            known = known || (volume ? app_names_include(old->volumes, old->n_volumes, name)
+                                     : app_names_include(old->links, old->n_links, name));
         }
         if (!known) {
             return name;

@@ -138,7 +138,7 @@ static void push(struct operation *op)
     struct app_entry *entry = table_find(&op->r->table, op->name, op->owner);
 
     if (entry == NULL) {
-        fail(op, false, "the cluster is limited to 65,536 apps, including destroyed ones");
+        fail(op, true, "the coordinator could not store the record");
         return;
     }
     if (op->request == NULL) {
@@ -204,6 +204,10 @@ static void commit(struct operation *op, const struct app_draft *d)
     const struct fly_bytes record = {op->packed, fly__v1__app__pack(&d->app, op->packed)};
     if (record.size > TABLE_RECORD_SIZE) {
         fail(op, false, "the app's record would exceed 512 KB");
+        return;
+    }
+    if (r->table.count >= TABLE_RECORDS_MAX && table_find(&r->table, op->name, op->owner) == NULL) {
+        fail(op, false, "the cluster is limited to 65,536 apps, including destroyed ones");
         return;
     }
     for (size_t i = 0; i < d->event_count; i++) {

@@ -147,11 +147,15 @@ static void on_page(void *user, uint64_t id, struct fly_bytes reply)
 
     (void)id;
     poll->running = false;
+    if (range == NULL) { /* nothing was read: the next tick asks again */
+        message_free(txn);
+        return;
+    }
     poll->next_revision = poll->after_size == 0 ? revision : poll->next_revision;
     poll->after_size = 0;
     poll->due_ms = 0;
     const Etcdserverpb__KeyValue *last =
-        range != NULL && range->more && range->n_kvs > 0 ? range->kvs[range->n_kvs - 1] : NULL;
+        range->more && range->n_kvs > 0 ? range->kvs[range->n_kvs - 1] : NULL;
     if (revision < poll->revision) { /* another etcd cluster, whose revisions count anew */
         poll->revision = 0;
     } else if (last != NULL && last->key.len < sizeof poll->after) {
