@@ -84,7 +84,7 @@ static int judge_wait(const struct command *command, const Fly__V1__AppStatus *s
         command_say(command, "another command changed the app meanwhile");
         return EXIT_ERROR;
     }
-    if (runs && app_outage_blocks_start(status)) {
+    if (runs && app_outage_holds_missing(status)) {
         command_say(command, "the replica starts when host %s is back", status->unreachable[0]);
         return EXIT_TRY_AGAIN;
     }
@@ -118,7 +118,7 @@ static int report(struct command *command, const Fly__V1__App *app, bool runs, b
                         "host %s is unreachable: its replicas may run until the host is back",
                         view.status->unreachable[i]);
         }
-        if (waits || (runs && app_outage_blocks_start(view.status))) {
+        if (waits || (runs && app_outage_holds_missing(view.status))) {
             code = judge_wait(command, view.status, runs, code == EXIT_DEADLINE);
         }
     }

@@ -58,7 +58,7 @@ static bool host_has_reported(const Fly__V1__AppStatus *status, uint32_t slice)
     return false;
 }
 
-bool app_outage_blocks_start(const Fly__V1__AppStatus *status)
+bool app_outage_holds_missing(const Fly__V1__AppStatus *status)
 {
     for (size_t i = 0; i < status->n_processes; i++) {
         const Fly__V1__AppProcessStatus *one = status->processes[i];
@@ -68,7 +68,12 @@ bool app_outage_blocks_start(const Fly__V1__AppStatus *status)
             return false;
         }
     }
-    return status->settled && status->n_unreachable > 0 && status->healthy < status->desired;
+    return status->n_unreachable > 0 && status->healthy < status->desired;
+}
+
+bool app_outage_blocks_start(const Fly__V1__AppStatus *status)
+{
+    return status->settled && app_outage_holds_missing(status);
 }
 
 bool app_outage_has_settled(const Fly__V1__AppStatus *status)

@@ -14,7 +14,9 @@ bool app_outage_has_report(const Fly__V1__AppStatus *status, uint32_t slice);
 
 /* The current release's process of this name, if it lacks healthy replicas during an outage. */
 const Fly__V1__AppProcess *app_outage_process(const Fly__V1__AppStatus *status, const char *name);
-/* Whether all missing replicas have a volume on an unreachable host, so that waiting is useless. */
+/* Whether all missing replicas have a volume on an unreachable host. */
+bool app_outage_holds_missing(const Fly__V1__AppStatus *status);
+/* The same, and the other hosts have finished their work, so that waiting is useless. */
 bool app_outage_blocks_start(const Fly__V1__AppStatus *status);
 /* Whether a host is unreachable, and no replica on the other hosts is still starting. */
 bool app_outage_has_settled(const Fly__V1__AppStatus *status);
