@@ -67,6 +67,22 @@ struct settings_args {
         SETTING("domain-cert", OPTION_FIRST + 29, "FILE",                                          \
                 "certificate and key for --domain, PEM [same as RPC]")
 
+#define SETTING_DOMAINS                                                                            \
+    SETTING("acme-server", OPTION_FIRST + 85, "URL",                                               \
+            "ACME directory for the certificates of domains [Let's Encrypt], or off"),             \
+        SETTING("acme-ca", OPTION_FIRST + 86, "FILE",                                              \
+                "CA certificates that verify --acme-server [the system's]"),                       \
+        SETTING("acme-email", OPTION_FIRST + 87, "ADDRESS",                                        \
+                "contact of the ACME account [hostmaster@ its first domain]"),                     \
+        SETTING("acme-resolvers", OPTION_FIRST + 88, "A,B",                                        \
+                "DNS servers for DNS-01 look-ups [the system's]"),                                 \
+        SETTING("acme-dns-check", OPTION_FIRST + 89, "on|off",                                     \
+                "wait until the authoritative servers have a DNS-01 record [on]"),                 \
+        SETTING("trusted-proxies", OPTION_FIRST + 90, "A,B",                                       \
+                "addresses or networks of proxies that may pass the client's address"),            \
+        SETTING("proxy-protocol", OPTION_FIRST + 91, NULL,                                         \
+                "require the PROXY protocol from --trusted-proxies")
+
 #define SETTING_HTTP                                                                               \
     SETTING("http", OPTION_FIRST + 40, "ADDR", "dashboard listen address [7403], or off"),         \
         SETTING("http-cert", OPTION_FIRST + 41, "FILE",                                            \
@@ -153,6 +169,7 @@ static int run_dev(int argc, char **argv)
         SETTING_AGENT,
         SETTING_NNG,
         SETTING_NAMES,
+        SETTING_DOMAINS,
         SETTING_HTTP,
         SETTING_LOG,
         {0},
@@ -189,6 +206,7 @@ static int run_run(int argc, char **argv)
         SETTING("pub", OPTION_FIRST + 14, "ADDR", "event stream [the address of --rpc, port 7402]"),
         SETTING_NNG,
         SETTING_NAMES,
+        SETTING_DOMAINS,
         SETTING("advertise", OPTION_FIRST + 15, "ADDR",
                 "address at which other nodes reach this node"),
         SETTING("join", OPTION_FIRST + 16, "ADDR", "gossip address of a member; may be repeated"),

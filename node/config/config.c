@@ -9,6 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "node/config/config_domains.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
@@ -55,6 +56,18 @@ static const struct setting settings[] = {
     {"domain", "FLYNODE_DOMAIN", offsetof(struct node_config, domain), "", NULL, LIST},
     {"domain-cert", "FLYNODE_DOMAIN_CERT", offsetof(struct node_config, domain_cert), "", NULL,
      TEXT},
+    {"acme-server", "FLYNODE_ACME_SERVER", offsetof(struct node_config, acme_server),
+     "https://acme-v02.api.letsencrypt.org/directory", NULL, TEXT},
+    {"acme-ca", "FLYNODE_ACME_CA", offsetof(struct node_config, acme_ca), "", NULL, TEXT},
+    {"acme-email", "FLYNODE_ACME_EMAIL", offsetof(struct node_config, acme_email), "", NULL, TEXT},
+    {"acme-resolvers", "FLYNODE_ACME_RESOLVERS", offsetof(struct node_config, acme_resolvers), "",
+     NULL, LIST},
+    {"acme-dns-check", "FLYNODE_ACME_DNS_CHECK", offsetof(struct node_config, acme_dns_check), "on",
+     NULL, SWITCH},
+    {"trusted-proxies", "FLYNODE_TRUSTED_PROXIES", offsetof(struct node_config, trusted_proxies),
+     "", NULL, LIST},
+    {"proxy-protocol", "FLYNODE_PROXY_PROTOCOL", offsetof(struct node_config, proxy_protocol),
+     "off", NULL, SWITCH},
     {"launches-per-minute", "FLYNODE_LAUNCHES_PER_MINUTE",
      offsetof(struct node_config, launches_per_minute), "30", NULL, TEXT},
     {"vms-max", "FLYNODE_VMS_MAX", offsetof(struct node_config, vms_max), "0", NULL, TEXT},
@@ -393,6 +406,7 @@ enum fly_status config_check(const struct node_config *c, struct config_http *ht
     status = status == FLY_OK ? config_take_slice_memory(c, &memory, error) : status;
     status = status == FLY_OK ? config_take_agent(c, &agent, error) : status;
     status = status == FLY_OK ? config_take_names(c, &rpc, &names, error) : status;
+    status = status == FLY_OK ? config_check_domains(c, error) : status;
     status = status == FLY_OK ? config_take_nng(c, &rpc, &nng, error) : status;
     if (status == FLY_OK && nng.told && nng.on && !nng.address.loopback) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

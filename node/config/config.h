@@ -54,6 +54,13 @@ struct node_config {
     char names_hosts[CONFIG_TEXT_SIZE];
     char domain[CONFIG_LIST_SIZE]; /* comma separated */
     char domain_cert[CONFIG_TEXT_SIZE];
+    char acme_server[CONFIG_TEXT_SIZE];
+    char acme_ca[CONFIG_TEXT_SIZE];
+    char acme_email[CONFIG_TEXT_SIZE];
+    char acme_resolvers[CONFIG_LIST_SIZE]; /* comma separated */
+    char acme_dns_check[CONFIG_TEXT_SIZE];
+    char trusted_proxies[CONFIG_LIST_SIZE]; /* comma separated */
+    char proxy_protocol[CONFIG_TEXT_SIZE];
     char launches_per_minute[CONFIG_TEXT_SIZE];
     char vms_max[CONFIG_TEXT_SIZE];
     char autospawn[CONFIG_TEXT_SIZE]; /* comma separated */

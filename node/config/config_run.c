@@ -8,6 +8,7 @@
 
 #include "node/config/config.h"
 
+#include "node/config/config_domains.h"
 #include "node/etcd/etcd.h"
 #include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
@@ -402,6 +403,7 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
     status = status == FLY_OK ? config_take_slice_memory(c, &memory, error) : status;
     status = status == FLY_OK ? config_take_agent(c, &agent, error) : status;
     status = status == FLY_OK ? config_take_names(c, &out->rpc, &names, error) : status;
+    status = status == FLY_OK ? config_check_domains(c, error) : status;
     status = status == FLY_OK ? config_take_nng(c, &out->rpc, &nng, error) : status;
     status = status == FLY_OK ? config_take_etcd(c, &etcd, error) : status;
     if (status == FLY_OK && c->state[0] == '\0') {

@@ -285,6 +285,7 @@ void node_make_front(struct node *n, front_lead *lead)
     n->router = config.router;
     config.find_method = node_find_method;
     config.hosts = n->hosts;
+    config.settings = n->config;
     n->fetch = config.fetch = n->agent.logs != NULL ? fetch_create(&fetch) : NULL;
     config.ingress = n->ingress;
     n->front = front_create(&config);

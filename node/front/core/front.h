@@ -39,7 +39,8 @@ struct streams;
 
 /* Pointers are borrowed for the front's life. */
 struct front_config {
-    const struct identity *identity; /* proves this node to others */
+    const struct identity *identity;    /* proves this node to others */
+    const struct node_config *settings; /* NULL: this node stores no domains */
     const char *node_name;
     const char *state; /* its folder; NULL: no history is stored */
     uint32_t roles;    /* of enum node_role */
