@@ -68,19 +68,19 @@ struct settings_args {
                 "certificate and key for --domain, PEM [same as RPC]")
 
 #define SETTING_DOMAINS                                                                            \
-    SETTING("acme-server", OPTION_FIRST + 85, "URL",                                               \
+    SETTING("acme-server", OPTION_FIRST + 78, "URL",                                               \
             "ACME directory for the certificates of domains [Let's Encrypt], or off"),             \
-        SETTING("acme-ca", OPTION_FIRST + 86, "FILE",                                              \
+        SETTING("acme-ca", OPTION_FIRST + 79, "FILE",                                              \
                 "CA certificates that verify --acme-server [the system's]"),                       \
-        SETTING("acme-email", OPTION_FIRST + 87, "ADDRESS",                                        \
+        SETTING("acme-email", OPTION_FIRST + 80, "ADDRESS",                                        \
                 "contact of the ACME account [hostmaster@ its first domain]"),                     \
-        SETTING("acme-resolvers", OPTION_FIRST + 88, "A,B",                                        \
+        SETTING("acme-resolvers", OPTION_FIRST + 81, "A,B",                                        \
                 "DNS servers for DNS-01 look-ups [the system's]"),                                 \
-        SETTING("acme-dns-check", OPTION_FIRST + 89, "on|off",                                     \
+        SETTING("acme-dns-check", OPTION_FIRST + 82, "on|off",                                     \
                 "wait until the authoritative servers have a DNS-01 record [on]"),                 \
-        SETTING("trusted-proxies", OPTION_FIRST + 90, "A,B",                                       \
+        SETTING("trusted-proxies", OPTION_FIRST + 83, "A,B",                                       \
                 "addresses or networks of proxies that may pass the client's address"),            \
-        SETTING("proxy-protocol", OPTION_FIRST + 91, NULL,                                         \
+        SETTING("proxy-protocol", OPTION_FIRST + 84, NULL,                                         \
                 "require the PROXY protocol from --trusted-proxies")
 
 #define SETTING_HTTP                                                                               \
