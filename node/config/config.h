@@ -27,6 +27,7 @@ enum {
     CONFIG_RPC_PORT = 7401,
     CONFIG_HTTP_PORT = 7403,
     CONFIG_NNG_PORT = 7405,
+    CONFIG_GRPC_PORT = 7408,
     CONFIG_NAMES_PORT = 7480,
     CONFIG_NAMES_TLS_PORT = 7443,
     CONFIG_NAMES_HOSTS_PORT = 7406,
@@ -43,6 +44,7 @@ struct node_config {
     char rpc[CONFIG_TEXT_SIZE];
     char log_level[CONFIG_TEXT_SIZE];
     char log_format[CONFIG_TEXT_SIZE];
+    char grpc[CONFIG_TEXT_SIZE];
     char http[CONFIG_TEXT_SIZE];
     char http_cert[CONFIG_TEXT_SIZE];
     char http_key[CONFIG_TEXT_SIZE];

@@ -14,7 +14,7 @@ struct descriptor_shares {
     uint32_t rpc;     /* connections of clients and other nodes */
     uint32_t cluster; /* links and feeds to other nodes; 0: none */
     uint32_t dash;    /* browsers; 0: none */
-    uint32_t door;    /* programs that call over nng; 0: none */
+    uint32_t door;    /* programs that call over nng or gRPC; 0: none */
     uint32_t kept;    /* for the log, its snapshots and marks, the peers file */
 };
 

@@ -182,6 +182,8 @@ struct node {
     struct descriptor_shares shares;
     struct rpc_server *server;
     struct door *door; /* NULL: none */
+
+    struct grpc_listener *grpc; /* NULL: none */
     struct node_builtin builtin;
     const struct rpc_method *methods[METHODS_MAX]; /* those that the loop answers */
     enum phase phase;

@@ -46,6 +46,10 @@ enum fly_status rpc_reflection_create(struct rpc_reflection **out,
                                       struct fly_error *error);
 void rpc_reflection_destroy(struct rpc_reflection *reflection);
 struct rpc_service rpc_builtin_reflection(struct rpc_reflection *reflection);
+/* Whether the file declares the service, method, message or enum with this full name. */
+struct Google__Protobuf__FileDescriptorProto;
+bool rpc_reflection_declares(const struct Google__Protobuf__FileDescriptorProto *file,
+                             const char *symbol);
 
 /* All counters of a server in Prometheus' text format, in whole lines, NUL-terminated; the size. */
 size_t rpc_server_text(struct rpc_server *server, char *out, size_t max, bool *cut);

@@ -154,7 +154,7 @@ static bool names_type(const Google__Protobuf__FileDescriptorProto *file, const 
     return found;
 }
 
-static bool declares(const Google__Protobuf__FileDescriptorProto *file, const char *symbol)
+bool rpc_reflection_declares(const Google__Protobuf__FileDescriptorProto *file, const char *symbol)
 {
     const char *name = symbol;
 
@@ -237,7 +237,7 @@ static void handle_describe(void *user, struct rpc_call *call,
         const Google__Protobuf__FileDescriptorSet *set = reflection->sets[i];
 
         for (size_t k = 0; k < set->n_file; k++) {
-            if (declares(set->file[k], request->symbol)) {
+            if (rpc_reflection_declares(set->file[k], request->symbol)) {
                 reply_with(call, set, k);
                 return;
             }

@@ -19,6 +19,8 @@ struct rpc_tls {
     const char *server_name;
     /* The other side's certificate must be signed by a CA of ca_pem. false: not looked at. */
     bool verify_peer;
+    /* Servers: negotiate HTTP/2 with ALPN, and refuse clients that offer only other protocols. */
+    bool alpn_h2;
 };
 
 #endif

@@ -121,11 +121,29 @@ static bool settle(struct tls_context *c, const struct rpc_tls *tls)
            SSL_CTX_set_cipher_list(c->ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
 }
 
+static int select_h2(SSL *ssl, const unsigned char **out, unsigned char *out_size,
+                     const unsigned char *offered, unsigned offered_size, void *user)
+{
+    (void)ssl;
+    (void)user;
+    for (unsigned at = 0; at + 3 <= offered_size; at += 1U + offered[at]) {
+        if (memcmp(offered + at, "\2h2", 3) == 0) {
+            *out = offered + at + 1;
+            *out_size = 2;
+            return SSL_TLSEXT_ERR_OK;
+        }
+    }
+    return SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
 static const char *fill(struct tls_context *c, const struct rpc_tls *tls)
 {
     c->ssl = SSL_CTX_new(c->server ? TLS_server_method() : TLS_client_method());
     if (c->ssl == NULL || !settle(c, tls)) {
         return "cannot initialize TLS";
+    }
+    if (c->server && tls->alpn_h2) {
+        SSL_CTX_set_alpn_select_cb(c->ssl, select_h2, NULL);
     }
     if (tls->verify_peer && !add_authorities(c->ssl, tls->ca_pem)) {
         return "invalid CA certificate";

@@ -86,14 +86,17 @@ static uint64_t address_of(const char *remote)
 }
 
 /* Who the token speaks for; NULL: not admitted, refused here. */
-static struct peer *admit_user(struct front *f, struct rpc_hello *hello, const char *token,
-                               struct owner_now now)
+static struct peer *admit_user(struct front *f, struct rpc_hello *hello,
+                               const Fly__V1__Hello *request, struct owner_now now)
 {
+    const char *token = request->token;
+    const char *remote = rpc_hello_remote(hello);
+    uint64_t address = address_of(strcmp(remote, "inproc") == 0 ? request->remote : remote);
     struct gate_refusal why = {.reason = GATE_NONE};
     struct peer *peer = peer_create(PEER_USER);
 
-    if (gate_admit_from(&f->gate, address_of(rpc_hello_remote(hello)), front_wall_ms(f, now), token,
-                        strlen(token), &peer->user, &why) != FLY_OK) {
+    if (gate_admit_from(&f->gate, address, front_wall_ms(f, now), token, strlen(token), &peer->user,
+                        &why) != FLY_OK) {
         doubt_clock(f, &why);
         refuse_hello(hello, &why.error, (Fly__V1__Reason)why.reason, why.reason == GATE_RATE);
         peer_destroy(peer);
@@ -247,7 +250,7 @@ void front_hello(struct front *f, struct rpc_hello *hello, struct owner_now now)
     if (node) {
         peer = admit_node(f, hello, request, now);
     } else if (user) {
-        peer = admit_user(f, hello, request->token, now);
+        peer = admit_user(f, hello, request, now);
         if (peer != NULL) {
             peer->predates_apps = predates_apps(request->agent);
         }
