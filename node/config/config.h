@@ -51,6 +51,8 @@ struct node_config {
     char http_insecure[CONFIG_TEXT_SIZE];
     char ui_dir[CONFIG_TEXT_SIZE];
     char nng[CONFIG_TEXT_SIZE];
+    char events_pub[CONFIG_TEXT_SIZE];
+    char placement_transport[CONFIG_TEXT_SIZE];
     char names[CONFIG_TEXT_SIZE];
     char names_tls[CONFIG_TEXT_SIZE];
     char names_hosts[CONFIG_TEXT_SIZE];

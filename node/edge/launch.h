@@ -84,6 +84,8 @@ struct launch_result {
 
 struct launch_region {
     char code[FLY_REGION_SIZE];
+    /* Not empty: only this machine of the slice candidates[0]. A region may then occur again. */
+    char machine[FLY_NAME_SIZE];
     /* Slices to try after home, in order, by the catalog; home itself is skipped. */
     uint32_t candidates[LAUNCH_CANDIDATES_MAX];
     uint32_t candidate_count;
@@ -97,6 +99,8 @@ struct launch_spec {
     struct launch_region regions[REGION_LIST_MAX]; /* in the order of wish */
     uint32_t region_count;
     bool any; /* they are the likeliest of all: for people's words */
+    /* A candidate that the edge does not know, so that `only` is LAUNCH_NOWHERE; "": none. */
+    char unknown_machine[FLY_NAME_SIZE];
     uint32_t cores;
     uint64_t memory_bytes;
     char name[FLY_NAME_SIZE];

@@ -184,6 +184,7 @@ struct owner_call {
     uint32_t ttl_s;                 /* OPEN HOLD: an allocation's time; 0: none */
     char labels[FLY_LABELS_SIZE];   /* OPEN HOLD: VM's */
     char not_with[FLY_LABELS_SIZE]; /* OPEN HOLD: on no machine with a VM of these labels */
+    char machine[FLY_NAME_SIZE];    /* OPEN HOLD: only on this machine; "": the owner chooses */
     enum vm_packing packing;        /* OPEN HOLD */
     struct fly_workload workload;   /* OPEN HOLD: only the host takes it; zero: an allocation */
     struct fly_bytes description;   /* its packed bytes, borrowed: for the host's agent */
