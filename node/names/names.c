@@ -4,6 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/process_key.h"
 #include "proto/model/vmid.h"
 
 struct names {
@@ -161,6 +162,7 @@ bool names_event(struct names *n, const struct event *event)
     if (event->type == EVENT_VM_STARTED) {
         (void)fly_copy_string(vm->subject, sizeof vm->subject, event->by);
         vm->created_ms = event->time_ms;
+        vm->process = event->process;
     }
     see(vm, (enum vm_state)event->state, event->turn, &event->seen, event->seq);
     vm->listed = true;
@@ -177,6 +179,7 @@ bool names_put(struct names *n, const struct vm *told)
     }
     memcpy(vm->subject, told->subject, sizeof vm->subject);
     vm->created_ms = told->created_ms;
+    vm->process = process_key(told->labels);
     see(vm, told->state, told->turn, &told->seen, 0);
     n->version++;
     return true;
@@ -209,6 +212,7 @@ bool names_list_put(struct names *n, const struct vm *told)
     }
     memcpy(vm->subject, told->subject, sizeof vm->subject);
     vm->created_ms = told->created_ms;
+    vm->process = process_key(told->labels);
     vm->listed = true;
     if (told->seq > vm->seq) {
         see(vm, told->state, told->turn, &told->seen, told->seq);

@@ -28,6 +28,7 @@ enum {
     FIELD_TURN = 19,
     FIELD_WANT = 20,
     FIELD_BY = 21,
+    FIELD_PROCESS = 22,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -132,6 +133,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
         {FIELD_REGION, event->region, sizeof event->region},
     };
     const struct text_field by = {FIELD_BY, event->by, sizeof event->by};
+    const struct number_field process = {FIELD_PROCESS, event->process};
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
 
@@ -139,7 +141,8 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     event_pack_head(&packer, &w,
                     2 + (size_t)(event->time_ms != 0) + (size_t)(event->vm != 0) +
                         count_texts(texts, FLY_ARRAY_COUNT(texts)) +
-                        count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1));
+                        count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1) +
+                        count_numbers(&process, 1));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -152,6 +155,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     pack_texts(&packer, texts, FLY_ARRAY_COUNT(texts));
     pack_numbers(&packer, numbers, FLY_ARRAY_COUNT(numbers));
     pack_texts(&packer, &by, 1);
+    pack_numbers(&packer, &process, 1);
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -237,6 +241,9 @@ static void get_field(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_WANT:
         event->want = (uint8_t)mp_get_uint_max(r, UINT8_MAX);
+        break;
+    case FIELD_PROCESS:
+        event->process = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
         break;
     case FIELD_BY:
         mp_get_text(r, event->by, sizeof event->by);

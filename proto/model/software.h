@@ -38,6 +38,7 @@ enum {
     SOFTWARE_BULK_CALLS = 13 << 8,       /* link connections have their own call limit */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
     SOFTWARE_CANDIDATES = 13 << 8,       /* launches that name their machines */
+    SOFTWARE_PORTS = 13 << 8,            /* published ports, private apps and HTTP/2 back ends */
     SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */
     SOFTWARE_OWNED_PROGRAMS = 13 << 8,   /* only its owner or an admin destroys a program */
     SOFTWARE_FORWARDED_TOKENS = 13 << 8, /* edges forward calls that need the issuer key */

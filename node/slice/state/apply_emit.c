@@ -5,6 +5,7 @@
 
 #include "node/slice/state/apply_parts.h"
 #include "proto/base/bytes.h"
+#include "proto/model/process_key.h"
 
 struct event *step_emit(struct step *t, enum event_type type)
 {
@@ -39,6 +40,7 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     e->want = (uint8_t)r->want;
     e->turn = r->turn;
     e->seen = r->seen;
+    e->process = type == EVENT_VM_STARTED ? process_key(r->labels) : 0;
     (void)fly_copy_string(e->by, sizeof e->by, t->by);
     return e->seq;
 }

@@ -43,6 +43,7 @@ static void assert_same(const struct event *a, const struct event *b)
     assert_int_equal(a->state, b->state);
     assert_int_equal(a->time_ms, b->time_ms);
     assert_int_equal(a->vm, b->vm);
+    assert_int_equal(a->process, b->process);
     assert_string_equal(a->name, b->name);
     assert_string_equal(a->machine, b->machine);
     assert_string_equal(a->region, b->region);
@@ -134,7 +135,7 @@ static void test_largest_body_fits(void **state)
     event.type = event.state = UINT8_MAX;
     event.time_ms = INT64_MIN;
     event.vm = event.memory_bytes = event.machine_memory_free_bytes = UINT64_MAX;
-    event.cores = event.machine_cores_free = event.turn = UINT32_MAX;
+    event.cores = event.machine_cores_free = event.turn = event.process = UINT32_MAX;
     event.want = UINT8_MAX;
     event.seen = (struct vm_seen){.restarts = UINT32_MAX,
                                   .port = UINT16_MAX,
