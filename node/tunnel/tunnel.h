@@ -40,6 +40,19 @@ struct tunnels_config {
     void *user;
 };
 
+/* A client of a published port. For TCP the descriptor is the client's socket, and the program sees
+ * that socket's peer. For UDP it is a stream socket with frames (node/keeper/net/datagram.h). */
+struct tunnel_entry {
+    uint64_t vm;
+    const char *subject; /* the VM's owner; borrowed during the call */
+    uint16_t port;
+    bool udp;
+    /* Called once, perhaps at once. On failure it gets the unread descriptor back; otherwise -1. */
+    void (*done)(void *user, uint64_t context, int fd, const struct fly_error *error);
+    void *user;
+    uint64_t context;
+};
+
 struct tunnels *tunnels_create(const struct tunnels_config *config);
 /* Cuts them all. Their handles close in the loop's next turns. */
 void tunnels_stop(struct tunnels *all);
@@ -49,6 +62,8 @@ void tunnels_turn(struct tunnels *all);
 
 /* A keeper here has something to ask: takes its connection. */
 void tunnels_ask(struct tunnels *all, int fd);
+/* Connects `fd` to a port of a VM on any host, for a published port, and takes `fd` over. */
+void tunnels_carry(struct tunnels *all, const struct tunnel_entry *entry, int fd);
 /* Takes a Slice.Dial over. */
 void tunnels_serve(struct tunnels *all, struct rpc_call *call);
 /* Takes the connection to a keeper; -1: there is none, `error` says why. */

@@ -36,6 +36,7 @@ enum {
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
     SOFTWARE_HEALTH_SETTINGS = 13 << 8,  /* health check commands, headers and times */
     SOFTWARE_BULK_CALLS = 13 << 8,       /* link connections have their own call limit */
+    SOFTWARE_PRIVATE_NETWORK = 13 << 8,  /* UDP, links without a port, and over 16 links */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
     SOFTWARE_CANDIDATES = 13 << 8,       /* launches that name their machines */
     SOFTWARE_PORTS = 13 << 8,            /* published ports, private apps and HTTP/2 back ends */

@@ -26,6 +26,17 @@ static bool is_foreign(const union ip_address *at)
            !IN6_IS_ADDR_LOOPBACK(&at->v6.sin6_addr) && !IN6_IS_ADDR_LINKLOCAL(&at->v6.sin6_addr);
 }
 
+void source_unmap(union ip_address *address)
+{
+    if (address->any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&address->v6.sin6_addr)) {
+        const struct sockaddr_in v4 = {.sin_family = AF_INET,
+                                       .sin_port = address->v6.sin6_port,
+                                       .sin_addr.s_addr = address->v6.sin6_addr.s6_addr32[3]};
+        *address = (union ip_address){.v6.sin6_family = AF_UNSPEC};
+        address->v4 = v4;
+    }
+}
+
 union ip_address source_of(int caller)
 {
     const union ip_address none = {.v6 = {.sin6_family = AF_UNSPEC}};
@@ -35,10 +46,7 @@ union ip_address source_of(int caller)
     if (caller < 0 || getpeername(caller, &peer.any, &size) != 0) {
         return none;
     }
-    if (peer.any.sa_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&peer.v6.sin6_addr)) {
-        const in_addr_t address = peer.v6.sin6_addr.s6_addr32[3];
-        peer.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = address};
-    }
+    source_unmap(&peer);
     return is_foreign(&peer) ? peer : none;
 }
 

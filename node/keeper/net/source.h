@@ -19,6 +19,8 @@ union ip_address {
     struct sockaddr_in6 v6;
 };
 
+/* Turns an IPv4-mapped address into an IPv4 address. */
+void source_unmap(union ip_address *address);
 /* The peer of the socket `caller`. AF_UNSPEC: there is none, or it would look local in a VM. */
 union ip_address source_of(int caller);
 /* Binds `fd` to `source`, or to the gateway address if `source` has another family. False: errno.
