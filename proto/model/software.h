@@ -35,6 +35,7 @@ enum {
     SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
     SOFTWARE_HEALTH_SETTINGS = 13 << 8,  /* health check commands, headers and times */
+    SOFTWARE_SLEEP = 13 << 8,            /* programs that stop while they are idle */
     SOFTWARE_BULK_CALLS = 13 << 8,       /* link connections have their own call limit */
     SOFTWARE_PRIVATE_NETWORK = 13 << 8,  /* UDP, links without a port, and over 16 links */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
