@@ -44,7 +44,7 @@ static void on_timer(struct loop_timer *timer)
     schedule(gate, 1);
 }
 
-void gate_init(struct gate *gate)
+void gate_prepare(struct gate *gate)
 {
     gate->closed = false;
     gate->timer = (struct loop_timer){.due = on_timer};

@@ -32,7 +32,7 @@ struct gate {
 };
 
 /* The members before `closed` are set. The gate is open. */
-void gate_init(struct gate *gate);
+void gate_prepare(struct gate *gate);
 
 /* A connection, a datagram or a command has arrived, which counts as use. True: it may enter now.
  * False: `wait->done` follows. A `wait` that is held already keeps its place. `gate` may be NULL.
