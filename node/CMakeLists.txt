@@ -9,6 +9,10 @@ fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
 fly_library(fly_apps GLOB apps/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
+set(lan_core lan/mdns.c lan/mdns_packet.c lan/mdns_receive.c lan/mdns_send.c lan/floating.c)
+fly_library(fly_lan_core GLOB ${lan_core} LINK fly_base)
+fly_library(fly_floating GLOB lan/floating_link.c lan/floating_service.c lan/interface.c
+    LINK fly_lan_core fly_log Threads::Threads)
 fly_library(fly_journal GLOB journal/*.c LINK fly_slice fly_log PkgConfig::RAFT PkgConfig::UV)
 fly_library(fly_images GLOB images/sources.c LINK fly_wire)
 # A slice's log in etcd.
@@ -25,9 +29,10 @@ fly_library(fly_agent GLOB agent/*.c folder/folder.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
     GLOB *.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
-        history/*.c join/*.c links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
+        history/*.c join/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
+        links/*.c loop/*.c exec/*.c names/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_apps fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
+    LINK fly_floating fly_apps fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
         fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
@@ -36,7 +41,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 endif()
 
 add_executable(flyagent agent/main.c)
-target_link_libraries(flyagent PRIVATE fly_agent fly_options fly_sanitize)
+target_link_libraries(flyagent PRIVATE fly_agent fly_floating fly_options fly_sanitize)
 
 # One process for each VM, and the VM's process 1.
 fly_library(fly_keeper GLOB keeper/*.c keeper/*/*.c guest/user.c EXCEPT keeper/main.c

@@ -146,6 +146,9 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     node_make_streams(n);
     node_agent_open(n);
     node_make_hosts(n);
+    if (status == FLY_OK) {
+        status = node_open_lan(n, error);
+    }
     node_make_ingress(n);
     node_make_front(n, node_standby_lead);
     if (status == FLY_OK && n->run != NULL) {

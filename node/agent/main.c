@@ -15,6 +15,7 @@
 #include "node/agent/agent.h"
 #include "node/agent/serve.h"
 #include "node/folder/folder.h"
+#include "node/lan/floating_service.h"
 #include "proto/base/log.h"
 #include "proto/base/program.h"
 
@@ -72,19 +73,21 @@ static void take_options(int argc, char **argv, struct options *out)
 }
 
 /* Only `user` can open it: a socket's mode is that of a file. */
-static int listen_for(const struct passwd *user)
+static int bind_for(const struct passwd *user, const char *path, int type)
 {
-    const struct sockaddr_un at = {.sun_family = AF_UNIX, .sun_path = AGENT_SOCKET};
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
     char dir[] = AGENT_SOCKET;
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    int fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
 
+    (void)fly_copy_string(at.sun_path, sizeof at.sun_path, path);
     *strrchr(dir, '/') = '\0';
     (void)mkdir(dir, 0755);
-    (void)unlink(AGENT_SOCKET); /* the state folder's lock says that nobody listens there */
+    (void)unlink(path); /* the state folder's lock says that nobody listens there */
     mode_t before = umask(0177);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 ||
-        chown(AGENT_SOCKET, user->pw_uid, user->pw_gid) != 0 || listen(fd, SOMAXCONN) != 0) {
-        give_up(EXIT_FAILURE, AGENT_SOCKET, strerror(errno));
+        chown(path, user->pw_uid, user->pw_gid) != 0 ||
+        (type != SOCK_DGRAM && listen(fd, SOMAXCONN) != 0)) {
+        give_up(EXIT_FAILURE, path, strerror(errno));
     }
     (void)umask(before);
     return fd;
@@ -116,7 +119,8 @@ int main(int argc, char **argv)
     if (folder_make(options.state, &state, &error) != FLY_OK) {
         give_up(EXIT_FAILURE, "state", error.text);
     }
-    int listener = listen_for(options.user);
+    int listener = bind_for(options.user, AGENT_SOCKET, SOCK_SEQPACKET);
+    (void)floating_service_create(bind_for(options.user, FLOATING_SOCKET, SOCK_DGRAM));
     fly_log_info("agent.listens", F_STR("socket", AGENT_SOCKET),
                  F_STR("user", options.user->pw_name));
     (void)fly_program_notify("READY=1");

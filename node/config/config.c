@@ -108,6 +108,9 @@ static const struct setting settings[] = {
     {"status", "FLYNODE_STATUS", offsetof(struct node_config, status), "off", "off", TEXT},
     {"revocation", "FLYNODE_REVOCATION", offsetof(struct node_config, revocation), "", NULL, TEXT},
     {"beacon", "FLYNODE_BEACON", offsetof(struct node_config, beacon), "on", NULL, SWITCH},
+    {"mdns", "FLYNODE_MDNS", offsetof(struct node_config, mdns), "on", NULL, SWITCH},
+    {"floating-address", "FLYNODE_FLOATING_ADDRESS", offsetof(struct node_config, floating_address),
+     "", NULL, TEXT},
 };
 
 static const char *const levels[] = {"error", "warn", "info", "debug"};

@@ -97,6 +97,8 @@ struct node_config {
     char status[CONFIG_TEXT_SIZE];       /* ADDR:PORT for what watches the node, or "off" */
     char revocation[CONFIG_TEXT_SIZE];   /* "strict" or "" */
     char beacon[CONFIG_TEXT_SIZE];
+    char mdns[CONFIG_TEXT_SIZE];
+    char floating_address[CONFIG_TEXT_SIZE];
     /* The first --join takes the place of other sources, the next add to it. */
     bool join_by_flag;
     bool domain_by_flag;

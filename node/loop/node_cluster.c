@@ -186,7 +186,8 @@ void node_tell(struct node *n)
         const struct standby *s = &n->standbys[i];
         say_leads(&meta, s->tag, s->leads && meta.shares ? host_owner(s->host) : NULL);
     }
-    (void)fly_copy_string(meta.note, sizeof meta.note, n->note);
+    (void)fly_copy_string(meta.note, sizeof meta.note,
+                          n->note[0] != '\0' ? n->note : lan_problem(n->lan));
     if (!packet_meta_same(&meta, &n->told)) {
         n->told = meta;
         gossip_thread_set_meta(n->gossip, &meta);
@@ -438,6 +439,7 @@ void node_members(struct node *n, struct owner_now now)
     node_standing_members(n, now);
     node_dash_members(n, now);
     ingress_members(n->ingress);
+    lan_members(n->lan);
     if (settled) {
         streams_ask_others(n->streams, now.boot_ms);
         if (n->await_until_ms == 0) {

@@ -110,6 +110,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, node_evacuate_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
     due_ms = earlier(due_ms, ingress_deadline(n->ingress));
+    due_ms = earlier(due_ms, lan_deadline(n->lan));
     if (n->host != NULL) {
         due_ms = earlier(due_ms, host_deadline(n->host));
     }

@@ -30,6 +30,7 @@
 #include "node/inventory/inventory.h"
 #include "node/join/admitting.h"
 #include "node/join/renewing.h"
+#include "node/lan/lan.h"
 #include "node/links/hosts.h"
 #include "node/links/log_page.h"
 #include "node/links/mailbox.h"
@@ -213,6 +214,7 @@ struct node {
     struct links *links; /* NULL in dev */
     struct streams *streams;
     struct registry *registry; /* of the cluster's VMs by name */
+    struct lan *lan;           /* NULL: no mDNS and no floating address */
     struct ingress *ingress;   /* NULL: they are not reached by name here */
     struct feed_publisher *publisher;
     struct feed_subscriber *subscriber;
@@ -287,6 +289,7 @@ void node_put_machines(struct node *n, const struct slice_state *s);
 /* Of the cluster's tokens. */
 void node_gate_config(const struct node *n, struct gate_config *out);
 void node_make_hosts(struct node *n);
+enum fly_status node_open_lan(struct node *n, struct fly_error *error);
 void node_make_ingress(struct node *n);
 void node_make_front(struct node *n, front_lead *lead);
 

@@ -57,6 +57,8 @@ void node_let_go(struct node *n)
     node_dash_close(n);
     ingress_destroy(n->ingress, n->interrupted);
     n->ingress = NULL;
+    lan_destroy(n->lan);
+    n->lan = NULL;
     door_destroy(n->door);
     n->door = NULL;
     front_unwatch_node(n->front);

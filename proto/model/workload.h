@@ -30,8 +30,8 @@ enum {
     WORKLOAD_VOLUMES_MAX = 16,
     WORKLOAD_LINKS_MAX = 1024,
     WORKLOAD_OLD_LINKS_MAX = 16, /* before SOFTWARE_PRIVATE_NETWORK */
-    WORKLOAD_DIGEST_MAX = 32,  /* bytes of a release's digest, as text */
-    WORKLOAD_SOURCE_MAX = 100, /* … and of what people read of it, of regions, of a branch */
+    WORKLOAD_DIGEST_MAX = 32,    /* bytes of a release's digest, as text */
+    WORKLOAD_SOURCE_MAX = 100,   /* … and of what people read of it, of regions, of a branch */
     WORKLOAD_ADDRESS_MAX = 300,
     WORKLOAD_PROCESS_MAX = 32, /* bytes of the name of a process */
 };
