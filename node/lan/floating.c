@@ -3,6 +3,7 @@
 enum {
     MISSES = 4,
     RENEW_TICKS = 3,
+    REFRESH_TICKS = 6 * RENEW_TICKS, /* for neighbours that missed the announcements */
     ANNOUNCEMENTS = 3,
     CONFLICTS_MAX = 2,
     ARP_OPERATION = 6, /* offsets */
@@ -43,6 +44,9 @@ void floating_receive(struct floating *f, struct fly_bytes arp, bool broadcast)
         f->answered = true;
         f->misses = 0;
         memcpy(f->holder, mac, sizeof f->holder);
+    } else if (probe && broadcast && f->holds) {
+        /* It may be another holder, which the answer makes stand down silently. */
+        f->announcements += f->announcements == 0;
     } else if (probe && broadcast && outranks(f, mac)) {
         f->misses = 0;
     }
@@ -85,6 +89,7 @@ static void review_conflict(struct floating *f)
 
 static struct floating_step hold(struct floating *f)
 {
+    f->announcements += f->ticks % REFRESH_TICKS == 0 && f->announcements == 0;
     struct floating_step step = {.renew = f->ticks++ % RENEW_TICKS == 0};
 
     if (f->answered && (outranks(f, f->holder) || f->conflicts == CONFLICTS_MAX)) {
