@@ -12,7 +12,7 @@
 #include "node/keeper/ctl_parts.h"
 #include "proto/base/check.h"
 
-enum { READ_SIZE = 4096, LOG_CHUNK = 16384, BACKLOG = 16 };
+enum { READ_SIZE = 4096, LOG_CHUNK = 16384, BACKLOG = 1024 };
 
 void ctl_tell(struct ctl *ctl, const char *line)
 {
@@ -239,7 +239,7 @@ static bool make_room(struct ctl_client *client)
 static bool waits(const struct ctl_client *client)
 {
     return client->watches || client->counts || client->reads || client->program.pid != 0 ||
-           client->dial.loop != NULL;
+           client->dial.loop != NULL || client->held != NULL;
 }
 
 static void on_client(struct loop_watch *watch, uint32_t events)

@@ -43,7 +43,7 @@
 #include "node/keeper/net/inside.h"
 #include "node/keeper/oci/stats.h"
 
-enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 100, CTL_FDS = 3 };
+enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 1000, CTL_FDS = 3 };
 
 enum ctl_want { CTL_STOP, CTL_START, CTL_RESTART, CTL_END };
 
@@ -75,6 +75,8 @@ bool ctl_open(struct ctl *ctl);
 void ctl_tell(struct ctl *ctl, const char *line);
 /* The VM ends: so do the programs that were started in it, even if their runtime hangs. */
 void ctl_ending(struct ctl *ctl);
+/* Whether a command from `exec` is running in the VM. */
+bool ctl_runs_command(const struct ctl *ctl);
 /* For those who asked what the VM takes. */
 void ctl_sampled(struct ctl *ctl);
 /* The ring has more, for those who follow it. */

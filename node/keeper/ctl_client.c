@@ -23,6 +23,9 @@ void ctl_end(struct ctl_client *client)
 
     loop_close(ctl->loop, &client->watch);
     dial_drop(&client->dial);
+    gate_leave(&client->wait);
+    json_decref(client->held);
+    client->held = NULL;
     ctl_close_fds(client);
     client->watches = false;
     client->reads = false;

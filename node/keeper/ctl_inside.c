@@ -226,7 +226,7 @@ static json_t *like_the_app(const struct vm *vm, const json_t *command)
     return all;
 }
 
-void ctl_exec(struct ctl_client *client, const json_t *request)
+static void start_command(struct ctl_client *client, const json_t *request)
 {
     const json_t *command = json_object_get(request, "command");
     const char *terminal = json_string_value(json_object_get(request, "terminal"));
@@ -267,6 +267,43 @@ void ctl_exec(struct ctl_client *client, const json_t *request)
         loop_close(client->ctl->loop, &client->session);
         ctl_refuse(client, "cannot create a process");
     }
+}
+
+static void on_woken(struct gate_wait *wait, bool ready)
+{
+    struct ctl_client *client = FLY_CONTAINER(wait, struct ctl_client, wait);
+    json_t *request = client->held;
+
+    client->held = NULL;
+    loop_change(client->ctl->loop, &client->watch, client->hears);
+    if (ready) {
+        start_command(client, request);
+    } else {
+        ctl_close_fds(client);
+        ctl_refuse(client, "the VM's program was sleeping and did not wake: see its log");
+    }
+    json_decref(request);
+}
+
+void ctl_exec(struct ctl_client *client, const json_t *request)
+{
+    client->wait.done = on_woken;
+    if (gate_enter(client->ctl->inside->gate, &client->wait)) {
+        start_command(client, request);
+    } else if (client->held == NULL) {
+        client->held = json_deep_copy(request);
+        loop_change(client->ctl->loop, &client->watch, 0); /* signals and sizes wait too */
+    }
+}
+
+bool ctl_runs_command(const struct ctl *ctl)
+{
+    for (struct fly_list *at = ctl->clients.next; at != &ctl->clients; at = at->next) {
+        if (FLY_CONTAINER(at, struct ctl_client, link)->program.pid != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void ctl_order(struct ctl_client *client, const json_t *request)

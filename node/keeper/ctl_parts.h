@@ -4,6 +4,7 @@
 #ifndef FLY_KEEPER_CTL_PARTS_H
 #define FLY_KEEPER_CTL_PARTS_H
 
+#include "node/keeper/base/gate.h"
 #include "node/keeper/ctl.h"
 
 struct ctl_client {
@@ -19,6 +20,8 @@ struct ctl_client {
     uint64_t offset;
     struct dial dial;
     uint16_t port; /* that it dials */
+    struct gate_wait wait;
+    json_t *held; /* an exec request that waits at the gate */
     struct child program;
     struct loop_watch
         session; /* the program's socket (node/guest/session.h); closed, it is hung up */

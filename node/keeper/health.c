@@ -39,7 +39,10 @@ static void conclude(struct health *h, enum health_result result, const char *wh
     const char *words = h->record.healthy ? "" : why;
 
     h->timer.due = ask;
-    loop_set(h->loop, &h->timer, next_pause(h, age_ms));
+    loop_unset(&h->timer);
+    if (!h->record.healthy || health_is_enabled(h)) {
+        loop_set(h->loop, &h->timer, next_pause(h, age_ms));
+    }
     if (restart || h->record.healthy != was_healthy ||
         (strcmp(words, h->words) != 0 && age_ms >= HEALTH_START_MS)) {
         (void)fly_copy_string(h->words, sizeof h->words, words);
@@ -240,11 +243,12 @@ static void dial_port(struct health *h, uint16_t port)
 static void ask(struct loop_timer *timer)
 {
     struct health *h = FLY_CONTAINER(timer, struct health, timer);
+    const bool early = fly_clock_boot_ms() - h->record.started_ms < HEALTH_OTHERS_MS;
 
-    if (strcmp(h->how, "none") == 0) {
+    if (strcmp(h->how, "none") == 0 && health_is_enabled(h)) {
         run_command(h);
     } else {
-        dial_port(h, h->port);
+        dial_port(h, early && h->answered_before != 0 ? h->answered_before : h->port);
     }
 }
 
@@ -266,12 +270,13 @@ bool health_is_enabled(const struct health *health)
     return strcmp(health->how, "none") != 0 || json_array_size(health->check->command) > 0;
 }
 
-void health_start(struct health *health)
+void health_start(struct health *health, bool wakes)
 {
     health_policy_start(&health->record, fly_clock_boot_ms());
+    health->answered_before = wakes ? health->answers : 0;
     health->answers = 0;
     health->words[0] = '\0';
-    health->part = HEALTH_PART;
+    health->part = wakes ? HEALTH_PART_WAKING : HEALTH_PART;
     health->answer = (struct loop_watch){.fd = -1, .ready = on_answer};
     ask(&health->timer);
 }

@@ -18,6 +18,7 @@ enum {
     /* Until it is well, each pause is this part of the time since its start: that is how late a
      * start is noticed at most. */
     HEALTH_PART = 16,
+    HEALTH_PART_WAKING = 64,
     HEALTH_PART_HEARD = 4, /* when something listens: it may log each question */
     HEALTH_EVERY_MS = 5000,
     HEALTH_START_MS = 5000,  /* until then, that nobody answers yet is no news */
@@ -42,6 +43,7 @@ struct health {
     struct health_record record;
     struct health_command command;
     uint16_t answers;              /* the port that did last; 0: none has */
+    uint16_t answered_before;      /* the same before the program slept */
     uint16_t asked;                /* now */
     int64_t part;                  /* of the time since the start */
     char words[HEALTH_WORDS_SIZE]; /* told last */
@@ -56,7 +58,9 @@ void health_init(struct health *health, const struct run *run,
                  void (*told)(struct health *health, bool restart));
 /* Whether the VM has a health check. */
 bool health_is_enabled(const struct health *health);
-void health_start(struct health *health);
+/* `wakes`: callers are waiting. A VM without a health check is then checked until its port accepts
+ * a connection. */
+void health_start(struct health *health, bool wakes);
 void health_stop(struct health *health);
 
 #endif

@@ -11,70 +11,20 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "node/keeper/requests.h"
+#include "node/keeper/status.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
-#include "proto/base/time.h"
-
-/* --- what it says --- */
-
-static void store(struct keeper *k)
-{
-    /* that it was being created lasts: a host that comes back knows by that what it lost */
-    bool lasting = k->life.state != LIFE_STARTED;
-
-    if (!state_store(k->line, lasting)) { /* a full disk: those who watch know it at least */
-        loop_set(&k->loop, &k->store, KEEPER_STORE_AGAIN_MS);
-    }
-}
-
-static void on_store(struct loop_timer *timer)
-{
-    store(FLY_CONTAINER(timer, struct keeper, store));
-}
-
-static void log_state(struct keeper *k, const struct state *state)
-{
-    char why[STATE_REASON_SIZE];
-    char text[STATE_REASON_SIZE + 16];
-
-    state_reason(state, why);
-    (void)snprintf(text, sizeof text, "%s%s%s", life_state_name(k->life.state),
-                   why[0] != '\0' ? ": " : "", why);
-    if (strcmp(text, k->logged) != 0) {
-        memcpy(k->logged, text, sizeof text);
-        output_say(&k->output, text);
-    }
-}
-
-static void publish(struct keeper *k)
-{
-    char line[STATE_SIZE];
-
-    if (k->since_ms == 0 || k->life.state != k->since_state) {
-        k->since_ms = fly_clock_wall_ms();
-        k->since_state = k->life.state;
-    }
-    const struct state state = {.life = &k->life,
-                                .turn = (uint32_t)k->turn,
-                                .since_ms = k->since_ms,
-                                .boot_id = k->boot_id,
-                                .pid = k->run.first.pid,
-                                .over = k->over,
-                                .missing = k->missing};
-    state_encode(&state, line);
-    if (strcmp(line, k->line) == 0) {
-        return;
-    }
-    memcpy(k->line, line, sizeof line);
-    log_state(k, &state);
-    store(k);
-    ctl_tell(&k->ctl, k->line);
-}
 
 /* --- what it does --- */
 
 static void obey(struct keeper *k, enum life_step step);
+
+static void refuse(struct keeper *k, const char *words)
+{
+    obey(k, sleep_refused(&k->sleep, &k->life, words, fly_clock_boot_ms()));
+}
 
 static void begin(struct keeper *k)
 {
@@ -82,8 +32,12 @@ static void begin(struct keeper *k)
 
     if (k->vm.host_port != 0 &&
         relay_listen(&k->relay, k->vm.bind, k->vm.host_port, &error) != FLY_OK) {
-        obey(k, life_refused(&k->life, error.text));
+        refuse(k, error.text);
         return;
+    }
+    if (k->sleep.phase == SLEEP_WAKING) {
+        cgroup_hurry();
+        output_say(&k->output, "waking");
     }
     disk_open(&k->disk);
 }
@@ -91,7 +45,7 @@ static void begin(struct keeper *k)
 static void end(struct keeper *k, int number)
 {
     if (disk_forget(&k->disk)) { /* nothing has begun */
-        obey(k, life_refused(&k->life, ""));
+        refuse(k, "");
     } else {
         run_signal(&k->run, number);
     }
@@ -118,8 +72,58 @@ static void on_drained(struct drain *drain)
     obey(k, life_drained(&k->life, fly_clock_boot_ms()));
 }
 
+static void on_sleep_tick(struct loop_timer *timer)
+{
+    struct keeper *k = FLY_CONTAINER(timer, struct keeper, sleep_tick);
+    const bool was_awake = k->sleep.phase == SLEEP_AWAKE;
+    const bool in_use = sleep_asks(&k->sleep) &&
+                        (k->relay.count > 0 || gate_holds(&k->gate) || ctl_runs_command(&k->ctl) ||
+                         !run_lives(&k->run) || requests_connected(&k->run.inside));
+    const enum life_step step =
+        sleep_tick(&k->sleep, &k->life, in_use, k->vm.stop_timeout_ms, fly_clock_boot_ms());
+
+    if (was_awake && k->sleep.phase == SLEEP_FALLING) {
+        output_say(&k->output, "idle: stopping the program until the next connection");
+    } else if (k->sleep.refuses) {
+        output_say(&k->output,
+                   "the program did not wake in time: refusing the waiting connections");
+    }
+    obey(k, step);
+}
+
+static void on_arrived(struct gate *gate)
+{
+    struct keeper *k = FLY_CONTAINER(gate, struct keeper, gate);
+
+    if (sleep_arrive(&k->sleep, fly_clock_boot_ms())) {
+        loop_set(&k->loop, &k->sleep_tick, 0); /* later: a failed start would free the caller */
+    }
+}
+
+static enum life_step follow_sleep(struct keeper *k, enum life_step step)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+
+    step = sleep_follow(&k->sleep, &k->life, step, now_ms);
+    loop_unset(&k->sleep_tick);
+    if (k->sleep.due_ms >= 0) {
+        loop_set(&k->loop, &k->sleep_tick, k->sleep.due_ms - now_ms);
+    }
+    if (k->sleep.refuses) {
+        k->sleep.refuses = false;
+        gate_refuse(&k->gate);
+    }
+    if (k->sleep.phase == SLEEP_AWAKE) {
+        gate_open(&k->gate);
+    } else {
+        gate_close(&k->gate);
+    }
+    return step;
+}
+
 static void obey(struct keeper *k, enum life_step step)
 {
+    step = follow_sleep(k, step);
     loop_unset(&k->tick);
     if (k->life.due_ms >= 0) {
         loop_set(&k->loop, &k->tick, k->life.due_ms - fly_clock_boot_ms());
@@ -130,14 +134,14 @@ static void obey(struct keeper *k, enum life_step step)
     if (!k->life.draining) {
         drain_cancel(&k->drain);
     }
-    if (!k->life.alive) {
+    if (!k->life.alive && k->sleep.phase == SLEEP_AWAKE) {
         relay_finish(&k->relay);
         k->loop.ended = k->ending;
     }
     if (k->loop.ended) {
         return; /* state.h: this end is the keeper's, not the VM's */
     }
-    publish(k);
+    status_publish(k);
     switch (step) {
     case LIFE_WAIT:
         return;
@@ -145,7 +149,7 @@ static void obey(struct keeper *k, enum life_step step)
         begin(k);
         return;
     case LIFE_DRAIN:
-        drain_start(&k->drain, k->ending && k->vm.host_port != 0);
+        drain_start(&k->drain, (k->ending && k->vm.host_port != 0) || gate_holds(&k->gate));
         return;
     case LIFE_TERM:
         end(k, SIGTERM);
@@ -163,7 +167,7 @@ static void on_cleaned(struct run *run)
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
 
     if (k->life.state == LIFE_STOPPING) { /* told so before it had begun */
-        obey(k, life_refused(&k->life, ""));
+        refuse(k, "");
     } else {
         begin(k);
     }
@@ -177,7 +181,7 @@ static void on_disk(struct disk *disk, const char *words)
     enum fly_status status = root_open(&k->root, &k->vm, &error);
     if (status == FLY_ABORTED) {
         life_health(&k->life, false, error.text);
-        publish(k);
+        status_publish(k);
         disk_open_again(disk);
         return;
     }
@@ -188,66 +192,34 @@ static void on_disk(struct disk *disk, const char *words)
         output_say(&k->output, words);
     }
     if (status != FLY_OK) {
-        obey(k, life_refused(&k->life, error.text));
+        refuse(k, error.text);
         return;
     }
-    run_begin(&k->run);
+    if (sleep_prepared(&k->sleep, &k->life, fly_clock_boot_ms())) {
+        run_begin(&k->run);
+    } else {
+        obey(k, LIFE_WAIT);
+    }
 }
 
 static void on_no_disk(struct disk *disk, const char *words)
 {
     struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
 
-    obey(k, life_refused(&k->life, words));
-}
-
-/* What the VM wants too much of: its end may have told it already, in life's words. */
-static void look(struct keeper *k)
-{
-    uint64_t refused = cgroup_forks_refused(&k->cgroup);
-    struct disk_use use;
-    char size[FLY_TIME_TEXT_SIZE];
-
-    k->over[0] = '\0';
-    if (disk_use(&k->disk, &use) && use.full) {
-        fly_size_format(k->vm.disk_bytes, size);
-        (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s", size);
-    } else if (refused > k->forks_refused) {
-        (void)snprintf(k->over, sizeof k->over, STATE_OVER_PROCESSES "%u", k->vm.processes_max);
-    }
-    k->forks_refused = refused;
-}
-
-/* Whoever comes to a limit mostly says so; a keeper of an idle VM never wakes up. */
-static void look_soon(struct keeper *k)
-{
-    if (k->stats.started_ms != 0 && !k->looking) {
-        k->looking = true;
-        loop_set(&k->loop, &k->look, KEEPER_LOOK_MS);
-    }
-}
-
-static void on_look(struct loop_timer *timer)
-{
-    struct keeper *k = FLY_CONTAINER(timer, struct keeper, look);
-
-    k->looking = false;
-    look(k);
-    publish(k);
-    if (k->over[0] != '\0') {
-        look_soon(k);
-    }
+    refuse(k, words);
 }
 
 static void on_running(struct run *run)
 {
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
+    const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
     links_open(&k->links);
     k->stats.started_ms = fly_clock_wall_ms();
+    k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);
     obey(k, life_running(&k->life, fly_clock_boot_ms()));
     if (k->life.asked && k->life.state == LIFE_CREATING) {
-        health_start(&k->health);
+        health_start(&k->health, wakes);
     }
 }
 
@@ -255,7 +227,9 @@ static void on_ending(struct run *run)
 {
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
 
-    relay_shut(&k->relay); /* a proxy retries a refused connection on another replica */
+    if (k->sleep.phase == SLEEP_AWAKE) {
+        relay_shut(&k->relay); /* a proxy retries a refused connection on another replica */
+    }
     ctl_ending(&k->ctl);
 }
 
@@ -265,7 +239,7 @@ static void on_refused(struct run *run, const char *words)
 
     k->stats.started_ms = 0;
     links_shut(&k->links);
-    obey(k, life_refused(&k->life, words));
+    refuse(k, words);
 }
 
 static void on_ended(struct run *run, struct life_end end, const char *words)
@@ -276,7 +250,7 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     k->looking = false;
     links_shut(&k->links);
     loop_unset(&k->look);
-    look(k);
+    status_check_limits(k);
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }
 
@@ -285,7 +259,8 @@ static void on_health(struct health *health, bool restart)
     struct keeper *k = FLY_CONTAINER(health, struct keeper, health);
 
     life_health(&k->life, health->record.healthy, health->words);
-    publish(k);
+    k->gate.port = health->answers != 0 ? health->answers : k->vm.port;
+    obey(k, LIFE_WAIT);
     if (restart) {
         obey(k, life_unhealthy(&k->life, k->vm.stop_timeout_ms, fly_clock_boot_ms()));
     }
@@ -296,15 +271,14 @@ static void on_grown(struct output *output)
     struct keeper *k = FLY_CONTAINER(output, struct keeper, output);
 
     ctl_grown(&k->ctl);
-    look_soon(k);
+    status_check_limits_soon(k);
 }
 
 static void dial_in(struct relay *relay, struct dial *dial, int caller)
 {
     const struct keeper *k = FLY_CONTAINER(relay, struct keeper, relay);
 
-    dial_for_caller(dial, relay->loop, &k->run.inside,
-                    k->health.answers != 0 ? k->health.answers : k->vm.port, caller);
+    dial_for_caller(dial, relay->loop, &k->run.inside, 0, caller);
 }
 
 static bool vm_lives(const struct ctl *ctl)
@@ -329,13 +303,13 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
     switch (k->ending ? CTL_END : want) {
     case CTL_END:
     case CTL_STOP:
-        obey(k, life_stop(&k->life, grace_ms, now));
+        obey(k, sleep_stop(&k->sleep, &k->life, grace_ms, now));
         return;
     case CTL_START:
-        obey(k, life_start(&k->life));
+        obey(k, sleep_start(&k->sleep, &k->life, now));
         return;
     case CTL_RESTART:
-        obey(k, life_restart(&k->life, grace_ms, now));
+        obey(k, sleep_restart(&k->sleep, &k->life, grace_ms, now));
         return;
     }
 }
@@ -452,12 +426,22 @@ static bool open_parts(struct keeper *k)
     return ctl_open(&k->ctl);
 }
 
+static void open_gate(struct keeper *k)
+{
+    k->gate = (struct gate){.loop = &k->loop, .arrived = on_arrived, .port = k->vm.port};
+    gate_prepare(&k->gate);
+    k->run.inside.gate = &k->gate;
+    sleep_init(&k->sleep, k->vm.sleep_ms,
+               !k->ending && state_was_sleeping(k->vm.turn, k->vm.asleep));
+    (void)follow_sleep(k, LIFE_WAIT);
+}
+
 enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
 {
     fly_list_init(&k->children);
     k->tick.due = on_tick;
-    k->store.due = on_store;
-    k->look.due = on_look;
+    k->sleep_tick.due = on_sleep_tick;
+    status_init(k);
     k->turn = k->ending ? 0 : k->vm.turn; /* no want's: what was wanted has ended */
     state_read_boot_id(k->boot_id);
     cgroup_enter(&k->cgroup, k->vm.id);
@@ -471,10 +455,11 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
         return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(errno));
     }
     (void)life_init(&k->life, k->vm.restart, health_is_enabled(&k->health));
+    open_gate(k);
     if (k->ending) {
         (void)life_stop(&k->life, 0, fly_clock_boot_ms());
     }
-    publish(k);
+    status_publish(k);
     return FLY_OK;
 }
 

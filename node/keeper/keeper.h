@@ -18,8 +18,10 @@
 #define FLY_KEEPER_KEEPER_H
 
 #include "node/keeper/base/child.h"
+#include "node/keeper/base/gate.h"
 #include "node/keeper/base/life.h"
 #include "node/keeper/base/loop.h"
+#include "node/keeper/base/sleep.h"
 #include "node/keeper/base/state.h"
 #include "node/keeper/base/vm.h"
 #include "node/keeper/ctl.h"
@@ -50,6 +52,9 @@ struct keeper {
     struct root root;
     struct run run;
     struct life life;
+    struct sleep sleep;
+    struct loop_timer sleep_tick;
+    struct gate gate;
     struct relay relay;
     struct drain drain;
     struct links links;

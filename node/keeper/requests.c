@@ -22,6 +22,7 @@ struct survey {
     int64_t draining_ms;
     uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
     bool in_flight;
+    bool connected;
 };
 
 bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
@@ -36,6 +37,17 @@ bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
         return c->sent_ms >= draining_ms;
     }
     return c->received_ms >= draining_ms && (c->unsent || c->sent_ms < REQUEST_QUIET_MS);
+}
+
+static bool is_loopback(uint8_t family, const uint32_t words[static 4])
+{
+    struct in6_addr address;
+
+    memcpy(&address, words, sizeof address);
+    if (family == AF_INET6 && !IN6_IS_ADDR_V4MAPPED(&address)) {
+        return IN6_IS_ADDR_LOOPBACK(&address);
+    }
+    return ntohl(words[family == AF_INET ? 0 : 3]) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
 }
 
 static void inspect(struct survey *survey, const uint8_t *data, size_t size)
@@ -53,6 +65,9 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
     if ((survey->listens[port / 8] & 1U << port % 8) == 0) {
         return; /* an outgoing connection */
     }
+    survey->connected =
+        survey->connected || (is_loopback(socket.idiag_family, socket.id.idiag_src) &&
+                              !is_loopback(socket.idiag_family, socket.id.idiag_dst));
     for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
         memcpy(&part, data + at, sizeof part);
         if (part.rta_len < sizeof part || at + part.rta_len > size) {
@@ -99,22 +114,35 @@ static void list_sockets(struct survey *survey, uint8_t family, uint32_t states)
     }
 }
 
+static void take_survey(struct survey *survey, const struct inside *inside)
+{
+    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+        return;
+    }
+    survey->fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
+    if (survey->fd < 0) {
+        return;
+    }
+    list_sockets(survey, AF_INET, LISTENING);
+    list_sockets(survey, AF_INET6, LISTENING);
+    list_sockets(survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
+    list_sockets(survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+    (void)close(survey->fd);
+}
+
 bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
 {
     struct survey survey = {.draining_ms = draining_ms};
 
-    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
-        return false;
-    }
-    survey.fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
-    if (survey.fd < 0) {
-        return false;
-    }
-    list_sockets(&survey, AF_INET, LISTENING);
-    list_sockets(&survey, AF_INET6, LISTENING);
-    list_sockets(&survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
-    list_sockets(&survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
-    (void)close(survey.fd);
+    take_survey(&survey, inside);
     return survey.in_flight;
+}
+
+bool requests_connected(const struct inside *inside)
+{
+    struct survey survey = {.connected = false};
+
+    take_survey(&survey, inside);
+    return survey.connected;
 }

@@ -27,5 +27,8 @@ struct connection_activity {
 bool request_in_flight(const struct connection_activity *c, int64_t draining_ms);
 /* The same for all inbound connections of the VM. False also if the kernel lacks sock_diag. */
 bool requests_in_flight(const struct inside *inside, int64_t draining_ms);
+/* Whether any caller has a connection to the VM, even an idle one. Health checks and the VM's own
+ * processes connect from localhost, and are no callers. */
+bool requests_connected(const struct inside *inside);
 
 #endif

@@ -48,6 +48,9 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
             all, life->end.signal != 0 ? "signal" : "exit_code",
             json_integer(life->end.signal != 0 ? life->end.signal : life->end.code));
     }
+    if (state->sleeping) {
+        (void)json_object_set_new(all, "sleeping", json_true());
+    }
     if (state->pid != 0) {
         (void)json_object_set_new(all, "pid", json_integer(state->pid));
     }
@@ -67,6 +70,18 @@ bool state_store(const char *line, bool lasting)
     bool ok = dprintf(fd, "%s\n", line) == (int)strlen(line) + 1 && (!lasting || fsync(fd) == 0);
     ok = close(fd) == 0 && ok;
     return ok && rename("state.new", "state.json") == 0;
+}
+
+bool state_was_sleeping(uint32_t turn, bool at_first)
+{
+    json_t *all = json_load_file("state.json", 0, NULL);
+    const bool sleeping = all == NULL
+                              ? at_first
+                              : json_is_true(json_object_get(all, "sleeping")) &&
+                                    json_integer_value(json_object_get(all, "turn")) == turn;
+
+    json_decref(all);
+    return sleeping;
 }
 
 void state_read_boot_id(char out[static STATE_BOOT_SIZE])

@@ -6,6 +6,7 @@
  *
  * "exit_code" or "signal" tell how the program ended last, if it ever did. `pid` is the VM's
  * process 1, if there is one. Another boot_id than the host's: this was before its last start.
+ * "sleeping":true stands beside "started" and "healthy" while the program sleeps (sleep.h).
  * A keeper that is told to end, as all are when the host is, does not store that its VM ended with
  * it: the next one is to start it again.
  */
@@ -30,6 +31,7 @@ enum { STATE_KEEPER_REVISION = 1 };
 
 struct state {
     const struct life *life;
+    bool sleeping;
     uint32_t turn;
     int64_t since_ms; /* wall clock, when the state became what it is */
     const char *boot_id;
@@ -45,6 +47,9 @@ void state_encode(const struct state *state, char out[static STATE_SIZE]);
 /* Shell: state.json in the current folder is this line now, or what it was. False: errno.
  * `lasting`: a host that loses its power has it too, which takes a disk's time. */
 bool state_store(const char *line, bool lasting);
+/* Shell: whether the previous keeper left its program sleeping in this turn. Returns `at_first` if
+ * there was no previous keeper. */
+bool state_was_sleeping(uint32_t turn, bool at_first);
 void state_read_boot_id(char out[static STATE_BOOT_SIZE]);
 
 #endif

@@ -213,6 +213,9 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     vm->lease_ms = json_integer_value(json_object_get(vm->json, "lease_ms"));
     const json_int_t timeout_ms = json_integer_value(json_object_get(vm->json, "stop_timeout_ms"));
     vm->stop_timeout_ms = within(timeout_ms, 1, UINT32_MAX) ? timeout_ms : VM_STOP_TIMEOUT_MS;
+    const json_int_t sleep_ms = json_integer_value(json_object_get(vm->json, "sleep_ms"));
+    vm->sleep_ms = within(sleep_ms, 1, UINT32_MAX) ? sleep_ms : 0;
+    vm->asleep = json_is_true(json_object_get(vm->json, "asleep"));
     vm->out = out != 0;
     vm->open = open != 0;
     return unpack_check(vm, error);

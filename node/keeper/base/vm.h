@@ -12,8 +12,8 @@
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
- * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check. Members that are not
- * known here are left to newer keepers.
+ * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep.
+ * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
 #define FLY_KEEPER_VM_H
@@ -72,6 +72,8 @@ struct vm {
     bool open;               /* VMs of other users may have links to it */
     int64_t lease_ms;        /* lease.h; 0: it needs none */
     int64_t stop_timeout_ms; /* limits the drain, and then the wait after the stop signal */
+    int64_t sleep_ms;        /* the idle time of sleep.h; 0: the program never sleeps */
+    bool asleep;             /* a new VM begins asleep */
     uint32_t turn;
     uint32_t ids;
     const char *runtime;

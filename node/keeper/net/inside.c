@@ -207,16 +207,36 @@ void dial_start(struct dial *dial, struct loop *loop, const struct inside *insid
     try_next_family(dial);
 }
 
+static void on_released(struct gate_wait *wait, bool ready)
+{
+    struct dial *dial = FLY_CONTAINER(wait, struct dial, wait);
+
+    if (ready) {
+        dial_start(dial, dial->loop, dial->inside,
+                   dial->port != 0 ? dial->port : dial->inside->gate->port);
+    } else {
+        dial->done(dial, -1, ECONNREFUSED);
+    }
+}
+
 void dial_for_caller(struct dial *dial, struct loop *loop, const struct inside *inside,
                      uint16_t port, int caller)
 {
     dial->outside = true;
     dial->source = source_of(caller);
-    dial_start(dial, loop, inside, port);
+    dial->loop = loop;
+    dial->inside = inside;
+    dial->port = port;
+    dial->watch.fd = -1;
+    dial->wait.done = on_released;
+    if (gate_enter(inside->gate, &dial->wait)) {
+        on_released(&dial->wait, true);
+    }
 }
 
 void dial_drop(struct dial *dial)
 {
+    gate_leave(&dial->wait);
     if (dial->loop != NULL) {
         loop_close(dial->loop, &dial->watch);
         loop_unset(&dial->timer);

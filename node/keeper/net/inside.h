@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "node/keeper/base/gate.h"
 #include "node/keeper/base/loop.h"
 #include "node/keeper/net/source.h"
 
@@ -18,9 +19,10 @@ enum {
 };
 
 struct inside {
-    int home;  /* the keeper's namespace */
-    int vm;    /* -1: the VM has none now */
-    bool ipv6; /* replies from ::1 are routed (source.h) */
+    int home;          /* the keeper's namespace */
+    int vm;            /* -1: the VM has none now */
+    bool ipv6;         /* replies from ::1 are routed (source.h) */
+    struct gate *gate; /* callers pass it; may be NULL */
 };
 
 /* Without a VM yet. False: errno. */
@@ -50,6 +52,7 @@ struct dial {
     uint16_t port;
     bool outside; /* it connects from `source` */
     union ip_address source;
+    struct gate_wait wait;
     int attempts; /* one for each address family */
     /* links.c's: */
     void *user;
@@ -60,7 +63,8 @@ struct dial {
 /* To a port on the VM's loopback, from localhost: only for the keeper's own health checks. `dial`
  * is all zero but for `done`, which may be called at once. */
 void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port);
-/* The same from the address of the peer of the socket `caller`; -1: from the gateway address. */
+/* The same from the address of the peer of the socket `caller`; -1: from the gateway address. It
+ * first waits at the gate. Port 0 means the port on which the program serves. */
 void dial_for_caller(struct dial *dial, struct loop *loop, const struct inside *inside,
                      uint16_t port, int caller);
 /* Forgets it; `done` is not called. One that has ended is fine. */

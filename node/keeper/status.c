@@ -1,0 +1,112 @@
+#include "node/keeper/status.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/check.h"
+#include "proto/base/clock.h"
+#include "proto/base/time.h"
+
+static void store(struct keeper *k)
+{
+    /* that it was being created lasts: a host that comes back knows by that what it lost */
+    bool lasting = k->since_state != LIFE_STARTED;
+
+    if (!state_store(k->line, lasting)) { /* a full disk: those who watch know it at least */
+        loop_set(&k->loop, &k->store, KEEPER_STORE_AGAIN_MS);
+    }
+}
+
+static void on_store(struct loop_timer *timer)
+{
+    store(FLY_CONTAINER(timer, struct keeper, store));
+}
+
+static void log_state(struct keeper *k, const struct state *state)
+{
+    char why[STATE_REASON_SIZE];
+    char text[STATE_REASON_SIZE + 16];
+
+    state_reason(state, why);
+    (void)snprintf(text, sizeof text, "%s%s%s",
+                   state->sleeping && state->life->healthy ? "sleeping"
+                                                           : life_state_name(state->life->state),
+                   why[0] != '\0' ? ": " : "", why);
+    if (strcmp(text, k->logged) != 0) {
+        memcpy(k->logged, text, sizeof text);
+        output_say(&k->output, text);
+    }
+}
+
+void status_publish(struct keeper *k)
+{
+    const struct life life = sleep_view(&k->sleep, &k->life);
+    char line[STATE_SIZE];
+
+    if (k->since_ms == 0 || life.state != k->since_state) {
+        k->since_ms = fly_clock_wall_ms();
+        k->since_state = life.state;
+    }
+    const struct state state = {.life = &life,
+                                .sleeping = k->sleep.sleeping,
+                                .turn = (uint32_t)k->turn,
+                                .since_ms = k->since_ms,
+                                .boot_id = k->boot_id,
+                                /* no file is written while callers wait */
+                                .pid = k->sleep.sleeping ? 0 : k->run.first.pid,
+                                .over = k->over,
+                                .missing = k->missing};
+    state_encode(&state, line);
+    if (strcmp(line, k->line) == 0) {
+        return;
+    }
+    memcpy(k->line, line, sizeof line);
+    log_state(k, &state);
+    store(k);
+    ctl_tell(&k->ctl, k->line);
+}
+
+/* What the VM wants too much of: its end may have told it already, in life's words. */
+void status_check_limits(struct keeper *k)
+{
+    uint64_t refused = cgroup_forks_refused(&k->cgroup);
+    struct disk_use use;
+    char size[FLY_TIME_TEXT_SIZE];
+
+    k->over[0] = '\0';
+    if (disk_use(&k->disk, &use) && use.full) {
+        fly_size_format(k->vm.disk_bytes, size);
+        (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s", size);
+    } else if (refused > k->forks_refused) {
+        (void)snprintf(k->over, sizeof k->over, STATE_OVER_PROCESSES "%u", k->vm.processes_max);
+    }
+    k->forks_refused = refused;
+}
+
+/* Whoever comes to a limit mostly says so; a keeper of an idle VM never wakes up. */
+void status_check_limits_soon(struct keeper *k)
+{
+    if (k->stats.started_ms != 0 && !k->looking) {
+        k->looking = true;
+        loop_set(&k->loop, &k->look, KEEPER_LOOK_MS);
+    }
+}
+
+static void on_look(struct loop_timer *timer)
+{
+    struct keeper *k = FLY_CONTAINER(timer, struct keeper, look);
+
+    k->looking = false;
+    status_check_limits(k);
+    status_publish(k);
+    if (k->over[0] != '\0') {
+        status_check_limits_soon(k);
+    }
+}
+
+void status_init(struct keeper *k)
+{
+    k->store.due = on_store;
+    k->look.due = on_look;
+}

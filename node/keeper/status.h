@@ -1,0 +1,17 @@
+/*
+ * status - what a keeper reports about its VM: in state.json, in the log, and to watchers. Shell.
+ */
+#ifndef FLY_KEEPER_STATUS_H
+#define FLY_KEEPER_STATUS_H
+
+#include "node/keeper/keeper.h"
+
+void status_init(struct keeper *k);
+/* Reports the state if it has changed. */
+void status_publish(struct keeper *k);
+/* Notes which limits the VM has reached. */
+void status_check_limits(struct keeper *k);
+/* The same a little later, and then status_publish. */
+void status_check_limits_soon(struct keeper *k);
+
+#endif
