@@ -56,6 +56,7 @@ struct app {
     uint32_t cores;
     uint64_t memory_bytes;
     uint32_t count;
+    uint32_t sleep_ms;
     char kill_timeout[32]; /* as fly.toml has them */
     char kill_signal[32];
     const char *command;         /* input: the command after --, as shell text; NULL: none */

@@ -57,6 +57,8 @@ uint64_t app_take_memory(json_t *table, const char *key);
 enum fly_status fly_toml_read(struct app_file *file);
 /* Takes its release_command. Refuses one that would not run. */
 enum fly_status fly_toml_take_release(const struct app_file *file);
+/* Takes `sleep`, or else auto_stop_machines. Call it before the service is taken. */
+enum fly_status fly_toml_take_sleep(const struct app_file *file);
 /* Takes the path, times and headers of a check. The first HTTP check is used, or else a TCP check.
  */
 void fly_toml_take_check(const struct app_file *file, json_t *check);

@@ -55,7 +55,7 @@ static const struct {
 } others[] = {
     {"force_https",
      "apps are served over HTTP, and also over HTTPS with 'flynode run --names-tls'"},
-    {"auto_stop_machines", "idle replicas keep running"},
+    {"sleep", "this key takes effect only above the first table, or in the service"},
     {"kill_signal", "this key takes effect only above the first table"},
     {"kill_timeout", "this key takes effect only above the first table"},
     {"swap_size_mb", "VMs have no swap"},
@@ -403,6 +403,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     app_take_variables(file, app_take(root, "env"));
     status = status == FLY_OK ? fly_toml_take_processes(file, process) : status;
+    status = status == FLY_OK ? fly_toml_take_sleep(file) : status;
     take_build(file);
     take_vm(file, process);
     take_service(file, "http_service");

@@ -9,6 +9,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/text.h"
+#include "client/spec/vm_sleep.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -168,6 +169,8 @@ static void put_settings(const Fly__V1__App *app)
         (void)snprintf(line, sizeof line, "after %u s, with a lease", release->failover_s);
         command_put_line("failover", line);
     }
+    vm_sleep_put_line(release != NULL && release->n_processes > 0 ? release->processes[0]->sleep_ms
+                                                                  : 0);
     for (size_t i = 0; release != NULL && i < release->n_schedules; i++) {
         (void)snprintf(line, sizeof line, "%s: %s", release->schedules[i]->name,
                        release->schedules[i]->times);

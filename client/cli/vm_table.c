@@ -29,6 +29,7 @@ static void put_about(const Fly__V1__Vm *vm, char out[static ABOUT_SIZE])
 
 static void add_row(struct table *table, const Fly__V1__Vm *vm)
 {
+    const struct running running = running_of_vm(vm);
     char about[ABOUT_SIZE];
     char cores[16];
     char memory[FLY_TIME_TEXT_SIZE];
@@ -38,9 +39,9 @@ static void add_row(struct table *table, const Fly__V1__Vm *vm)
     fly_size_format(vm->memory_bytes, memory);
     fly_time_format(vm->created_at_ms, created);
     put_about(vm, about);
-    FLY_CHECK(table_add(
-        table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine, cores, memory,
-                                     shape_vm_state((uint32_t)vm->state), created, about}));
+    FLY_CHECK(
+        table_add(table, (const char *const[]){vm->id, vm->name, vm->region, vm->machine, cores,
+                                               memory, shape_vm_word(&running), created, about}));
 }
 
 static int by_age(const void *a, const void *b)

@@ -110,6 +110,7 @@ static void remove_decided(const struct deploy_inherit *in, json_t *earlier)
     }
     if (json_object_get(given, "worker") != NULL) {
         (void)json_object_del(earlier, "port");
+        (void)json_object_del(earlier, "sleep");
         (void)json_object_del(earlier, "health");
     }
     if (json_object_get(given, "port") != NULL || json_object_get(given, "health") != NULL ||

@@ -11,6 +11,7 @@
 #include "client/deploy/deploy_target.h"
 #include "client/lib/scratch.h"
 #include "client/redeploy/record.h"
+#include "client/spec/vm_sleep.h"
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 
@@ -68,7 +69,8 @@ static void guess_worker(struct deploy_plan *plan)
 
     if (app->command == NULL || app->worker || json_object_get(plan->options, "worker") != NULL ||
         json_object_get(plan->options, "port") != NULL ||
-        json_object_get(plan->options, "health") != NULL) {
+        json_object_get(plan->options, "health") != NULL ||
+        plan->input.program.workload.sleep_ms != 0) {
         return;
     }
     if (strstr(app->process, "worker") != NULL) {
@@ -78,24 +80,6 @@ static void guess_worker(struct deploy_plan *plan)
         plan->worker_after_ms = LIKELY_WORKER_MS;
     } else if (plan->renamed && app->kind != APP_UNKNOWN && strcmp(app->start, app->command) != 0) {
         plan->worker_after_ms = DEPLOY_START_MS;
-    }
-}
-
-/* Options take precedence over fly.toml. */
-static void take_stop_settings(struct deploy_plan *plan)
-{
-    const struct app *app = &plan->app;
-    Fly__V1__Workload *workload = &plan->input.program.workload;
-
-    if (workload->stop_timeout_ms == 0 && app->kill_timeout[0] != '\0' &&
-        !vm_stop_parse_timeout(app->kill_timeout, &workload->stop_timeout_ms)) {
-        command_usage("kill_timeout: invalid time '%s': must be 0 to 24h, such as 30 or \"5m\"",
-                      app->kill_timeout);
-    }
-    if (workload->stop_signal == 0 && app->kill_signal[0] != '\0' &&
-        !vm_stop_parse_signal(app->kill_signal, &workload->stop_signal)) {
-        command_usage("kill_signal: unknown signal '%s': use a name such as \"SIGINT\"",
-                      app->kill_signal);
     }
 }
 
@@ -188,7 +172,7 @@ static void put_plan_json(const struct deploy_plan *plan)
     }
     command_put_json(json_pack(
         "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o,s:"
-        "O}",
+        "O,s:i}",
         "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
         "site", app->kind == APP_SITE ? app->site : NULL, "image",
         app->kind == APP_IMAGE ? app->image : NULL, "build",
@@ -199,7 +183,8 @@ static void put_plan_json(const struct deploy_plan *plan)
         input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
         "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
-        "links", describe_links(&input->program.links), "processes", plan->processes));
+        "links", describe_links(&input->program.links), "processes", plan->processes, "sleep_ms",
+        (int)input->program.workload.sleep_ms));
 }
 
 static void put_process(const json_t *process)
@@ -269,6 +254,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
         (void)snprintf(text, sizeof text, "%u", plan->input.program.workload.port);
         command_put_line("port", text);
     }
+    vm_sleep_put_line(plan->input.program.workload.sleep_ms);
     if (app->release[0] != '\0') {
         command_put_line("before", app->release);
     }
@@ -482,7 +468,11 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         }
         app->worker = true;
     }
-    take_stop_settings(plan);
+    vm_stop_take_file(&plan->input.program.workload, app->kill_timeout, app->kill_signal);
+    if (json_object_get(plan->options, "sleep") == NULL &&
+        json_object_get(plan->options, "worker") == NULL) {
+        plan->input.program.workload.sleep_ms = app->sleep_ms;
+    }
     fill(plan);
     say_notes(plan, command);
 }

@@ -132,6 +132,7 @@ static struct program *derive(const struct program *from)
     w->port = 0;
     w->health = text("");
     w->check = NULL;
+    w->sleep_ms = 0;
     w->n_volumes = 0;
     w->command = (char **)deploy_allocate(sizeof(char *) * 2 * (WORKLOAD_WORDS_MAX + 1));
     w->n_command = 0;

@@ -64,7 +64,8 @@ static int scale(struct deploy_target *t)
     /* With nothing to do, the cluster only confirms the revision, and adds no event. */
     request.dry_run = request.n_counts == 0 && request.revision != 0 && !t->view.app->unmanaged &&
                       t->view.status->settled && t->view.status->n_unreachable == 0 &&
-                      strcmp(t->view.status->state, "running") == 0;
+                      (strcmp(t->view.status->state, "running") == 0 ||
+                       strcmp(t->view.status->state, "sleeping") == 0);
     int code = submit(t, &request, &reply, &refused);
     if (code == EXIT_DONE && request.dry_run) {
         deploy_report_done(t, t->view.status, t->live->number);

@@ -43,6 +43,7 @@ static int launch(struct command *command, const struct launch_input *like,
     workload->ttl_s = LIFE_S;
     workload->release = NULL;
     workload->check = NULL;
+    workload->sleep_ms = 0;
     workload->stop_signal = 0;
     workload->stop_timeout_ms = 0;
     FLY_CHECK(workload->n_volumes <= WORKLOAD_VOLUMES_MAX);

@@ -178,6 +178,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->memory_bytes = p->memory_bytes;
     out->arch = text(p->files->arch);
     out->web = w->port != 0;
+    out->sleep_ms = w->sleep_ms;
     out->slice = p->slice;
     out->volumes = (char **)deploy_allocate(w->n_volumes * sizeof(char *));
     for (size_t i = 0; i < w->n_volumes; i++) {

@@ -17,7 +17,7 @@
 /* The options that later deploys keep. */
 #define RECORD_OPTIONS                                                                             \
     "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
-    "stop-signal, health-cmd, health-header, health-interval, health-timeout, "                    \
+    "stop-signal, sleep, health-cmd, health-header, health-interval, health-timeout, "             \
     "health-start-period, health-retries, health-restart-after"
 
 bool record_keeps(const char *option);

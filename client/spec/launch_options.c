@@ -86,6 +86,8 @@ const struct argp_option launch_options[] = {
      1},
     {"stop-signal", PROGRAM_STOP_SIGNAL, "SIGNAL", 0,
      "The signal that asks the program to exit (default: the image's STOPSIGNAL, or SIGTERM)", 1},
+    {"sleep", PROGRAM_SLEEP, "TIME|off", 0,
+     "Stop the program after this time without use, such as 5m; the next connection wakes it", 1},
     {"ttl", PROGRAM_TTL, "TIME", 0, "Destroy the VM after this time, such as 10m or 2h", 1},
     {"disk", PROGRAM_DISK, "SIZE", 0,
      "Size of the disk at /data, such as 2 (GB) or 500MB (default 1 GB)", 1},
@@ -243,6 +245,9 @@ static unsigned needed_minor(const struct launch_input *input)
         if (w->volumes[i]->read_only || w->volumes[i]->shared) {
             return SOFTWARE_VOLUME_MODES >> 8;
         }
+    }
+    if (w->sleep_ms != 0) {
+        return SOFTWARE_SLEEP >> 8;
     }
     if (w->check != NULL) {
         return SOFTWARE_HEALTH_SETTINGS >> 8;

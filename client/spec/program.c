@@ -6,6 +6,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/lib/output/text.h"
+#include "client/spec/vm_sleep.h"
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -120,6 +121,9 @@ void program_take(struct program *program, int key, const char *value)
         break;
     case PROGRAM_STOP_SIGNAL:
         vm_stop_take_signal(&program->workload, value);
+        break;
+    case PROGRAM_SLEEP:
+        vm_sleep_take(&program->workload, value);
         break;
     case PROGRAM_DIR:
         program->dir.path = value;
@@ -270,6 +274,7 @@ void program_put_options(const struct program *program)
     put_option("--ttl", program->ttl);
     put_option("--disk", program->disk);
     vm_stop_put_options(workload);
+    vm_sleep_put_option(workload);
     vm_volumes_put_options(&program->volumes);
     vm_links_put_options(&program->links);
     (void)fputs(workload->open ? " --open" : "", stderr);

@@ -38,6 +38,7 @@ enum {
     PROGRAM_OPEN,
     PROGRAM_STOP_TIMEOUT,
     PROGRAM_STOP_SIGNAL,
+    PROGRAM_SLEEP,
     PROGRAM_NO_HEALTHCHECK,
     PROGRAM_CHECK, /* plus an enum vm_health_option */
 };

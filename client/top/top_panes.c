@@ -219,7 +219,7 @@ const char *top_event_word(const struct top_event *event)
 {
     const char *word = event->running.want == FLY__V1__VM_WANT__VM_WANT_NONE
                            ? shape_event_type(event->type)
-                           : shape_vm_state((uint32_t)event->running.state);
+                           : shape_vm_word(&event->running);
     const char *rest = strchr(word, '_');
 
     return rest != NULL ? rest + 1 : word;

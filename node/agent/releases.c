@@ -267,6 +267,9 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;
     }
+    if (software < SOFTWARE_SLEEP) {
+        w->sleep_ms = 0;
+    }
     if (software < SOFTWARE_APPS) {
         w->release->process = (char *)(uintptr_t) "";
     }

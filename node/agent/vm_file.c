@@ -152,6 +152,11 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (w->stop_timeout_ms != 0) {
         (void)json_object_set_new(all, "stop_timeout_ms", json_integer(w->stop_timeout_ms));
     }
+    if (w->sleep_ms != 0) {
+        (void)json_object_update_new(
+            all, json_pack("{s:I, s:b}", "sleep_ms", (json_int_t)w->sleep_ms, "asleep",
+                           vm->seen.reason == FLY__V1__VM_REASON__VM_REASON_SLEEPING));
+    }
     if (w->check != NULL) {
         (void)json_object_set_new(all, "check", encode_check(w->check));
     }
@@ -269,6 +274,9 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
                                      .healthy = healthy != 0};
         (void)fly_copy_string(out->text, sizeof out->text, reason);
         out->seen.reason = find_reason(out, code >= 0 || signal != 0);
+        if (out->state == VM_STARTED && json_is_true(json_object_get(all, "sleeping"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_SLEEPING;
+        }
     }
     json_decref(all);
     return ok;

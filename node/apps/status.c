@@ -94,6 +94,19 @@ static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, c
                        : "the hosts are preparing the release");
 }
 
+static uint32_t count_sleeping(const struct app_view *v, const Fly__V1__AppProcess *p)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        count += app_process_is(p, r->release, r->digest) &&
+                 view_state(v, r) == APP_REPLICA_HEALTHY &&
+                 r->vm->reason == FLY__V1__VM_REASON__VM_REASON_SLEEPING;
+    }
+    return count;
+}
+
 /* Returns the state of the process's most telling replica. */
 static enum app_replica_state fill_process(struct app_status *out, const Fly__V1__App *app,
                                            const struct app_view *v, const Fly__V1__AppProcess *p)
@@ -108,11 +121,14 @@ static enum app_replica_state fill_process(struct app_status *out, const Fly__V1
     one->name = p->name;
     one->desired = app->stopped ? 0 : p->count;
     one->healthy = healthy < one->desired ? healthy : one->desired;
+    const uint32_t sleeping = count_sleeping(v, p);
+    one->sleeping = sleeping < one->healthy ? sleeping : one->healthy;
     one->cause = out->causes[at];
     one->cause[0] = '\0';
     out->pointers[at] = one;
     out->pb.desired += one->desired;
     out->pb.healthy += one->healthy;
+    out->pb.sleeping += one->sleeping;
     return one->healthy < one->desired ? explain(app, v, p, one->cause) : APP_REPLICA_HEALTHY;
 }
 
@@ -190,6 +206,8 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         (void)snprintf(cause, CAUSE_SIZE, app->stopped ? "stopped by a user" : "scaled to 0");
     } else if (pb->healthy > 0 && pb->healthy < pb->desired) {
         state = "degraded";
+    } else if (pb->sleeping > 0 && pb->sleeping == pb->desired) {
+        state = "sleeping";
     }
     pb->state = (char *)(uintptr_t)state;
 }

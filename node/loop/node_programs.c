@@ -7,6 +7,7 @@
 #include "node/host/ticket.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/log.h"
+#include "proto/base/sleep_time.h"
 #include "proto/model/failover.h"
 
 enum { RENEWALS = 5 /* in the time of one lease */ };
@@ -72,6 +73,10 @@ static void tell(struct node *n, const struct slice_record *r)
                           .age_ms = age_ms > 0 ? age_ms : 0,
                           .lease_ms = lease_ms(p, r)};
     (void)fly_copy_string(vm.name, sizeof vm.name, r->name);
+    if (r->turn == 1 && r->state == VM_CREATING && r->seen.restarts == 0 &&
+        sleep_label_has(r->labels)) {
+        vm.seen.reason = FLY__V1__VM_REASON__VM_REASON_SLEEPING; /* it begins asleep */
+    }
     if (front_failover_given_up(r)) {
         agent_gone(n->agent.agent, r->vm);
     } else if (!agent_want(n->agent.agent, &vm) && agent_phase(n->agent.agent) == AGENT_READY) {

@@ -1,4 +1,5 @@
 #include "proto/model/workload.h"
+#include "proto/base/sleep_time.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -46,7 +47,7 @@ bool workload_is_demo(const Fly__V1__Workload *w)
     return w->useless != 0 && w->remove != 0 && w->restart != FLY__V1__RESTART__RESTART_ALWAYS &&
            w->n_env == 0 && w->env_commitment.len == 0 && w->folder.len == 0 &&
            w->disk_bytes == 0 && w->image == NULL && w->n_volumes == 0 && w->n_links == 0 &&
-           w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL;
+           w->stop_timeout_ms == 0 && w->stop_signal == 0 && w->check == NULL && w->sleep_ms == 0;
 }
 
 static bool health_ok(const char *health)
@@ -126,6 +127,19 @@ static enum fly_status check_env(const Fly__V1__Workload *w, struct fly_error *e
     return FLY_OK;
 }
 
+static enum fly_status check_sleep(const Fly__V1__Workload *w, struct fly_error *error)
+{
+    if (w->sleep_ms != 0 && (w->sleep_ms < SLEEP_TIME_MIN_MS || w->sleep_ms > SLEEP_TIME_MAX_MS)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "the idle time before sleep must be 1 second to 7 days");
+    }
+    if (w->sleep_ms != 0 && w->port == 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "--sleep needs a port: no connection would wake this program");
+    }
+    return FLY_OK;
+}
+
 static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->port > UINT16_MAX) {
@@ -174,7 +188,7 @@ static enum fly_status check_rest(const Fly__V1__Workload *w, struct fly_error *
             "the commitment to the environment variables is %zu bytes long, expected %d",
             w->env_commitment.len, FLY_WORKLOAD_SIZE);
     }
-    return FLY_OK;
+    return check_sleep(w, error);
 }
 
 /* A place in a VM: absolute, without parts that lead elsewhere, and printable. */

@@ -22,6 +22,7 @@ static const struct reason {
     {FLY__V1__VM_REASON__VM_REASON_PROCESSES, "processes", "process limit reached"},
     {FLY__V1__VM_REASON__VM_REASON_HOST, "host",
      "the host is unreachable: the VM's state is unknown"},
+    {FLY__V1__VM_REASON__VM_REASON_SLEEPING, "sleeping", ""},
 };
 
 #define COPY_SEEN(from)                                                                            \
@@ -56,6 +57,7 @@ static const struct reason *reason_of(const struct running *r)
 static bool has_ended(const struct running *r)
 {
     return r->reason != FLY__V1__VM_REASON__VM_REASON_RUNTIME &&
+           r->reason != FLY__V1__VM_REASON__VM_REASON_SLEEPING &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_LOST &&
            (r->reason != FLY__V1__VM_REASON__VM_REASON_HOST || r->restarts > 0) &&
            (r->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||

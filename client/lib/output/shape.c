@@ -37,13 +37,21 @@ const char *shape_vm_state(uint32_t state)
     return "unknown";
 }
 
+const char *shape_vm_word(const struct running *r)
+{
+    return r->state == FLY__V1__VM_STATE__VM_STATE_STARTED &&
+                   r->reason == FLY__V1__VM_REASON__VM_REASON_SLEEPING
+               ? "sleeping"
+               : shape_vm_state((uint32_t)r->state);
+}
+
 void shape_vm_words(const struct running *r, char out[static SHAPE_VM_WORDS_SIZE])
 {
     char why[RUNNING_WHY_SIZE];
 
     running_why(r, why);
-    (void)snprintf(out, SHAPE_VM_WORDS_SIZE, "%s%s%s", shape_vm_state((uint32_t)r->state),
-                   why[0] != '\0' ? ": " : "", why);
+    (void)snprintf(out, SHAPE_VM_WORDS_SIZE, "%s%s%s", shape_vm_word(r), why[0] != '\0' ? ": " : "",
+                   why);
 }
 
 const char *shape_member_state(const Fly__V1__Member *member)

@@ -41,6 +41,8 @@ const char *shape_vm_state(uint32_t state);
 /* "started", "failed: exit code 3, 2 restarts" */
 enum { SHAPE_VM_WORDS_SIZE = RUNNING_WHY_SIZE + 16 };
 void shape_vm_words(const struct running *r, char out[static SHAPE_VM_WORDS_SIZE]);
+/* Only the state, or "sleeping". */
+const char *shape_vm_word(const struct running *r);
 /* "alive", "stalled" (alive, but its node does not serve), "suspect", "dead", "left", "unknown". */
 const char *shape_member_state(const Fly__V1__Member *member);
 /* The address that RPC is spoken at; a dead node's is where it was. */

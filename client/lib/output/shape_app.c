@@ -140,10 +140,10 @@ json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
 
 static json_t *process_of(const Fly__V1__AppProcess *process)
 {
-    return json_pack("{s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "count",
-                     number(process->count), "cores", number(process->cores), "memory_bytes",
-                     number(process->memory_bytes), "web", process->web, "volumes",
-                     texts(process->volumes, process->n_volumes));
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "sleep_ms",
+                     number(process->sleep_ms), "count", number(process->count), "cores",
+                     number(process->cores), "memory_bytes", number(process->memory_bytes), "web",
+                     process->web, "volumes", texts(process->volumes, process->n_volumes));
 }
 
 /* `status` may be NULL. */
@@ -157,7 +157,8 @@ static json_t *processes_of(const Fly__V1__AppRelease *release, const Fly__V1__A
             const Fly__V1__AppProcessStatus *seen = status->processes[k];
             if (strcmp(seen->name, release->processes[i]->name) == 0) {
                 process = merge(
-                    process, json_pack("{s:o,s:o,s:o}", "desired", number(seen->desired), "healthy",
+                    process, json_pack("{s:o,s:o,s:o,s:o}", "sleeping", number(seen->sleeping),
+                                       "desired", number(seen->desired), "healthy",
                                        number(seen->healthy), "cause", text_or_null(seen->cause)));
             }
         }
@@ -234,12 +235,13 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
 {
     return merge(record_of(status->app, status),
-                 json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "state",
+                 json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o}", "state",
                            shape_text(status->state), "desired", number(status->desired), "healthy",
                            number(status->healthy), "cause", text_or_null(status->cause), "copies",
                            number(status->n_replicas), "well", number(status->healthy), "url",
                            url_of(status), "settled", status->settled, "unreachable",
-                           texts(status->unreachable, status->n_unreachable)));
+                           texts(status->unreachable, status->n_unreachable), "sleeping",
+                           number(status->sleeping)));
 }
 
 json_t *shape_app_status(const Fly__V1__AppStatus *status)

@@ -36,7 +36,8 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
             modes = modes || workload->volumes[i]->read_only || workload->volumes[i]->shared;
         }
         bool stops = workload->stop_timeout_ms != 0 || workload->stop_signal != 0;
-        needs->software = workload->check != NULL            ? SOFTWARE_HEALTH_SETTINGS
+        needs->software = workload->sleep_ms != 0            ? SOFTWARE_SLEEP
+                          : workload->check != NULL          ? SOFTWARE_HEALTH_SETTINGS
                           : stops                            ? SOFTWARE_GRACEFUL_STOP
                           : modes                            ? SOFTWARE_VOLUME_MODES
                           : workload->release != NULL        ? SOFTWARE_RELEASES

@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/sleep_time.h"
 #include "proto/base/time.h"
 
 enum {
@@ -145,6 +146,12 @@ static void fill_launch(struct owner_call *call, const Fly__V1__App *app,
     (void)fly_copy_string(call->region, sizeof call->region, host->region);
     (void)fly_copy_string(call->arch, sizeof call->arch, p->arch);
     app_labels(app, p, call->labels);
+    /* A host that takes over many idle apps must not start them all. A rollout must see its own. */
+    if (p->sleep_ms != 0 && app_release_of(app, p) == app->current &&
+        strlen(call->name) + strlen(call->labels) + strlen(SLEEP_LABEL) <= FLY_NAMED_MAX) {
+        const size_t size = strlen(call->labels);
+        (void)fly_copy_string(call->labels + size, sizeof call->labels - size, SLEEP_LABEL);
+    }
     spec_digest(call->region, call->cores, call->memory_bytes, call->name, &call->workload,
                 &call->digest);
 }

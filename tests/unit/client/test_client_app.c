@@ -268,6 +268,9 @@ static void test_no_setting_is_lost(void **state)
          "flylight.toml:3: count must be 0 to 1000"},
         {{{"fly.toml", "[processes]\nweb = 'w'\nrelease = 'r'\n"}},
          "fly.toml:3: invalid process name 'release'"},
+        {{{"flylight.toml", "sleep = 5\n"}}, "flylight.toml:1: sleep must be a time"},
+        {{{"fly.toml", "[http_service]\nauto_stop_machines = 'yes'\n"}},
+         "fly.toml:2: auto_stop_machines must be"},
         {{{"fly.toml", "kill_timeout = [1]\n"}}, "fly.toml:1: kill_timeout is invalid"},
     };
     char got[ROOM];
