@@ -42,9 +42,9 @@ struct settings_args {
     SETTING("regions-file", OPTION_FIRST + 2, "FILE",                                              \
             "regions file, CSV [the shipped data/regions.csv]")
 
-#define SETTING_HOST_CORES(DEFAULT)                                                                \
+#define SETTING_HOST_CORES                                                                         \
     SETTING("host-cores", OPTION_FIRST + 32, "N",                                                  \
-            "minimum cores that --host offers; programs share the physical cores [" DEFAULT "]")
+            "minimum cores that --host offers; programs share the physical cores [actual count]")
 
 #define SETTING_AGENT                                                                              \
     SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
@@ -163,7 +163,7 @@ static int run_dev(int argc, char **argv)
         SETTING("rpc", OPTION_FIRST + 3, "ADDR", "RPC listen address [127.0.0.1:7401]"),
         SETTING("host", OPTION_FIRST + 19, NULL,
                 "add this machine as a host [on if it can run programs and --machines is not set]"),
-        SETTING_HOST_CORES("8"),
+        SETTING_HOST_CORES,
         SETTING("region", OPTION_FIRST + 12, "R", "region of this machine [SIN]"),
         SETTING_SLICE,
         SETTING_AGENT,
@@ -217,7 +217,7 @@ static int run_run(int argc, char **argv)
         SETTING("host", OPTION_FIRST + 19, NULL, "add this machine as a host for VMs"),
         SETTING("host-reserve", OPTION_FIRST + 20, "CORES/MEMORY",
                 "capacity that --host reserves for the system [a tenth, at least 1 core and 1 GB]"),
-        SETTING_HOST_CORES("actual count"),
+        SETTING_HOST_CORES,
         SETTING_SLICE,
         SETTING("members", OPTION_FIRST + 37, "0|3|5", "number of managed etcd members [3]"),
         SETTING("etcd", OPTION_FIRST + 33, "URL,URL",

@@ -54,6 +54,7 @@ struct app {
     struct app_check check;
     uint32_t port;
     uint32_t cores;
+    uint32_t millicores; /* that it reserves; 0: it shares the CPU */
     uint64_t memory_bytes;
     uint32_t count;
     uint32_t sleep_ms;

@@ -30,6 +30,10 @@ json_t *app_take(json_t *table, const char *key);
 bool app_take_text(json_t *table, const char *key, char *out, size_t max);
 /* The same of a number from 1 to `max`, which may be written as a text; 0: there is none. */
 uint32_t app_take_number(json_t *table, const char *key, uint32_t max);
+/* A number of cores from 0.01 to 1024, in thousandths; 0: there is none. */
+uint32_t app_take_millicores(json_t *table, const char *key);
+/* Takes cpus, cpu_kind and size from a [[vm]] table. Shared CPUs reserve nothing. */
+void app_take_cpus(struct app *app, json_t *vm);
 /* The app's name; one that cannot be is noted, and left out. */
 void app_take_name(const struct app_file *file, json_t *table, const char *key);
 /* Variables of the program. `table`: of the file, taken out of it, or NULL. */

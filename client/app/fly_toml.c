@@ -16,7 +16,7 @@
 #include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
 
-enum { PORT_MAX = 65535, CORES_MAX = 1024, COUNT_MAX = 1000 };
+enum { PORT_MAX = 65535, COUNT_MAX = 1000 };
 
 /* Keys that another platform needs, or that hold here anyway: nobody misses them. */
 static const char *const needless[] = {
@@ -222,22 +222,14 @@ static void take_vm(const struct app_file *file, const char *process)
     struct app *app = file->app;
     json_t *vms = app_take(file->toml.root, "vm");
     json_t *vm = first_for(app, vms, process);
-    char size[64];
 
     if (json_is_object(vm)) {
         const uint64_t memory_mb = app_take_memory(vm, "memory_mb");
         const uint64_t memory = app_take_memory(vm, "memory");
-        const uint32_t cpus = app_take_number(vm, "cpus", CORES_MAX);
         if (app->memory_bytes == 0) { /* else [processes.NAME] has set it */
             app->memory_bytes = memory != 0 ? memory : memory_mb;
         }
-        app->cores = app->cores != 0 ? app->cores : cpus;
-        if (app_take_text(vm, "size", size, sizeof size) && app->cores == 0) {
-            const char *last = strrchr(size, '-'); /* "shared-cpu-2x", "performance-2x" */
-            char *end = NULL;
-            const unsigned long cores = strtoul(last != NULL ? last + 1 : "", &end, 10);
-            app->cores = *end == 'x' && cores <= CORES_MAX ? (uint32_t)cores : 0;
-        }
+        app_take_cpus(app, vm);
         note_rest(file, vm);
     }
     json_decref(vms);

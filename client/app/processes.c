@@ -6,6 +6,7 @@
 #include "client/app/app_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/reservation.h"
 
 enum { CORES_MAX = 1024, COUNT_MAX = 1000 };
 
@@ -54,7 +55,10 @@ static void apply_to_main(struct app *app, const json_t *process)
     const json_int_t memory = json_integer_value(json_object_get(process, "memory_bytes"));
 
     app->count = count != 0 ? (uint32_t)count : app->count;
-    app->cores = cores != 0 ? (uint32_t)cores : app->cores;
+    if (cores != 0) {
+        app->cores = (uint32_t)cores;
+        app->millicores = (uint32_t)json_integer_value(json_object_get(process, "millicores"));
+    }
     app->memory_bytes = memory != 0 ? (uint64_t)memory : app->memory_bytes;
 }
 
@@ -112,21 +116,22 @@ static enum fly_status take_size(const struct app_file *file, json_t *table, jso
     const json_t *given = json_object_get(table, "count");
     const bool zero = !is_main && json_is_integer(given) && json_integer_value(given) == 0;
     const uint32_t count = app_take_number(table, "count", COUNT_MAX);
-    const uint32_t cores = app_take_number(table, "cpus", CORES_MAX);
+    const uint32_t millicores = app_take_millicores(table, "cpus");
     const uint64_t memory = app_take_memory(table, "memory");
 
     if (count_line != 0 && count == 0 && !zero) {
         return app_refuse(file, count_line, "count must be %d to %d", is_main, COUNT_MAX);
     }
-    if (cpus_line != 0 && cores == 0) {
-        return app_refuse(file, cpus_line, "cpus must be 1 to %d", CORES_MAX);
+    if (cpus_line != 0 && millicores == 0) {
+        return app_refuse(file, cpus_line, "cpus must be 0.01 to %d", CORES_MAX);
     }
     if (memory_line != 0 && memory == 0) {
         return app_refuse(file, memory_line, "memory must be a size such as \"512mb\" or \"2gb\"");
     }
     json_t *size =
-        json_pack("{s:o*,s:i,s:I}", "count", count_line != 0 ? json_integer(count) : NULL, "cores",
-                  (int)cores, "memory_bytes", (json_int_t)memory);
+        json_pack("{s:o*,s:i,s:i,s:I}", "count", count_line != 0 ? json_integer(count) : NULL,
+                  "cores", (int)cores_rounded_up(millicores), "millicores", (int)millicores,
+                  "memory_bytes", (json_int_t)memory);
     FLY_CHECK(json_object_update_new(process, size) == 0);
     return FLY_OK;
 }

@@ -211,7 +211,8 @@ static void put_processes(const Fly__V1__AppStatus *status)
         for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
             const Fly__V1__AppProcess *declared = release->processes[k];
             if (strcmp(declared->name, process->name) == 0) {
-                command_size_text(declared->cores, declared->memory_bytes, size);
+                command_size_text(declared->cores, declared->memory_bytes, RESERVATION_OF(declared),
+                                  size);
             }
         }
         (void)snprintf(desired, sizeof desired, "%u", process->desired);

@@ -312,14 +312,6 @@ void command_age_text(uint64_t age_ms, char out[static COMMAND_AGE_TEXT])
     }
 }
 
-void command_size_text(uint32_t cores, uint64_t memory_bytes, char out[static COMMAND_SIZE_TEXT])
-{
-    char memory[FLY_TIME_TEXT_SIZE];
-
-    fly_size_format(memory_bytes, memory);
-    (void)snprintf(out, COMMAND_SIZE_TEXT, "%u core%s, %s", cores, cores == 1 ? "" : "s", memory);
-}
-
 const char *command_place(const struct command *command, const Fly__V1__Vm *vm)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789-.:/";
@@ -345,7 +337,7 @@ void command_put_vm(const struct command *command, const Fly__V1__Vm *vm)
     const struct running running = running_of_vm(vm);
 
     shape_vm_words(&running, state);
-    command_size_text(vm->cores, vm->memory_bytes, size);
+    command_size_text(vm->cores, vm->memory_bytes, RESERVATION_OF(vm), size);
     command_put_line("id", vm->id);
     command_put_line("name", vm->name);
     command_put_line("machine", vm->machine);

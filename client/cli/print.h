@@ -5,6 +5,7 @@
 #define FLY_CLIENT_CLI_PRINT_H
 
 #include "client/cli/command.h"
+#include "proto/model/reservation.h"
 
 /* Prints one JSON value and a newline on stdout, and frees it. NULL (no memory) ends the process.
  */
@@ -20,9 +21,13 @@ enum { COMMAND_STALE_MS = 3000, COMMAND_AGE_TEXT = 32 };
 /* "12 s", "3 min", "5 h", "2 d"; "ever" for what was never heard. */
 void command_age_text(uint64_t age_ms, char out[static COMMAND_AGE_TEXT]);
 
-/* "4 cores, 6 GB" */
-enum { COMMAND_SIZE_TEXT = 64 };
-void command_size_text(uint32_t cores, uint64_t memory_bytes, char out[static COMMAND_SIZE_TEXT]);
+/* "4 cores, 6 GB", or "shared CPU, 512 MB (24 MB reserved)" */
+enum { COMMAND_SIZE_TEXT = 128 };
+void command_size_text(uint32_t cores, uint64_t memory_bytes, struct reservation reservation,
+                       char out[static COMMAND_SIZE_TEXT]);
+/* "4", "0.25" or "shared" */
+void command_cores_text(uint32_t cores, struct reservation reservation,
+                        char out[static CORES_TEXT_SIZE]);
 /* Says which slices' machines are missing in what was shown. The exit code. */
 int command_say_unheard(const struct command *command, char *const *slices, size_t count);
 /* Prints a "key  value" line; the value is cleaned. */

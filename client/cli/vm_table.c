@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
@@ -31,11 +32,11 @@ static void add_row(struct table *table, const Fly__V1__Vm *vm)
 {
     const struct running running = running_of_vm(vm);
     char about[ABOUT_SIZE];
-    char cores[16];
+    char cores[CORES_TEXT_SIZE];
     char memory[FLY_TIME_TEXT_SIZE];
     char created[FLY_TIME_TEXT_SIZE];
 
-    (void)snprintf(cores, sizeof cores, "%u", vm->cores);
+    command_cores_text(vm->cores, RESERVATION_OF(vm), cores);
     fly_size_format(vm->memory_bytes, memory);
     fly_time_format(vm->created_at_ms, created);
     put_about(vm, about);

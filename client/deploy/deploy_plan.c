@@ -8,14 +8,14 @@
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
+#include "client/deploy/deploy_size.h"
 #include "client/deploy/deploy_target.h"
+#include "client/lib/output/shape_size.h"
 #include "client/lib/scratch.h"
 #include "client/redeploy/record.h"
 #include "client/spec/vm_sleep.h"
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
-
-enum { SITE_MEMORY = 128000000, PROGRAM_MEMORY = 512000000, LARGE_MEMORY = 1000000000 };
 
 enum { LIKELY_WORKER_MS = 10000 };
 
@@ -89,24 +89,13 @@ static void fill(struct deploy_plan *plan)
     struct launch_input *input = &plan->input;
     const struct app *app = &plan->app;
     Fly__V1__Workload *workload = &input->program.workload;
-    const bool site = app->kind == APP_SITE;
 
     if (input->region[0] == '\0') {
         char any[] = "any";
         command_region_list(any, input->region);
     }
-    plan->any_memory = input->memory == NULL && app->memory_bytes == 0;
-    plan->any_cores = input->cores == 0 && app->cores == 0;
+    deploy_size_fill(plan);
     plan->any_count = input->count == 0 && app->count == 0;
-    if (input->memory == NULL) {
-        const bool large = app->npm[0] != '\0' || app->pip[0] != '\0' || app->build[0] != '\0';
-        input->memory = "";
-        input->memory_bytes = app->memory_bytes != 0 ? app->memory_bytes
-                              : site                 ? SITE_MEMORY
-                              : large                ? LARGE_MEMORY
-                                                     : PROGRAM_MEMORY;
-    }
-    input->cores = input->cores != 0 ? input->cores : app->cores != 0 ? app->cores : 1;
     input->count = input->count != 0 ? input->count : app->count != 0 ? app->count : 1;
     const bool told = workload->port != 0 || app->port != 0;
     const bool image = app->kind == APP_IMAGE || app->kind == APP_BUILD;
@@ -170,7 +159,7 @@ static void put_plan_json(const struct deploy_plan *plan)
     {
         FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
     }
-    command_put_json(json_pack(
+    json_t *all = json_pack(
         "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o,s:"
         "O,s:i}",
         "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
@@ -184,18 +173,24 @@ static void put_plan_json(const struct deploy_plan *plan)
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
         "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
         "links", describe_links(&input->program.links), "processes", plan->processes, "sleep_ms",
-        (int)input->program.workload.sleep_ms));
+        (int)input->program.workload.sleep_ms);
+    (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
+    command_put_json(all);
 }
 
 static void put_process(const json_t *process)
 {
     const char *start = json_string_value(json_object_get(process, "start"));
     const char *image = json_string_value(json_object_get(process, "image"));
+    const struct reservation reservation = {
+        (uint32_t)json_integer_value(json_object_get(process, "reserved_millicores")),
+        (uint64_t)json_integer_value(json_object_get(process, "reserved_memory_bytes"))};
     char size[COMMAND_SIZE_TEXT];
     char text[RPC_TEXT_SIZE];
 
     command_size_text((uint32_t)json_integer_value(json_object_get(process, "cores")),
-                      (uint64_t)json_integer_value(json_object_get(process, "memory_bytes")), size);
+                      (uint64_t)json_integer_value(json_object_get(process, "memory_bytes")),
+                      reservation, size);
     (void)snprintf(text, sizeof text, "%s, %d with %s each: %s%s%s",
                    json_string_value(json_object_get(process, "name")),
                    (int)json_integer_value(json_object_get(process, "count")), size,
@@ -214,7 +209,7 @@ static void put_replicas(const struct launch_input *input)
     char text[COMMAND_SIZE_TEXT + COMMAND_REGIONS_SIZE + 64];
     char size[COMMAND_SIZE_TEXT];
 
-    command_size_text(input->cores, input->memory_bytes, size);
+    command_size_text(input->cores, input->memory_bytes, VM_SIZE_RESERVATION(input), size);
     (void)snprintf(text, sizeof text, "%u with %s each, in %s%.*s%s%s", input->count, size,
                    named > 0 ? "region " : "", (int)named, input->region,
                    named > 0 && anywhere ? ", or else " : "", anywhere ? "any region" : "");
@@ -475,12 +470,4 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     }
     fill(plan);
     say_notes(plan, command);
-}
-
-uint64_t deploy_plan_memory(const struct deploy_plan *plan, uint64_t before)
-{
-    const bool told = before != SITE_MEMORY && before != PROGRAM_MEMORY && before != LARGE_MEMORY;
-    const uint64_t wanted = plan->input.memory_bytes;
-
-    return plan->any_memory && (told || before > wanted) ? before : wanted;
 }

@@ -29,6 +29,7 @@ struct deploy_plan {
     bool any_count;
     bool any_cores;
     bool any_memory;
+    bool any_limit; /* also with --memory shared */
 };
 
 /* Fetches the source, reads its files, and names the app. */
@@ -49,9 +50,5 @@ void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *
 size_t deploy_plan_split(const char *start, char **words);
 /* The program as `launch` has it, for good: builds what is to be built. */
 struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command);
-
-/* Memory of a copy, where the copies before have so much: what somebody chose then stays, and more
- * than is usual for such an app. */
-uint64_t deploy_plan_memory(const struct deploy_plan *plan, uint64_t before);
 
 #endif

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deploy/deploy_size.h"
+#include "client/lib/output/shape_size.h"
 #include "proto/base/check.h"
 
 enum { VOLUME_TEXT_SIZE = 2 * FLY_NAME_SIZE + APP_TEXT_SIZE };
@@ -38,24 +40,18 @@ static void plan_main(struct deploy_target *t, struct deploy_plan *plan)
     }
     if (before != NULL) {
         input->count = plan->any_count ? before->count : input->count;
-        input->cores = plan->any_cores ? before->cores : input->cores;
-        input->memory_bytes = deploy_plan_memory(plan, before->memory_bytes);
+        deploy_size_inherit(plan, before->cores, before->memory_bytes, VM_SIZE_RESERVED_OF(before));
     } else if (t->live == NULL && t->current != NULL && t->current->cores != 0) {
-        input->cores = plan->any_cores ? t->current->cores : input->cores;
-        input->memory_bytes = deploy_plan_memory(plan, t->current->memory_bytes);
+        deploy_size_inherit(plan, t->current->cores, t->current->memory_bytes,
+                            t->current->reserved);
     }
     *p = (struct deploy_process){.count = input->count,
                                  .cores = input->cores,
                                  .memory_bytes = input->memory_bytes,
+                                 .reserved = input->reserved,
                                  .program = &input->program,
                                  .files = &input->program};
     (void)fly_copy_string(p->name, sizeof p->name, name);
-}
-
-/* The first of the values that is not 0. */
-static uint64_t choose(json_int_t own, uint64_t from_table, uint64_t before, uint64_t usual)
-{
-    return own != 0 ? (uint64_t)own : from_table != 0 ? from_table : before != 0 ? before : usual;
 }
 
 /* Completes the declaration from the other tables of the files, and from the live release. */
@@ -63,9 +59,7 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
                        json_t *declared)
 {
     static struct app tables;
-    static const Fly__V1__AppProcess none = FLY__V1__APP_PROCESS__INIT;
     const Fly__V1__AppProcess *live = deploy_target_live(t, name);
-    const Fly__V1__AppProcess *before = live != NULL ? live : &none;
     const json_t *count = json_object_get(declared, "count");
     /* Procfiles declare these for one-off commands. */
     const bool one_off = strcmp(name, "console") == 0 || strcmp(name, "rake") == 0;
@@ -75,20 +69,16 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     app_init(&tables);
     tables.wanted = name;
     (void)app_find(&tables, plan->source.path, &ignored);
-    *p = (struct deploy_process){
-        .count = count != NULL  ? (uint32_t)json_integer_value(count)
-                 : live != NULL ? live->count
-                                : !one_off,
-        .cores = (uint32_t)choose(json_integer_value(json_object_get(declared, "cores")),
-                                  tables.cores, before->cores, 1),
-        .memory_bytes =
-            choose(json_integer_value(json_object_get(declared, "memory_bytes")),
-                   tables.memory_bytes, before->memory_bytes, t->processes[0].memory_bytes)};
+    *p = (struct deploy_process){.count = count != NULL  ? (uint32_t)json_integer_value(count)
+                                          : live != NULL ? live->count
+                                                         : !one_off};
+    deploy_size_other(p, declared, &tables, live, &t->processes[0]);
     (void)fly_copy_string(p->name, sizeof p->name, name);
     json_t *complete = json_pack(
         "{s:s,s:s?,s:s?,s:i,s:i,s:I,s:O}", "name", name, "start", string_of(declared, "command"),
         "image", string_of(declared, "image"), "count", (int)p->count, "cores", (int)p->cores,
         "memory_bytes", (json_int_t)p->memory_bytes, "mounts", tables.mounts);
+    FLY_CHECK(shape_reservation(complete, VM_SIZE_RESERVATION(p)));
     FLY_CHECK(json_array_append_new(plan->processes, complete) == 0);
     app_fini(&tables);
     if (live == NULL && t->live != NULL) {
@@ -297,6 +287,7 @@ void deploy_processes_add_release_command(struct deploy_target *t, const struct 
                                                  .count = 1,
                                                  .cores = first->cores,
                                                  .memory_bytes = first->memory_bytes,
+                                                 .reserved = first->reserved,
                                                  .program = derive(first->program),
                                                  .files = first->files};
     Fly__V1__Workload *w = &t->release_command.program->workload;

@@ -57,7 +57,8 @@ static struct deploy_release describe(const Fly__V1__Release *of)
     struct deploy_release one = {.number = of->number,
                                  .time_ms = of->time_ms,
                                  .cores = of->cores,
-                                 .memory_bytes = of->memory_bytes};
+                                 .memory_bytes = of->memory_bytes,
+                                 .reserved = VM_SIZE_RESERVED_OF(of)};
 
     (void)snprintf(one.digest, sizeof one.digest, "%s", of->digest);
     (void)snprintf(one.process, sizeof one.process, "%s", of->process);

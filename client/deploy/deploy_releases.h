@@ -7,6 +7,7 @@
 
 #include "client/cli/command.h"
 #include "client/spec/launch_options.h"
+#include "client/spec/vm_size.h"
 #include "fly/v1/apps.pb-c.h"
 #include "proto/model/workload.h"
 
@@ -25,7 +26,8 @@ struct deploy_release {
     int64_t time_ms;
     uint32_t cores; /* of each replica */
     uint64_t memory_bytes;
-    uint32_t vms; /* that run it */
+    struct reservation reserved; /* see vm_size.h */
+    uint32_t vms;                /* that run it */
 };
 
 struct deploy_releases {

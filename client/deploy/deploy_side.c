@@ -11,11 +11,13 @@
 
 #include "client/cli/again.h"
 #include "client/command/vm/launch_wait.h"
+#include "client/spec/cluster_version.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
 #include "proto/model/app_volumes.h"
 #include "proto/model/run_label.h"
+#include "proto/model/software.h"
 
 enum { LIFE_S = 86400 }; /* of what nobody could end */
 
@@ -54,6 +56,9 @@ static int launch(struct command *command, const struct launch_input *like,
     }
     workload->volumes = volumes;
     input.count = 1;
+    if (cluster_version_below(command, SOFTWARE_RESERVATIONS)) {
+        input.reserved = (struct reservation){input.cores * MILLICORES, 0};
+    }
     if (strncmp(input.labels, RUN_LABEL, strlen(RUN_LABEL)) != 0) {
         input.labels[0] = '\0';
     }

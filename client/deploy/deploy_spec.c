@@ -62,6 +62,14 @@ static void set_digest(const struct deploy_target *t, struct deploy_process *p)
                    p->cores, (unsigned long long)p->memory_bytes, (int)t->failover, t->failover_s);
     (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
     add_text(&state, settings);
+    if (p->reserved.memory_bytes != 0) {
+        p->reserved.memory_bytes = vm_size_shared_memory(&p->program->workload);
+    }
+    if (reservation_is_partial(VM_SIZE_RESERVATION(p))) {
+        (void)snprintf(settings, sizeof settings, "%u %llu", p->reserved.millicores,
+                       (unsigned long long)p->reserved.memory_bytes);
+        add_text(&state, settings);
+    }
     (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
     add_variables(&state, p->program->variables);
     (void)crypto_generichash_final(&state, hash, sizeof hash);
@@ -102,6 +110,7 @@ static void stamp_workload(struct deploy_target *t, struct deploy_process *p)
     of->branch = t->of.branch;
     of->cores = p->cores;
     of->memory_bytes = p->memory_bytes;
+    RESERVATION_SET(of, VM_SIZE_RESERVATION(p));
     p->program->workload.release = of;
     (void)program_bytes(p->program); /* refuses an invalid workload */
 }
@@ -176,6 +185,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->count = p->count;
     out->cores = p->cores;
     out->memory_bytes = p->memory_bytes;
+    RESERVATION_SET(out, VM_SIZE_RESERVATION(p));
     out->arch = text(p->files->arch);
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
@@ -265,6 +275,7 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->release = describe_release(t);
     out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
     out->what = t->what;
+    out->allow_downtime = t->allow_downtime;
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
         out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +

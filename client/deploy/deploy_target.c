@@ -89,14 +89,20 @@ static void want_current(struct deploy_target *t)
     t->failover_s = live != NULL ? live->failover_s : 0;
     t->process_count = 0;
     if (live == NULL && t->current != NULL) {
-        t->processes[t->process_count++] = (struct deploy_process){
-            .name = "web", .count = 1, .cores = t->of.cores, .memory_bytes = t->of.memory_bytes};
+        t->processes[t->process_count++] =
+            (struct deploy_process){.name = "web",
+                                    .count = 1,
+                                    .cores = t->of.cores,
+                                    .memory_bytes = t->of.memory_bytes,
+                                    .reserved = t->of.reserved};
     }
     for (size_t i = 0; live != NULL && i < live->n_processes && i < APP_PROCESSES_MAX; i++) {
         const Fly__V1__AppProcess *p = live->processes[i];
         struct deploy_process *process = &t->processes[t->process_count++];
-        *process = (struct deploy_process){
-            .count = p->count, .cores = p->cores, .memory_bytes = p->memory_bytes};
+        *process = (struct deploy_process){.count = p->count,
+                                           .cores = p->cores,
+                                           .memory_bytes = p->memory_bytes,
+                                           .reserved = VM_SIZE_RESERVED_OF(p)};
         (void)fly_copy_string(process->name, sizeof process->name, p->name);
     }
     /* The spelling is part of the digest, and the record may spell the regions differently. */

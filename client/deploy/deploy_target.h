@@ -19,8 +19,9 @@ struct deploy_process {
     uint32_t count;
     uint32_t cores;
     uint64_t memory_bytes;
-    struct program *program; /* NULL: it was not read, and only the count may change */
-    struct program *files;   /* has its directory, image and architecture; may be `program` */
+    struct reservation reserved; /* see vm_size.h */
+    struct program *program;     /* NULL: it was not read, and only the count may change */
+    struct program *files;       /* has its directory, image and architecture; may be `program` */
     char digest[DEPLOY_DIGEST_SIZE];
     uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
     bool volumes_held; /* a replica has one of them mounted */
@@ -32,6 +33,7 @@ struct deploy_target {
     int64_t since_ms;       /* when the command began */
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
+    bool allow_downtime;    /* see AppRollout */
 
     /* What the app is now. deploy_target_read fills these. */
     struct app_view view;            /* all zero if the edge is too old for app records */

@@ -37,8 +37,9 @@ static bool of_region(const Fly__V1__RegionTag *tag, const char *region)
 static bool fits(const Fly__V1__RegionTag *tag, const char *region,
                  const struct launching_spec *spec)
 {
-    return of_region(tag, region) && tag->cores_free_max >= spec->cores &&
-           tag->memory_free_max_bytes >= spec->memory_bytes;
+    return of_region(tag, region) &&
+           tag->cores_free_max >= RESERVED(spec).millicores / MILLICORES &&
+           tag->memory_free_max_bytes >= RESERVED(spec).memory_bytes;
 }
 
 static bool avoided(const Fly__V1__RegionTag *tag, const struct launching_avoid *avoid)
@@ -232,6 +233,7 @@ static enum fly_status try_once(struct run *run)
     request.cores = run->spec->cores;
     request.ttl_s = run->spec->ttl_s;
     request.memory_bytes = run->spec->memory_bytes;
+    RESERVATION_SET(&request, run->spec->reservation);
     request.packing = (Fly__V1__Packing)run->spec->packing;
     request.key = (ProtobufCBinaryData){sizeof result->key.bytes, result->key.bytes};
     run_request.launch = &request;

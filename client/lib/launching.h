@@ -18,6 +18,7 @@ struct launching_spec {
     const char *region; /* codes as the server writes them, in the order of wish: "SIN,NRT,any" */
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     const char *name; /* "": the server makes one */
     /* What runs there: a packed fly.v1.Workload, the same for each try with a key. Empty: nothing.
      */

@@ -31,9 +31,9 @@ enum {
 const struct argp_option launch_options[] = {
     {"region", KEY_REGION, "CODE", 0, "Region (SIN), or preferred order (SIN,NRT,any)", 0},
     {"vm-region", KEY_REGION, NULL, OPTION_ALIAS, NULL, 0},
-    {"memory", KEY_MEMORY, "SIZE", 0, "Memory, such as 6 (GB), 512MB or 4GiB", 0},
+    {"memory", KEY_MEMORY, "SIZE", 0, "Memory to reserve: 6 (GB), 512MB, or shared[:LIMIT]", 0},
     {"vm-memory", KEY_VM_MEMORY, NULL, OPTION_ALIAS, NULL, 0},
-    {"cores", KEY_CORES, "N", 0, "Number of CPU cores", 0},
+    {"cores", KEY_CORES, "N", 0, "CPU cores to reserve: 2, 0.25, or shared", 0},
     {"vm-cores", KEY_CORES, NULL, OPTION_ALIAS, NULL, 0},
     {"key", KEY_KEY, "HEX|TEXT", 0, "Idempotency key: the same key never creates a second VM", 0},
     {"name", KEY_NAME, "NAME", 0, "Name, also used as the hostname (a-z, 0-9, -)", 0},
@@ -118,9 +118,7 @@ static void take_memory(struct launch_input *input, const char *value)
 {
     input->memory = command_plain(value);
     input->like_mb = false;
-    if (!fly_size_parse(value, &input->memory_bytes)) {
-        command_usage("--memory: '%.40s' is not a size such as 6 (GB), 512MB or 4GiB", value);
-    }
+    vm_size_take_memory(value, &input->memory_bytes, &input->reserved);
 }
 
 static uint32_t take_number(const char *option, const char *value)
@@ -181,7 +179,7 @@ void launch_take(int key, const char *value, void *user)
         input->like_mb = command_number(value, 9) >= LIKE_MB;
         break;
     case KEY_CORES:
-        input->cores = take_number("--cores", value);
+        vm_size_take_cores(command_plain(value), &input->cores, &input->reserved);
         break;
     case KEY_KEY:
         input->key_given = true;
@@ -232,6 +230,9 @@ void launch_check(const struct launch_input *input)
     if (missing != NULL) {
         command_usage("%s is missing", missing);
     }
+    if (input->memory_bytes == 0 && input->reserved.memory_bytes != 0) {
+        command_usage("--memory shared needs a limit here, such as shared:512MB");
+    }
 }
 
 /* Of the edge's release. */
@@ -248,6 +249,9 @@ static unsigned needed_minor(const struct launch_input *input)
     }
     if (w->sleep_ms != 0) {
         return SOFTWARE_SLEEP >> 8;
+    }
+    if (reservation_is_partial(VM_SIZE_RESERVATION(input))) {
+        return SOFTWARE_RESERVATIONS >> 8;
     }
     if (w->check != NULL) {
         return SOFTWARE_HEALTH_SETTINGS >> 8;
@@ -273,6 +277,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .region = input->region,
         .cores = input->cores,
         .memory_bytes = input->memory_bytes,
+        .reservation = VM_SIZE_RESERVATION(input),
         .name = input->name != NULL ? input->name : "",
         .workload = workload,
         .ttl_s = workload.size == 0 ? input->program.workload.ttl_s : 0,

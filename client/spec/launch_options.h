@@ -9,6 +9,7 @@
 #include "client/cli/command.h"
 #include "client/lib/input/keytext.h"
 #include "client/spec/program.h"
+#include "client/spec/vm_size.h"
 
 struct launch_input {
     char region[COMMAND_REGIONS_SIZE];
@@ -16,7 +17,8 @@ struct launch_input {
     uint64_t memory_bytes;
     bool like_mb; /* --vm-memory without a unit, and as large as that */
     uint32_t cores;
-    const char *name; /* NULL, or name_text */
+    struct reservation reserved; /* see vm_size.h */
+    const char *name;            /* NULL, or name_text */
     char name_text[FLY_NAME_SIZE];
     const char *arch;
     enum vm_packing packing;

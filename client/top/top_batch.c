@@ -138,7 +138,7 @@ static void put_events(const struct snapshot *shot)
             continue;
         }
         fly_time_format(event->time_ms, time);
-        command_size_text(event->cores, event->memory_bytes, size);
+        command_size_text(event->cores, event->memory_bytes, (struct reservation){0, 0}, size);
         if (event->running.want != FLY__V1__VM_WANT__VM_WANT_NONE) {
             shape_vm_words(&event->running, words);
         }

@@ -62,8 +62,9 @@ void watch_put_event(const struct command *command, const struct watching *watch
     }
     fly_time_format(event->time_ms, time);
     (void)snprintf(place, sizeof place, "%.16s/%llu", event->slice, (unsigned long long)event->seq);
-    command_size_text(event->cores, event->memory_bytes, size);
-    command_size_text(event->machine_cores_free, event->machine_memory_free_bytes, left);
+    command_size_text(event->cores, event->memory_bytes, RESERVATION_OF(event), size);
+    command_size_text(event->machine_cores_free, event->machine_memory_free_bytes,
+                      (struct reservation){0, 0}, left);
     bool asked = event->by != NULL && event->by[0] != '\0';
     put_text_line("%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  free=\"%s\"%s%s%s%s",
                   time, place, shape_event_type((uint32_t)event->type), or_none(event->vm),
@@ -93,7 +94,7 @@ void watch_put_reset(const struct command *command, const struct watching *watch
             char time[FLY_TIME_TEXT_SIZE];
             char place[64];
             fly_time_format(vm->created_at_ms, time);
-            command_size_text(vm->cores, vm->memory_bytes, size);
+            command_size_text(vm->cores, vm->memory_bytes, RESERVATION_OF(vm), size);
             (void)snprintf(place, sizeof place, "%.16s/%llu", vm->slice,
                            (unsigned long long)vm->seq);
             put_text_line("%s  %s  %-12s  vm=%s  machine=%s  region=%s  size=\"%s\"  %s", time,

@@ -69,7 +69,7 @@ void screen_event(struct screen *s, const Fly__V1__Event *e, int64_t now_ms)
     s->events++;
     fly_time_format(e->time_ms, time);
     if (running.want == FLY__V1__VM_WANT__VM_WANT_NONE) {
-        command_size_text(e->cores, e->memory_bytes, about);
+        command_size_text(e->cores, e->memory_bytes, RESERVATION_OF(e), about);
     } else {
         shape_vm_words(&running, about);
     }

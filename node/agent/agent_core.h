@@ -55,7 +55,9 @@ struct agent_vm {
     struct fly_workload workload;
     uint32_t cores;
     uint64_t memory_bytes;
-    enum vm_want want; /* RUN or STOP */
+    struct reservation reservation;
+    uint64_t machine_memory_bytes; /* that all VMs may use together; 0: not known */
+    enum vm_want want;             /* RUN or STOP */
     uint32_t turn;
     uint64_t seq; /* of its last change: an older record changes nothing here */
     enum vm_state state;

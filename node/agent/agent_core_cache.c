@@ -25,8 +25,7 @@ static void put_record(struct fly_writer *w, const struct vm *vm)
     fly_put_string8(w, vm->subject);
     fly_put_string8(w, vm->labels);
     fly_put_bytes(w, vm->workload.bytes, sizeof vm->workload.bytes);
-    fly_put_u32(w, vm->cores);
-    fly_put_u64(w, vm->memory_bytes);
+    reservation_put_size(w, vm->cores, vm->memory_bytes, vm->reservation);
     fly_put_u8(w, (uint8_t)vm->want);
     fly_put_u8(w, (uint8_t)vm->state);
     fly_put_u32(w, vm->turn);
@@ -43,8 +42,7 @@ static bool get_record(struct fly_reader *r, struct vm *vm)
     fly_get_string8(r, vm->subject, sizeof vm->subject);
     fly_get_string8(r, vm->labels, sizeof vm->labels);
     fly_get_copy(r, vm->workload.bytes, sizeof vm->workload.bytes);
-    vm->cores = fly_get_u32(r);
-    vm->memory_bytes = fly_get_u64(r);
+    reservation_get_size(r, &vm->cores, &vm->memory_bytes, &vm->reservation);
     vm->want = fly_get_u8(r);
     vm->state = fly_get_u8(r);
     vm->turn = fly_get_u32(r);
@@ -104,6 +102,7 @@ struct agent_vm agent_cache_record(const struct vm *vm, int64_t wall_ms)
                            .workload = vm->workload,
                            .cores = vm->cores,
                            .memory_bytes = vm->memory_bytes,
+                           .reservation = vm->reservation,
                            .want = expired ? VM_WANT_STOP : vm->want,
                            .turn = vm->turn,
                            .state = vm->state,

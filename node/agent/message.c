@@ -19,8 +19,10 @@ static void put_vm(struct fly_writer *w, const struct agent_vm *vm)
 {
     fly_put_string8(w, vm->name);
     fly_put_bytes(w, vm->workload.bytes, sizeof vm->workload.bytes);
-    fly_put_u32(w, vm->cores);
-    fly_put_u64(w, vm->memory_bytes);
+    reservation_put_size(w, vm->cores, vm->memory_bytes, vm->reservation);
+    if (reservation_is_partial(vm->reservation)) {
+        fly_put_u64(w, vm->machine_memory_bytes);
+    }
     fly_put_u8(w, (uint8_t)vm->want);
     fly_put_u8(w, (uint8_t)vm->state);
     vm_seen_put(w, &vm->seen);
@@ -34,8 +36,8 @@ static bool get_vm(struct fly_reader *r, struct agent_vm *vm)
 {
     fly_get_string8(r, vm->name, sizeof vm->name);
     fly_get_copy(r, vm->workload.bytes, sizeof vm->workload.bytes);
-    vm->cores = fly_get_u32(r);
-    vm->memory_bytes = fly_get_u64(r);
+    reservation_get_size(r, &vm->cores, &vm->memory_bytes, &vm->reservation);
+    vm->machine_memory_bytes = reservation_is_partial(vm->reservation) ? fly_get_u64(r) : 0;
     vm->want = fly_get_u8(r);
     vm->state = fly_get_u8(r);
     vm_seen_get(r, &vm->seen);

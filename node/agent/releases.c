@@ -48,6 +48,7 @@ struct release {
     uint32_t number;
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     int64_t time_ms;
     bool used; /* by a VM */
     bool dropped;
@@ -71,6 +72,7 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
                           .number = of->number,
                           .cores = of->cores,
                           .memory_bytes = of->memory_bytes,
+                          .reservation = RESERVATION_OF(of),
                           .time_ms = of->time_ms,
                           .dropped = info->st_mtim.tv_sec == DROPPED_S};
     (void)fly_copy_string(r->owner, sizeof r->owner, w->owner);
@@ -272,6 +274,8 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     }
     if (software < SOFTWARE_APPS) {
         w->release->process = (char *)(uintptr_t) "";
+        w->release->reserved_millicores = 0;
+        w->release->reserved_memory_bytes = 0;
     }
     if (software < SOFTWARE_HEALTH_SETTINGS && w->check != NULL) {
         if (w->check->n_headers > 0) { /* the HTTP check would fail without them */
@@ -328,6 +332,7 @@ static Fly__V1__HostRelease *put(struct answer *out, struct release *r, bool wit
     one->release->number = r->number;
     one->release->cores = r->cores;
     one->release->memory_bytes = r->memory_bytes;
+    RESERVATION_SET(one->release, r->reservation);
     one->release->digest = r->digest;
     one->release->time_ms = r->time_ms;
     one->release->source = r->source;

@@ -128,6 +128,12 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
         (json_int_t)file->ids, "restarts", (json_int_t)file->restarts, "remove", (int)file->remove,
         "ttl_s", (json_int_t)file->ttl_s);
     FLY_CHECK(all != NULL);
+    if (reservation_is_partial(vm->reservation)) {
+        (void)json_object_set_new(all, "reserved",
+                                  json_pack("{s:I, s:I}", "millicores",
+                                            (json_int_t)vm->reservation.millicores, "memory_bytes",
+                                            (json_int_t)vm->reservation.memory_bytes));
+    }
     if (config->bind != NULL) {
         (void)json_object_set_new(all, "bind", json_string(config->bind));
     }

@@ -10,7 +10,7 @@
 
 struct app_use {
     uint64_t vms;
-    uint64_t cores;
+    uint64_t millicores;
     uint64_t memory_bytes;
 };
 

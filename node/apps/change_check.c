@@ -56,13 +56,16 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
         return INVALID(refusal, "process %s needs the release's number and a hexadecimal digest",
                        p->name);
     }
-    if (p->cores == 0 || p->memory_bytes < MEMORY_MIN) {
+    if (p->cores == 0 || RESERVED_PB(p).memory_bytes < MEMORY_MIN) {
         return INVALID(refusal, "process %s needs at least 1 core and 1 MB of memory", p->name);
     }
     if (p->cores > CORES_MAX || p->memory_bytes > MEMORY_MAX) {
         return app_refuse(refusal, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
                           "request smaller replicas",
                           "process %s is limited to 1024 cores and 64 TB of memory", p->name);
+    }
+    if (!reservation_ok(p->cores, p->memory_bytes, RESERVATION_OF(p))) {
+        return INVALID(refusal, "the reservation of process %s does not match its size", p->name);
     }
     if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
         !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||

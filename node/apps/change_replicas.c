@@ -18,8 +18,8 @@ static struct app_use use_of(const Fly__V1__AppRelease *release)
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         use.vms += p->count;
-        use.cores += (uint64_t)p->count * p->cores;
-        use.memory_bytes += p->count * p->memory_bytes;
+        use.millicores += (uint64_t)p->count * RESERVED_PB(p).millicores;
+        use.memory_bytes += p->count * RESERVED_PB(p).memory_bytes;
     }
     return use;
 }
@@ -38,15 +38,17 @@ static bool within_quota(const struct change *c, struct app_use before, struct a
     char limit[FLY_TIME_TEXT_SIZE + 8];
 
     for (size_t i = 0; i < c->v->replica_count; i++) {
-        own.cores += c->v->replicas[i]->vm->cores;
-        own.memory_bytes += c->v->replicas[i]->vm->memory_bytes;
+        own.millicores += RESERVED_PB(c->v->replicas[i]->vm).millicores;
+        own.memory_bytes += RESERVED_PB(c->v->replicas[i]->vm).memory_bytes;
     }
     if (exceeds(max.vms, used.vms, own.vms, before.vms, after.vms)) {
         (void)snprintf(limit, sizeof limit, "%llu VM%s", (unsigned long long)max.vms,
                        max.vms == 1 ? "" : "s");
-    } else if (exceeds(max.cores, used.cores, own.cores, before.cores, after.cores)) {
-        (void)snprintf(limit, sizeof limit, "%llu core%s", (unsigned long long)max.cores,
-                       max.cores == 1 ? "" : "s");
+    } else if (exceeds(max.millicores, used.millicores, own.millicores, before.millicores,
+                       after.millicores)) {
+        (void)snprintf(limit, sizeof limit, "%llu core%s",
+                       (unsigned long long)cores_rounded_up(max.millicores),
+                       max.millicores == MILLICORES ? "" : "s");
     } else if (exceeds(max.memory_bytes, used.memory_bytes, own.memory_bytes, before.memory_bytes,
                        after.memory_bytes)) {
         fly_size_format(max.memory_bytes, limit);

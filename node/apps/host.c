@@ -149,7 +149,7 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
 }
 
 struct room {
-    uint32_t cores;
+    uint32_t millicores;
     uint64_t memory_bytes;
     size_t launches;
 };
@@ -174,13 +174,15 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     out->attention = out->attention || stock == APP_STOCK_REFUSED;
     out->busy = out->busy || stock != APP_STOCK_REFUSED;
     for (; stock == APP_STOCK_STORED && present < slots && room->launches > 0; present++) {
-        const bool fits = room->cores >= p->cores && room->memory_bytes >= p->memory_bytes;
+        const struct reservation needs = RESERVED_PB(p);
+        const bool fits =
+            room->millicores >= needs.millicores && room->memory_bytes >= needs.memory_bytes;
         /* A retiring replica may hold the volume or the capacity. */
         if ((out->retires && (p->n_volumes > 0 || !fits)) || !add(out, APP_LAUNCH, p, NULL)) {
             return;
         }
-        room->cores -= fits ? p->cores : 0;
-        room->memory_bytes -= fits ? p->memory_bytes : 0;
+        room->millicores -= fits ? needs.millicores : 0;
+        room->memory_bytes -= fits ? needs.memory_bytes : 0;
         room->launches--;
     }
 }
@@ -190,7 +192,7 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
     const Fly__V1__AppProcess *all[APP_ALL_PROCESSES_MAX];
     uint32_t present[APP_ALL_PROCESSES_MAX] = {0};
     const size_t count = app_all_processes(s->app, all);
-    struct room room = {s->cores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
+    struct room room = {s->millicores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
 
     out->count = 0;
     out->busy = out->retires = out->attention = false;

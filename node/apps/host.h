@@ -24,7 +24,7 @@ struct app_share {
     int64_t away_ms; /* for how long */
     bool serves;  /* the host's agent is running its programs, and the host is not shutting down */
     bool revives; /* see app_host_revives */
-    uint32_t cores_free;
+    uint32_t millicores_free;
     uint64_t memory_free_bytes;
     enum app_stock (*stock)(void *user, const Fly__V1__AppProcess *p);
     void *user;

@@ -44,7 +44,7 @@ uint32_t place_region_rank(const char *list, const char *region)
 }
 
 struct room {
-    int64_t cores;
+    int64_t millicores;
     int64_t memory_bytes;
 };
 
@@ -52,12 +52,12 @@ struct room {
 static struct room room_of(const Fly__V1__App *app, const struct app_view *v,
                            const struct app_host *host)
 {
-    struct room room = {host->up->cores_free, (int64_t)host->up->memory_free_bytes};
+    struct room room = {host->up->millicores_free, (int64_t)host->up->memory_free_bytes};
 
     for (size_t i = 0; i < v->replica_count; i++) {
         if (v->replicas[i]->slice == host->slice) {
-            room.cores += v->replicas[i]->vm->cores;
-            room.memory_bytes += (int64_t)v->replicas[i]->vm->memory_bytes;
+            room.millicores += RESERVED_PB(v->replicas[i]->vm).millicores;
+            room.memory_bytes += (int64_t)RESERVED_PB(v->replicas[i]->vm).memory_bytes;
         }
     }
     for (size_t i = 0; i < app->n_slots; i++) {
@@ -67,8 +67,8 @@ static struct room room_of(const Fly__V1__App *app, const struct app_view *v,
                 ? app_process_of(app, slot->release, slot->digest)
                 : NULL;
         if (p != NULL) {
-            room.cores -= p->cores;
-            room.memory_bytes -= (int64_t)p->memory_bytes;
+            room.millicores -= RESERVED_PB(p).millicores;
+            room.memory_bytes -= (int64_t)RESERVED_PB(p).memory_bytes;
         }
     }
     return room;
@@ -107,11 +107,14 @@ static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view 
     if (up->cordoned || up->evacuating) {
         return OBSTACLE_CORDON;
     }
-    if (up->cores < p->cores || up->memory_bytes < p->memory_bytes) {
+    const struct reservation needs = RESERVED_PB(p);
+    if ((uint64_t)up->cores * MILLICORES < needs.millicores ||
+        up->memory_bytes < needs.memory_bytes) {
         return OBSTACLE_SIZE;
     }
     const struct room room = room_of(app, v, host);
-    if (room.cores < p->cores || room.memory_bytes < (int64_t)p->memory_bytes) {
+    if ((needs.millicores > 0 && room.millicores < needs.millicores) ||
+        room.memory_bytes < (int64_t)needs.memory_bytes) {
         return OBSTACLE_FULL;
     }
     return host_refusal(host, p) != NULL ? OBSTACLE_REFUSED : OBSTACLE_NONE;
@@ -123,6 +126,12 @@ bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1
     return obstacle_of(app, v, p, host) == OBSTACLE_NONE;
 }
 
+/* A replica that shares the CPU goes where the most memory is free. */
+static int64_t spare_for(const Fly__V1__AppProcess *p, struct room room)
+{
+    return reservation_shares_cpu(RESERVATION_OF(p)) ? room.memory_bytes : room.millicores;
+}
+
 enum { CRITERIA = 5 };
 
 /* Lower values are better, and earlier criteria count more. */
@@ -132,7 +141,7 @@ static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__
     out[0] = app_slots(app, p, host->slice, SLOTS_RUNNING);
     out[1] = place_region_rank(app_release_of(app, p)->region, host->up->region);
     out[2] = !app_is_keeper(app, host->slice);
-    out[3] = -room_of(app, v, host).cores;
+    out[3] = -spare_for(p, room_of(app, v, host));
     out[4] = host->slice;
 }
 
@@ -161,6 +170,20 @@ uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
     return chosen;
 }
 
+/* Names the cores only if the process reserves some. */
+static void format_room(const Fly__V1__AppProcess *p, struct room room,
+                        char out[static RESERVATION_TEXT_SIZE])
+{
+    const bool shares = reservation_shares_cpu(RESERVATION_OF(p));
+    const struct reservation left = {shares || room.millicores < 0 ? 0 : (uint32_t)room.millicores,
+                                     room.memory_bytes > 0 ? (uint64_t)room.memory_bytes : 0};
+    char text[RESERVATION_TEXT_SIZE];
+
+    (void)snprintf(out, RESERVATION_TEXT_SIZE, "%s%.80s",
+                   !shares && left.millicores == 0 ? "0 cores and " : "",
+                   reservation_format(left, text));
+}
+
 static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
                              const Fly__V1__AppProcess *p, const struct app_host *host,
                              struct app_refusal *out)
@@ -168,33 +191,29 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
     const char *list = app_release_of(app, p)->region;
     const char *region = place_region_rank(list, "") != PLACE_NO_REGION ? "the cluster" : list;
     const bool too_small = obstacle_of(app, v, p, host) == OBSTACLE_SIZE;
-    const struct room room = too_small
-                                 ? (struct room){host->up->cores, (int64_t)host->up->memory_bytes}
-                                 : room_of(app, v, host);
-    const long long cores = room.cores > 0 ? room.cores : 0;
+    const struct room room = too_small ? (struct room){(int64_t)host->up->cores * MILLICORES,
+                                                       (int64_t)host->up->memory_bytes}
+                                       : room_of(app, v, host);
     const uint32_t slots = app_slots(app, p, 0, SLOTS_ACTIVE);
     const uint32_t placed = slots < p->count ? slots : 0;
     char fit[128] = "";
-    char asked[FLY_TIME_TEXT_SIZE];
-    char most[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
+    char most[RESERVATION_TEXT_SIZE];
 
-    fly_size_format(p->memory_bytes, asked);
-    fly_size_format(room.memory_bytes > 0 ? (uint64_t)room.memory_bytes : 0, most);
+    (void)reservation_format(RESERVED_PB(p), asked);
+    format_room(p, room, most);
     if (p->slice != 0) {
-        return app_refuse(out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
-                          too_small ? FLY__V1__REASON__REASON_TOO_LARGE
-                                    : FLY__V1__REASON__REASON_REGION_FULL,
-                          "request a smaller replica, or destroy another VM on that machine",
-                          "machine %s has the app's volume and only %lld cores and %s for it, not "
-                          "%u cores and %s",
-                          host->name, cores, most, p->cores, asked);
+        return app_refuse(
+            out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
+            too_small ? FLY__V1__REASON__REASON_TOO_LARGE : FLY__V1__REASON__REASON_REGION_FULL,
+            "request a smaller replica, or destroy another VM on that machine",
+            "machine %s has the app's volume and only %s for it, not %s", host->name, most, asked);
     }
     if (too_small) {
-        return app_refuse(
-            out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
-            "request smaller replicas",
-            "no host in %s is large enough for %u cores and %s: the largest has %lld cores and %s",
-            region, p->cores, asked, cores, most);
+        return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE,
+                          "request smaller replicas",
+                          "no host in %s is large enough for %s: the largest has %s", region, asked,
+                          most);
     }
     if (placed > 0) {
         (void)snprintf(fit, sizeof fit, "only %u of the %u replicas of %s fit: after those, ",
@@ -204,8 +223,7 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
         out, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
         "request fewer or smaller replicas; new replicas need capacity while the old ones still "
         "run",
-        "%sno host in %s has %u core%s and %s free; the most available is %lld core%s and %s", fit,
-        region, p->cores, p->cores == 1 ? "" : "s", asked, cores, cores == 1 ? "" : "s", most);
+        "%sno host in %s has %s free; the most available is %s", fit, region, asked, most);
 }
 
 /* The host that is nearest to taking the replica; NULL: no host is a candidate. */
@@ -218,10 +236,11 @@ static const struct app_host *nearest(const Fly__V1__App *app, const struct app_
     for (size_t i = 0; i < v->host_count; i++) {
         const struct app_host *host = &v->hosts[i];
         const enum obstacle obstacle = obstacle_of(app, v, p, host);
-        const bool larger = found != NULL && obstacle == least &&
-                            ((obstacle == OBSTACLE_SIZE && host->up->cores > found->up->cores) ||
-                             (obstacle == OBSTACLE_FULL &&
-                              room_of(app, v, host).cores > room_of(app, v, found).cores));
+        const bool larger =
+            found != NULL && obstacle == least &&
+            ((obstacle == OBSTACLE_SIZE && host->up->cores > found->up->cores) ||
+             (obstacle == OBSTACLE_FULL &&
+              spare_for(p, room_of(app, v, host)) > spare_for(p, room_of(app, v, found))));
         if (obstacle > least || larger) {
             found = host;
             least = obstacle;

@@ -6,6 +6,11 @@
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
 
+static bool size_valid(const Fly__V1__AppProcess *p)
+{
+    return p->cores != 0 && reservation_ok(p->cores, p->memory_bytes, RESERVATION_OF(p));
+}
+
 static bool release_valid(const Fly__V1__AppRelease *release)
 {
     uint64_t count = 0;
@@ -15,7 +20,7 @@ static bool release_valid(const Fly__V1__AppRelease *release)
     }
     for (size_t i = 0; i < release->n_processes; i++) {
         count += release->processes[i]->count;
-        if (release->processes[i]->cores == 0) {
+        if (!size_valid(release->processes[i])) {
             return false;
         }
     }

@@ -45,7 +45,9 @@ static void describe_exit(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
     const unsigned reason = (unsigned)vm->reason;
     int size = 0;
 
-    if (reason != 0 && reason < sizeof reasons / sizeof reasons[0]) {
+    if (vm->reason == FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY) {
+        size = snprintf(out, APP_TEXT_SIZE, "was killed because its host ran out of memory");
+    } else if (reason != 0 && reason < sizeof reasons / sizeof reasons[0]) {
         size = snprintf(out, APP_TEXT_SIZE, "%s", reasons[reason]);
     } else if (vm->signal != 0) {
         size = snprintf(out, APP_TEXT_SIZE, "was killed by signal %u", vm->signal);

@@ -384,7 +384,7 @@ void launch_lost(struct launch *l, uint64_t ticket, int64_t now_ms)
     again_or_next(l, now_ms);
 }
 
-enum { WHERE_SIZE = REGION_LIST_SIZE + FLY_ARCH_SIZE + FLY_LABELS_SIZE + 32 };
+enum { WHERE_SIZE = REGION_LIST_SIZE + FLY_ARCH_SIZE + FLY_LABELS_SIZE + 56 };
 
 /* Nothing of an empty text. Without printf, which would take as long as the digest. */
 static void where_add(char where[static WHERE_SIZE], const char *mark, const char *text)
@@ -416,6 +416,8 @@ void launch_digest(const struct launch_spec *spec, struct fly_digest *out)
     where_add_number(where, "+", spec->ttl_s);
     where_add_number(where, "*", spec->together);
     where_add(where, "#", spec->labels);
+    where_add_number(where, "%", spec->reservation.millicores);
+    where_add_number(where, "<", (uint32_t)(spec->reservation.memory_bytes / 1000000));
     spec_digest(where, spec->cores, spec->memory_bytes, spec->name, &spec->workload, out);
 }
 

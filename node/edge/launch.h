@@ -103,6 +103,7 @@ struct launch_spec {
     char unknown_machine[FLY_NAME_SIZE];
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     char name[FLY_NAME_SIZE];
     uint32_t ttl_s; /* an allocation is destroyed after so long; 0: never */
     char labels[FLY_LABELS_SIZE];
@@ -122,6 +123,18 @@ struct launch_spec {
     bool cancel;         /* not a launch: settle this key for good (Cancel instead of Open) */
     int64_t deadline_ms; /* boot clock */
 };
+
+/* What the catalog, which counts whole cores, must show free. Its owner decides on a fraction. */
+static inline uint32_t launch_cores(const struct launch_spec *spec)
+{
+    return reservation_is_partial(spec->reservation) ? spec->reservation.millicores / MILLICORES
+                                                     : spec->cores;
+}
+
+static inline uint64_t launch_memory(const struct launch_spec *spec)
+{
+    return RESERVED(spec).memory_bytes;
+}
 
 /* What tells one launch from another with the same key. */
 void launch_digest(const struct launch_spec *spec, struct fly_digest *out);

@@ -45,6 +45,7 @@ static void fill_spec(const struct launch *l, struct owner_call *c)
     c->packing = l->spec.packing;
     c->cores = l->spec.cores;
     c->memory_bytes = l->spec.memory_bytes;
+    c->reservation = l->spec.reservation;
 }
 
 static struct launch_call *enqueue(struct launch *l, uint32_t to, enum owner_call_kind kind)
@@ -80,6 +81,7 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     if ((l->at == LAUNCH_AT_OPEN && launch_passes_home(l)) ||
         (l->spec.only != 0 && to != l->spec.only)) {
         c->cores = PLACEMENT_KEY_ONLY;
+        c->reservation = (struct reservation){0, 0};
     }
     c->commit = kind == OWNER_OPEN;
     c->count = c->commit && c->cores != PLACEMENT_KEY_ONLY ? l->spec.count : 0;

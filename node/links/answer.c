@@ -54,6 +54,7 @@ void vm_message_fill(struct vm_message *m, const struct vm *vm)
     m->pb.machine = m->vm.machine;
     m->pb.cores = vm->cores;
     m->pb.memory_bytes = vm->memory_bytes;
+    RESERVATION_SET(&m->pb, vm->reservation);
     m->pb.state = (Fly__V1__VmState)vm->state;
     m->pb.slice = m->slice;
     m->pb.seq = vm->seq;
@@ -116,6 +117,7 @@ void event_message_fill(struct event_message_pb *m, const struct event *event)
     m->pb.region = m->event.region;
     m->pb.cores = event->cores;
     m->pb.memory_bytes = event->memory_bytes;
+    RESERVATION_SET(&m->pb, event->reservation);
     m->pb.state = (Fly__V1__VmState)event->state;
     m->pb.machine_cores_free = event->machine_cores_free;
     m->pb.machine_memory_free_bytes = event->machine_memory_free_bytes;

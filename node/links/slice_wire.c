@@ -70,6 +70,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.region = (char *)call->region;
     m->pb.cores = call->cores;
     m->pb.memory_bytes = call->memory_bytes;
+    RESERVATION_SET(&m->pb, call->reservation);
     m->pb.name = (char *)call->name;
     m->pb.arch = (char *)call->arch;
     m->pb.ttl_s = call->ttl_s;
@@ -117,12 +118,16 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
                            .vm = pb->vm,
                            .cores = pb->cores,
                            .memory_bytes = pb->memory_bytes,
+                           .reservation = RESERVATION_OF(pb),
                            .ttl_s = pb->ttl_s,
                            .count = pb->count,
                            .succeeds = pb->succeeds};
 
     if ((pb->kind < OWNER_OPEN || pb->kind > OWNER_RELEASE) && pb->kind != OWNER_WANT) {
         return bad(error, "kind");
+    }
+    if (!reservation_ok(c.cores, c.memory_bytes, c.reservation)) {
+        return bad(error, "reservation");
     }
     c.kind = (enum owner_call_kind)pb->kind;
     c.want = (enum vm_want)pb->want;          /* the owner judges it */
@@ -239,6 +244,7 @@ enum fly_status vm_read(const Fly__V1__Vm *pb, struct vm *out, struct fly_error 
 {
     struct vm vm = {.cores = pb->cores,
                     .memory_bytes = pb->memory_bytes,
+                    .reservation = RESERVATION_OF(pb),
                     .seq = pb->seq,
                     .state = (enum vm_state)pb->state,
                     .ends_ms = pb->ends_at_ms,

@@ -58,8 +58,7 @@ void node_share_descriptors(struct node *n)
  * Whoever wrote machines down gets just those, unless told otherwise. */
 static enum fly_status bring_this(struct node *n, struct fly_error *error)
 {
-    /* on a small machine a copy of an app has room beside the old one */
-    static struct config_run run = {.name = "dev", .advertise = "127.0.0.1", .host_cores = 8};
+    static struct config_run run = {.name = "dev", .advertise = "127.0.0.1"};
     const struct node_config *c = n->config;
     bool told = c->host[0] != '\0';
     struct config_agent agent;

@@ -46,7 +46,7 @@ static int64_t lease_ms(struct node_programs *p, const struct slice_record *r)
     return p->proved_ms != 0 ? p->proved_ms + ms : 1;
 }
 
-static void tell(struct node *n, const struct slice_record *r)
+static void tell(struct node *n, const struct slice_state *s, const struct slice_record *r)
 {
     struct node_programs *p = &n->programs;
     const int64_t age_ms = host_now().wall_ms - r->created_ms;
@@ -65,6 +65,8 @@ static void tell(struct node *n, const struct slice_record *r)
                           .workload = r->workload,
                           .cores = r->cores,
                           .memory_bytes = r->memory_bytes,
+                          .reservation = r->reservation,
+                          .machine_memory_bytes = slice_machine_at(s, r->machine)->memory_bytes,
                           .want = r->want,
                           .turn = r->turn,
                           .seq = r->seq,
@@ -94,7 +96,7 @@ void node_programs_event(struct node *n, const struct event *event)
     }
     if (owner != NULL) {
         const struct slice_state *s = owner_state(owner);
-        tell(n, slice_record_at(s, slice_vm_find(s, event->vm)));
+        tell(n, s, slice_record_at(s, slice_vm_find(s, event->vm)));
     }
 }
 
@@ -111,7 +113,7 @@ void node_programs_tell(struct node *n, const struct slice_state *s)
     }
     for (uint32_t slot = 0; slot < slice_record_slots(s); slot++) {
         if (slice_vm_runs(s, slot) && slice_record_at(s, slot)->state != VM_DESTROYED) {
-            tell(n, slice_record_at(s, slot));
+            tell(n, s, slice_record_at(s, slot));
         }
     }
     agent_settled(n->agent.agent); /* and what was destroyed before can go */
@@ -156,7 +158,7 @@ void node_programs_proved(struct node *n, const struct owner_answer *answer, str
     for (uint32_t at = p->count; at-- > 0;) {
         const uint32_t slot = slice_vm_find(s, p->vms[at]);
         if (failover_seconds(slice_record_at(s, slot)->labels) != 0) {
-            tell(n, slice_record_at(s, slot));
+            tell(n, s, slice_record_at(s, slot));
             front_failover_look(n->front, owner, slot, 0, now);
         }
     }

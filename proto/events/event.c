@@ -29,6 +29,8 @@ enum {
     FIELD_WANT = 20,
     FIELD_BY = 21,
     FIELD_PROCESS = 22,
+    FIELD_RESERVED_MILLICORES = 23,
+    FIELD_RESERVED_MEMORY = 24,
 };
 
 /* --- writing: msgpack-c into the caller's bytes --- */
@@ -134,6 +136,10 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     };
     const struct text_field by = {FIELD_BY, event->by, sizeof event->by};
     const struct number_field process = {FIELD_PROCESS, event->process};
+    const struct number_field reserved[] = {
+        {FIELD_RESERVED_MILLICORES, event->reservation.millicores},
+        {FIELD_RESERVED_MEMORY, event->reservation.memory_bytes},
+    };
     struct fly_writer w = fly_writer_over(out, EVENT_BODY_BYTES_MAX);
     msgpack_packer packer;
 
@@ -142,7 +148,8 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
                     2 + (size_t)(event->time_ms != 0) + (size_t)(event->vm != 0) +
                         count_texts(texts, FLY_ARRAY_COUNT(texts)) +
                         count_numbers(numbers, FLY_ARRAY_COUNT(numbers)) + count_texts(&by, 1) +
-                        count_numbers(&process, 1));
+                        count_numbers(&process, 1) +
+                        count_numbers(reserved, FLY_ARRAY_COUNT(reserved)));
     event_pack_pair(&packer, FIELD_SEQ, event->seq);
     event_pack_pair(&packer, FIELD_TYPE, event->type);
     if (event->time_ms != 0) {
@@ -156,6 +163,7 @@ __attribute__((flatten)) size_t event_encode(const struct event *event,
     pack_numbers(&packer, numbers, FLY_ARRAY_COUNT(numbers));
     pack_texts(&packer, &by, 1);
     pack_numbers(&packer, &process, 1);
+    pack_numbers(&packer, reserved, FLY_ARRAY_COUNT(reserved));
     FLY_CHECK(!w.failed);
     return w.size;
 }
@@ -247,6 +255,12 @@ static void get_field(struct fly_reader *r, unsigned key, struct event *event)
         break;
     case FIELD_BY:
         mp_get_text(r, event->by, sizeof event->by);
+        break;
+    case FIELD_RESERVED_MILLICORES:
+        event->reservation.millicores = (uint32_t)mp_get_uint_max(r, UINT32_MAX);
+        break;
+    case FIELD_RESERVED_MEMORY:
+        event->reservation.memory_bytes = mp_get_uint(r);
         break;
     default:
         get_seen(r, key, &event->seen);

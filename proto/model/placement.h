@@ -13,6 +13,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/model/key.h"
+#include "proto/model/reservation.h"
 
 enum {
     FLY_NAME_SIZE = 64,    /* with the NUL, as EVENT_NAME_SIZE */
@@ -78,6 +79,7 @@ struct vm {
     char labels[FLY_LABELS_SIZE]; /* "db,prod" */
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     enum vm_state state;
     struct fly_workload workload; /* zero: an allocation, and so are the next three */
     enum vm_want want;
@@ -179,6 +181,7 @@ struct owner_call {
     char region[FLY_REGION_SIZE]; /* OPEN HOLD; MACHINE add */
     uint32_t cores;               /* OPEN HOLD; MACHINE */
     uint64_t memory_bytes;
+    struct reservation reservation; /* OPEN HOLD */
     char name[FLY_NAME_SIZE];       /* OPEN HOLD: VM's, may be empty; MACHINE: the machine's */
     char arch[FLY_ARCH_SIZE];       /* OPEN HOLD: of the host, for a workload; "": any */
     uint32_t ttl_s;                 /* OPEN HOLD: an allocation's time; 0: none */

@@ -33,6 +33,7 @@ enum {
     SOFTWARE_TRACE_VMS = 11 << 8,        /* traces found by VM */
     SOFTWARE_CRON = 11 << 8,             /* cron schedules */
     SOFTWARE_FAILOVER = 12 << 8,         /* replicas with leases */
+    SOFTWARE_RESERVATIONS = 13 << 8,     /* VMs that reserve only a part of their size */
     SOFTWARE_GRACEFUL_STOP = 13 << 8,    /* stop timeouts and stop signals */
     SOFTWARE_HEALTH_SETTINGS = 13 << 8,  /* health check commands, headers and times */
     SOFTWARE_SLEEP = 13 << 8,            /* programs that stop while they are idle */

@@ -110,6 +110,7 @@ static enum fly_status take_record(struct audit *a, const struct slice_record *r
     switch (r->kind) {
     case RECORD_VM:
         vm.memory_bytes = r->memory_bytes;
+        vm.reservation = r->reservation;
         vm.destroyed = r->state == VM_DESTROYED;
         (void)fly_copy_string(vm.subject, sizeof vm.subject, r->subject);
         (void)fly_copy_string(vm.machine, sizeof vm.machine, r->machine_name);

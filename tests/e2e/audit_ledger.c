@@ -78,12 +78,12 @@ struct audit_vm *audit_vm_find_key(const struct audit_ledger *l, const char *sub
 
 static enum fly_status within(const struct audit_machine *m, struct fly_error *error)
 {
-    if (m->cores_used > m->cores || m->memory_used_bytes > m->memory_bytes) {
+    if (m->millicores_used > m->cores * MILLICORES || m->memory_used_bytes > m->memory_bytes) {
         return fly_error_set(error, FLY_INTERNAL,
                              "capacity: machine %s is over its capacity: %" PRIu64 " of %" PRIu64
                              " cores, %" PRIu64 " of %" PRIu64 " bytes",
-                             m->name, m->cores_used, m->cores, m->memory_used_bytes,
-                             m->memory_bytes);
+                             m->name, cores_rounded_up(m->millicores_used), m->cores,
+                             m->memory_used_bytes, m->memory_bytes);
     }
     return FLY_OK;
 }
@@ -136,8 +136,8 @@ enum fly_status audit_vm_start(struct audit_ledger *l, const struct audit_vm *vm
     if (vm->destroyed) {
         return FLY_OK;
     }
-    m->cores_used += vm->cores;
-    m->memory_used_bytes += vm->memory_bytes;
+    m->millicores_used += RESERVED(vm).millicores;
+    m->memory_used_bytes += RESERVED(vm).memory_bytes;
     return within(m, error);
 }
 
@@ -153,8 +153,8 @@ static enum fly_status vm_destroyed(struct audit_ledger *l, uint64_t id, struct 
                              text);
     }
     vm->destroyed = true;
-    m->cores_used -= vm->cores;
-    m->memory_used_bytes -= vm->memory_bytes;
+    m->millicores_used -= RESERVED(vm).millicores;
+    m->memory_used_bytes -= RESERVED(vm).memory_bytes;
     return FLY_OK;
 }
 
@@ -175,8 +175,10 @@ enum fly_status audit_event(struct audit_ledger *l, const struct event *event,
         /* what still runs there is now over its capacity, which the call below finds */
         return audit_machine_set(l, event->machine, 0, 0, error);
     case EVENT_VM_STARTED: {
-        struct audit_vm vm = {
-            .id = event->vm, .cores = event->cores, .memory_bytes = event->memory_bytes};
+        struct audit_vm vm = {.id = event->vm,
+                              .cores = event->cores,
+                              .memory_bytes = event->memory_bytes,
+                              .reservation = event->reservation};
         if (launch == NULL) {
             return fly_error_set(error, FLY_INTERNAL, "strange: a VM started without a launch");
         }
@@ -268,10 +270,10 @@ static void end_machine(const struct audit_ledger *l, size_t at, audit_finding *
         }
         sum.cores = m->cores > sum.cores ? m->cores : sum.cores;
         sum.memory_bytes = m->memory_bytes > sum.memory_bytes ? m->memory_bytes : sum.memory_bytes;
-        sum.cores_used += m->cores_used;
+        sum.millicores_used += m->millicores_used;
         sum.memory_used_bytes += m->memory_used_bytes;
     }
-    if (sum.cores_used > sum.cores || sum.memory_used_bytes > sum.memory_bytes) {
+    if (sum.millicores_used > sum.cores * MILLICORES || sum.memory_used_bytes > sum.memory_bytes) {
         finding(user, "shared", sum.name,
                 "the slices that have this machine hold more on it together than it has");
     }

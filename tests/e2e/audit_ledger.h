@@ -31,7 +31,7 @@ struct audit_machine {
     uint32_t slice;
     char name[EVENT_NAME_SIZE];
     uint64_t cores;
-    uint64_t cores_used;
+    uint64_t millicores_used;
     uint64_t memory_bytes;
     uint64_t memory_used_bytes;
 };
@@ -45,6 +45,7 @@ struct audit_vm {
     char region[EVENT_REGION_SIZE];
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     bool destroyed;
     bool acknowledged; /* somebody was told of it */
     bool destroy_told;

@@ -109,7 +109,7 @@ static bool keeps_away(const struct sim_slice *s, const struct owner_call *call,
 
     for (uint32_t i = 0; i < book->fresh && call->not_with[0] != '\0'; i++) {
         const struct flight *f = &book->flights[i];
-        if (f->state != FLIGHT_FREE && f->reserve.cores > 0 && f->reserve.machine == machine &&
+        if (f->state != FLIGHT_FREE && f->reserve.millicores > 0 && f->reserve.machine == machine &&
             strcmp(f->command.subject, call->subject) == 0 &&
             strstr(f->command.labels, call->not_with) != NULL) {
             return true;
@@ -167,7 +167,7 @@ static void check_no_room(struct sim_world *w, struct sim_slice *s, const struct
             continue;
         }
         owner_book(s->owner, i, &cores, &memory_bytes);
-        if (m->cores - cores >= call->cores &&
+        if ((uint64_t)m->cores * MILLICORES - cores >= (uint64_t)call->cores * MILLICORES &&
             m->memory_bytes - memory_bytes >= call->memory_bytes && !keeps_away(s, call, i)) {
             sim_fail(w, "s%u: says that there is no room, machine %s has it", s->index, m->name);
         }
@@ -236,14 +236,14 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
         uint64_t cores;
         uint64_t memory_bytes;
         owner_book(s->owner, i, &cores, &memory_bytes);
-        if (cores > m->cores || memory_bytes > m->memory_bytes) {
-            sim_fail(w, "I1: s%u: the book gives away %llu cores of machine %u, it has %u",
+        if (cores > (uint64_t)m->cores * MILLICORES || memory_bytes > m->memory_bytes) {
+            sim_fail(w, "I1: s%u: the book gives away %llu millicores of machine %u, it has %u",
                      s->index, (unsigned long long)cores, i, m->cores);
         }
-        if (cores < m->cores_used || memory_bytes < m->memory_used_bytes) {
+        if (cores < m->millicores_used || memory_bytes < m->memory_used_bytes) {
             sim_fail(w, "I1: s%u: the book of machine %u is below what is committed", s->index, i);
         }
-        beyond_cores += cores - m->cores_used;
+        beyond_cores += cores - m->millicores_used;
         beyond_memory += memory_bytes - m->memory_used_bytes;
     }
     uint64_t most_cores = 0;
@@ -253,7 +253,7 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
     for (uint32_t i = 0; i < s->pending_count; i++) {
         const struct owner_call *c = &s->pending[i].call;
         uint64_t vms = c->kind != OWNER_OPEN ? 0 : c->count > 1 ? c->count : 1;
-        most_cores += vms * c->cores;
+        most_cores += vms * c->cores * MILLICORES;
         most_memory += vms * c->memory_bytes;
         inventory |= c->kind == OWNER_MACHINE;
     }
@@ -273,16 +273,16 @@ void check_slice(struct sim_world *w, struct sim_slice *s)
         if (surely && !s->paused && s->mail_count == 0 && s->turn_at_ms == INT64_MAX) {
             sim_fail(w, "I4: s%u: a hold will end and no turn is asked for", s->index);
         }
-        most_cores += h->cores;
+        most_cores += (uint64_t)h->cores * MILLICORES;
         most_memory += h->memory_bytes;
-        least_cores += surely ? h->cores : 0;
+        least_cores += surely ? (uint64_t)h->cores * MILLICORES : 0;
     }
     if (!inventory && (beyond_cores > most_cores || beyond_memory > most_memory)) {
-        sim_fail(w, "I4: s%u: the book holds %llu cores, known holds and proposals are %llu",
+        sim_fail(w, "I4: s%u: the book holds %llu millicores, known holds and proposals are %llu",
                  s->index, (unsigned long long)beyond_cores, (unsigned long long)most_cores);
     }
     if (beyond_cores < least_cores) {
-        sim_fail(w, "I1: s%u: the book holds %llu cores, but %llu are promised", s->index,
+        sim_fail(w, "I1: s%u: the book holds %llu millicores, but %llu are promised", s->index,
                  (unsigned long long)beyond_cores, (unsigned long long)least_cores);
     }
     check_labels(w, s);

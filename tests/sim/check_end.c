@@ -91,7 +91,7 @@ static void check_at_rest(struct sim_world *w, struct sim_slice *s)
         uint64_t cores;
         uint64_t memory_bytes;
         owner_book(s->owner, i, &cores, &memory_bytes);
-        if (cores != s->oracle->machines[i].cores_used ||
+        if (cores != s->oracle->machines[i].millicores_used ||
             memory_bytes != s->oracle->machines[i].memory_used_bytes) {
             sim_fail(w, "I4: s%u: the book of machine %u is not empty at rest", s->index, i);
         }

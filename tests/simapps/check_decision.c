@@ -39,7 +39,7 @@ static bool hinders_spread(const Fly__V1__App *base, const Fly__V1__App *made,
         const struct app_host *host = &v->hosts[i];
         const bool serves = host->up != NULL && !host->up->evacuating;
         troubled += !serves || app_slots(base, NULL, host->slice, SLOTS_LOST) > 0;
-        if (host->up != NULL && (host->up->cores_free == 0 || host->report->n_refusals > 0)) {
+        if (host->up != NULL && (host->up->millicores_free == 0 || host->report->n_refusals > 0)) {
             return true;
         }
         /* The host has returned before its evacuation ended. */

@@ -64,7 +64,7 @@ const struct step *report_step(struct world *w, int node, int host, int app)
         .away_ms = node != host ? w->now_ms - m->away_since_ms[host] : 0,
         .serves = !m->evacuating,
         .revives = m->records[app].revives,
-        .cores_free = machine_free_cores(w, host),
+        .millicores_free = machine_free_cores(w, host) * MILLICORES,
         .memory_free_bytes = machine_free_cores(w, host) * VM_MEMORY,
         .stock = stock_state,
         .user = &shelf,
@@ -129,9 +129,9 @@ static void report_own_slice(struct world *w, int node, int app, struct answer *
     out->host.slice = slice_of(node);
     out->host.region = TEXT("LAB");
     out->host.cores = HOST_CORES;
-    out->host.cores_free = machine_free_cores(w, node);
+    out->host.millicores_free = machine_free_cores(w, node) * MILLICORES;
     out->host.memory_bytes = HOST_CORES * VM_MEMORY;
-    out->host.memory_free_bytes = out->host.cores_free * VM_MEMORY;
+    out->host.memory_free_bytes = machine_free_cores(w, node) * VM_MEMORY;
     out->host.evacuating = m->evacuating;
     report_replicas(w, node, app, out, NULL);
     if (out->version == NULL || app_is_unmanaged(out->version->app)) {

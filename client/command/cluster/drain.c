@@ -150,6 +150,7 @@ static void move_allocation(struct drain *d, const Fly__V1__Vm *vm)
     struct launching_spec spec = {.region = vm->region,
                                   .cores = vm->cores,
                                   .memory_bytes = vm->memory_bytes,
+                                  .reservation = RESERVATION_OF(vm),
                                   .name = vm->name,
                                   .labels = vm->labels[0] != '\0' ? vm->labels : NULL,
                                   .packing = PACKING_SPREAD,

@@ -164,7 +164,7 @@ static void add_event(struct history *h, const Fly__V1__Event *event)
     json_t *object = shape_event(event, NULL);
 
     fly_time_format(event->time_ms, time);
-    command_size_text(event->cores, event->memory_bytes, size);
+    command_size_text(event->cores, event->memory_bytes, RESERVATION_OF(event), size);
     (void)snprintf(what, sizeof what, "%s", shape_event_type(event->type));
     if (event->vm[0] != '\0' && app_events_covers(&h->apps, event->name)) {
         describe_replica(event, what, sizeof what);

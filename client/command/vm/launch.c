@@ -59,13 +59,17 @@ static void put_again(const struct command *command, const struct launch_input *
                       const struct fly_key *key)
 {
     char text[FLY_KEY_TEXT_SIZE];
+    char cores[CORES_TEXT_SIZE];
 
     key_format(key, text);
     (void)fputs("  flyrpc launch --region ", stderr);
     text_put_shell_word(stderr, input->region);
     (void)fputs(" --memory ", stderr);
     text_put_shell_word(stderr, input->memory);
-    (void)fprintf(stderr, " --cores %u", input->cores);
+    (void)fprintf(stderr, " --cores %s",
+                  input->reserved.millicores != 0
+                      ? millicores_format(input->reserved.millicores, cores)
+                      : "shared");
     if (input->name != NULL) {
         (void)fprintf(stderr, " --name %s", input->name);
     }

@@ -48,6 +48,7 @@ static void add_row(const struct input *input, struct table *table, const Fly__V
                     const Fly__V1__StatsReply *stats)
 {
     char cores[CELL_SIZE];
+    char share[CORES_TEXT_SIZE];
     char memory[CELL_SIZE];
     char used[FLY_TIME_TEXT_SIZE];
     char limit[FLY_TIME_TEXT_SIZE];
@@ -56,7 +57,8 @@ static void add_row(const struct input *input, struct table *table, const Fly__V
     char up[COMMAND_AGE_TEXT] = "-";
     int64_t up_ms = session_wall_ms(&input->command.session) - stats->started_at_ms;
 
-    (void)snprintf(cores, sizeof cores, "%.2f/%u", cores_of(stats), vm->cores);
+    command_cores_text(vm->cores, RESERVATION_OF(vm), share);
+    (void)snprintf(cores, sizeof cores, "%.2f/%s", cores_of(stats), share);
     fly_size_format(stats->memory_bytes, used);
     fly_size_format(vm->memory_bytes, limit);
     (void)snprintf(memory, sizeof memory, "%s/%s", used, limit);

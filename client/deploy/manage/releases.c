@@ -190,6 +190,7 @@ static void keep_size(struct deploy_process *p, const struct deploy_release *sto
     p->count = live != NULL ? live->count : 1;
     p->cores = live != NULL ? live->cores : stored->cores;
     p->memory_bytes = live != NULL ? live->memory_bytes : stored->memory_bytes;
+    p->reserved = live != NULL ? VM_SIZE_RESERVED_OF(live) : stored->reserved;
 }
 
 static int add_process(struct deploy_target *t, const struct deploy_release *stored)

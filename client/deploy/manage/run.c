@@ -74,6 +74,7 @@ static int read_app(struct deploy_target *t, struct launch_input *input)
         input->cores = t->processes[0].cores;
         input->memory = "";
         input->memory_bytes = t->processes[0].memory_bytes;
+        input->reserved = t->processes[0].reserved;
         (void)fly_copy_string(input->region, sizeof input->region, t->of.region);
         if (strlen(RUN_LABEL) + strlen(t->name) < FLY_LABELS_SIZE) {
             (void)snprintf(input->labels, sizeof input->labels, RUN_LABEL "%s", t->name);

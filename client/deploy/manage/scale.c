@@ -84,9 +84,18 @@ static bool resize(struct deploy_process *p, const struct launch_input *size)
 {
     const struct deploy_process before = *p;
 
-    p->cores = size->cores != 0 ? size->cores : p->cores;
-    p->memory_bytes = size->memory != NULL ? size->memory_bytes : p->memory_bytes;
-    return p->cores != before.cores || p->memory_bytes != before.memory_bytes;
+    if (size->cores != 0) {
+        p->cores = size->cores;
+        p->reserved.millicores = size->reserved.millicores;
+    }
+    if (size->memory != NULL) {
+        const bool keeps_limit = size->memory_bytes == 0 && size->reserved.memory_bytes != 0;
+        p->memory_bytes = keeps_limit ? p->memory_bytes : size->memory_bytes;
+        p->reserved.memory_bytes = size->reserved.memory_bytes;
+    }
+    return p->cores != before.cores || p->memory_bytes != before.memory_bytes ||
+           p->reserved.millicores != before.reserved.millicores ||
+           (p->reserved.memory_bytes == 0) != (before.reserved.memory_bytes == 0);
 }
 
 static int apply(struct deploy_target *t, void *user)

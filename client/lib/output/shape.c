@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "client/lib/output/exits.h"
+#include "client/lib/output/shape_size.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -429,6 +430,7 @@ json_t *shape_vm(const Fly__V1__Vm *vm)
     put(&object, "machine", text_or_null(vm->machine));
     put(&object, "cores", number(vm->cores));
     put(&object, "memory_bytes", number(vm->memory_bytes));
+    check(&object, shape_reservation(object, RESERVATION_OF(vm)));
     put(&object, "state", json_string(shape_vm_state((uint32_t)vm->state)));
     put(&object, "slice", shape_text(vm->slice));
     put(&object, "seq", number(vm->seq));
@@ -464,6 +466,7 @@ json_t *shape_event(const Fly__V1__Event *event, const char *cursor)
     }
     put(&object, "cores", number(event->cores));
     put(&object, "memory_bytes", number(event->memory_bytes));
+    check(&object, shape_reservation(object, RESERVATION_OF(event)));
     put(&object, "machine_cores_free", number(event->machine_cores_free));
     put(&object, "machine_memory_free_bytes", number(event->machine_memory_free_bytes));
     check(&object, running_put_json(&running, object));

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_size.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -140,10 +141,14 @@ json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
 
 static json_t *process_of(const Fly__V1__AppProcess *process)
 {
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "sleep_ms",
-                     number(process->sleep_ms), "count", number(process->count), "cores",
-                     number(process->cores), "memory_bytes", number(process->memory_bytes), "web",
-                     process->web, "volumes", texts(process->volumes, process->n_volumes));
+    json_t *object =
+        json_pack("{s:o,s:o,s:o,s:o,s:o,s:b,s:o}", "name", shape_text(process->name), "sleep_ms",
+                  number(process->sleep_ms), "count", number(process->count), "cores",
+                  number(process->cores), "memory_bytes", number(process->memory_bytes), "web",
+                  process->web, "volumes", texts(process->volumes, process->n_volumes));
+
+    (void)shape_reservation(object, RESERVATION_OF(process));
+    return object;
 }
 
 /* `status` may be NULL. */

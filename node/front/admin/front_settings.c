@@ -44,7 +44,8 @@ bool front_quota_of(const struct front *f, const char *subject, struct slice_use
                                            &fly__v1__use__descriptor);
 
     if (use != NULL) {
-        *max = (struct slice_use){use->vms, use->cores, use->memory_bytes};
+        const uint64_t cores = use->cores < UINT32_MAX ? use->cores : UINT32_MAX;
+        *max = (struct slice_use){use->vms, cores * MILLICORES, use->memory_bytes};
     }
     return use != NULL;
 }

@@ -16,7 +16,8 @@ static Fly__V1__Use message_of(struct slice_use use)
     Fly__V1__Use m = FLY__V1__USE__INIT;
 
     m.vms = use.vms;
-    m.cores = use.cores;
+    m.cores = cores_rounded_up(use.millicores);
+    m.millicores = use.millicores;
     m.memory_bytes = use.memory_bytes;
     return m;
 }
@@ -45,7 +46,7 @@ static void front_slice_uses(struct front *f, const struct front_request *in)
 static void add(struct slice_use *sum, struct slice_use more)
 {
     sum->vms += more.vms;
-    sum->cores += more.cores;
+    sum->millicores += more.millicores;
     sum->memory_bytes += more.memory_bytes;
 }
 
@@ -64,7 +65,9 @@ static void on_told(struct fanout *fan, uint64_t slice, const struct rpc_reply *
 
     for (size_t i = 0; whole && i < u->count; i++) {
         const Fly__V1__Use *use = told->uses[i];
-        add(&u->used[i], (struct slice_use){use->vms, use->cores, use->memory_bytes});
+        const uint64_t millicores =
+            use->millicores != 0 ? use->millicores : use->cores * MILLICORES;
+        add(&u->used[i], (struct slice_use){use->vms, millicores, use->memory_bytes});
     }
     if (!whole) {
         u->silent[u->silent_count++] = (uint32_t)slice;

@@ -166,6 +166,7 @@ static void begin(struct front *f, const struct slice_state *state, const struct
     struct launch_spec spec = {.region_count = 1,
                                .cores = r->cores,
                                .memory_bytes = r->memory_bytes,
+                               .reservation = r->reservation,
                                .workload = r->workload,
                                .root_tag = f->config.root_tag};
 

@@ -46,7 +46,7 @@ static int64_t rank(const struct front *f, const struct catalog_candidate *slice
                     uint32_t tag, const struct launch_spec *spec, const char *program)
 {
     const struct host_facts *facts = facts_of(f, tag);
-    bool fits = facts != NULL && facts->memory_free_bytes >= spec->memory_bytes &&
+    bool fits = facts != NULL && facts->memory_free_bytes >= launch_memory(spec) &&
                 suits(facts, spec->arch, NULL);
     bool has = fits && suits(facts, spec->arch, program);
 
@@ -57,7 +57,8 @@ static int64_t rank(const struct front *f, const struct catalog_candidate *slice
                             : spec->packing == PACKING_BINPACK ? UINT32_MAX - most
                                                                : 0;
             bool home = key_home(&spec->key, f->config.root_tag) == tag;
-            return most >= spec->cores ? (int64_t)(1 + fits + has) << 34 | order << 1 | home : 0;
+            return most >= launch_cores(spec) ? (int64_t)(1 + fits + has) << 34 | order << 1 | home
+                                              : 0;
         }
     }
     return 0;
@@ -261,7 +262,7 @@ static void say_memory(const struct launch_spec *spec, const struct host_lack *l
     char all[FLY_TIME_TEXT_SIZE];
     char left[FLY_TIME_TEXT_SIZE];
 
-    fly_size_format(spec->memory_bytes, asked);
+    fly_size_format(launch_memory(spec), asked);
     fly_size_format(lack->memory_bytes, all);
     fly_size_format(lack->memory_free_bytes, left);
     refusal_set(
@@ -277,10 +278,10 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     const char *region = launch_region(l)->code;
     const bool has = front_has_host(f, region);
     char hint[REFUSAL_TEXT_SIZE];
-    char asked[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
     char most[FLY_TIME_TEXT_SIZE];
 
-    fly_size_format(spec->memory_bytes, asked);
+    (void)reservation_format(RESERVED(spec), asked);
     if (room->folder_missing != 0) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_FOLDER_MISSING, false,
                     spec->image ? "upload the image with `flyrpc launch --image`"
@@ -319,14 +320,13 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
     } else if (room->fits_empty) {
         fly_size_format(room->memory_free_max_bytes, most);
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "no host in %s has %u cores and %s free; the most available is %u cores and %s",
-                    region, spec->cores, asked, room->cores_free_max, most);
+                    "no host in %s has %s free; the most available is %u cores and %s", region,
+                    asked, room->cores_free_max, most);
     } else {
         fly_size_format(room->memory_max_bytes, most);
-        refusal_set(
-            r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
-            "no host in %s is large enough for %u cores and %s: the largest has %u cores and %s",
-            region, spec->cores, asked, room->cores_max, most);
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
+                    "no host in %s is large enough for %s: the largest has %u cores and %s", region,
+                    asked, room->cores_max, most);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
 #include "node/front/launch/front_quota.h"
+#include "node/front/launch/front_size.h"
 #include "node/front/launch/launch.h"
 #include "node/host/failpoint.h"
 #include "node/slice/base/limits.h"
@@ -291,12 +292,7 @@ static bool take_labels(struct rpc_call *call, const char *from, char out[static
 bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,
                        struct launch_spec *spec)
 {
-    if (q->cores < 1) {
-        refuse_invalid(call, "cores must be at least 1", "use --cores 1 or more");
-        return false;
-    }
-    if (q->memory_bytes < SLICE_VM_MEMORY_MIN) {
-        refuse_invalid(call, "memory must be at least 1 MB", "--memory 6 means 6 GB");
+    if (!front_launch_size(f, call, q, spec)) {
         return false;
     }
     if (q->name[0] != '\0' && !fly_name_ok(q->name)) {
@@ -341,8 +337,6 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
     if (spec->together != 0 && spec->packing == PACKING_NONE && workload_given(&spec->workload)) {
         spec->packing = PACKING_SPREAD; /* copies are for the day when a host dies */
     }
-    spec->cores = q->cores;
-    spec->memory_bytes = q->memory_bytes;
     (void)fly_copy_string(spec->name, sizeof spec->name, q->name);
     return take_key(call, q->key, spec) && front_launch_regions(f, call, q->region, spec);
 }
@@ -356,9 +350,9 @@ static void choose_slices(struct front *f, const struct launch_spec *spec,
 
     region->candidate_count =
         spec->packing == PACKING_NONE
-            ? catalog_choose(c, region->code, spec->cores, spec->memory_bytes, &f->rng,
+            ? catalog_choose(c, region->code, launch_cores(spec), launch_memory(spec), &f->rng,
                              region->candidates, max)
-            : catalog_choose_best(c, region->code, spec->cores, spec->memory_bytes,
+            : catalog_choose_best(c, region->code, launch_cores(spec), launch_memory(spec),
                                   spec->packing == PACKING_BINPACK,
                                   key_home(&spec->key, f->config.root_tag), &f->rng,
                                   region->candidates, max);

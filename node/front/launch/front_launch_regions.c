@@ -31,7 +31,7 @@ static void add_unlikely(const struct front *f, struct launch_spec *spec)
 
     for (uint32_t i = 0; i < catalog_region_count(c) && spec->region_count < max; i++) {
         const struct catalog_region *r = catalog_region_at(c, i);
-        if (r->cores_total >= spec->cores && r->memory_total_bytes >= spec->memory_bytes &&
+        if (r->cores_total >= launch_cores(spec) && r->memory_total_bytes >= launch_memory(spec) &&
             catalog_region_open(r) &&
             (!workload_given(&spec->workload) || front_has_host(f, r->code))) {
             add(spec, r->code);
@@ -47,7 +47,7 @@ static void add_any(const struct front *f, struct launch_spec *spec)
     const uint32_t named = spec->region_count;
     const struct catalog_region *near[NEAR_MAX];
     const struct catalog_region *home = catalog_slice_fits(
-        c, key_home(&spec->key, f->config.root_tag), spec->cores, spec->memory_bytes);
+        c, key_home(&spec->key, f->config.root_tag), launch_cores(spec), launch_memory(spec));
     const char *from = spec->region_count > 0     ? spec->regions[spec->region_count - 1].code
                        : home != NULL             ? home->code
                        : f->config.region != NULL ? f->config.region
@@ -56,7 +56,7 @@ static void add_any(const struct front *f, struct launch_spec *spec)
     if (home != NULL && (!runs || front_has_host(f, home->code))) {
         add(spec, home->code);
     }
-    uint32_t count = catalog_near(c, from, spec->cores, spec->memory_bytes, near, NEAR_MAX);
+    uint32_t count = catalog_near(c, from, launch_cores(spec), launch_memory(spec), near, NEAR_MAX);
     for (uint32_t i = 0; i < count; i++) {
         if (!runs || front_has_host(f, near[i]->code)) {
             add(spec, near[i]->code);

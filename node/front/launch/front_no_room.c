@@ -25,14 +25,13 @@ static void say_silent(const struct front *f, const struct launch *l, uint32_t s
     const struct gossip_member *owner = directory_host(f->config.directory, silent);
     const struct launch_spec *spec = &l->spec;
     char who[sizeof "slice " + SLICE_TEXT_SIZE] = "slice ";
-    char asked[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
 
     slice_format(silent, who + strlen(who));
-    fly_size_format(spec->memory_bytes, asked);
-    refusal_set(
-        r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
-        "%s is unreachable, and no other node has capacity for %u cores and %s in region %s",
-        owner != NULL ? owner->credential.name : who, spec->cores, asked, launch_region(l)->code);
+    (void)reservation_format(RESERVED(spec), asked);
+    refusal_set(r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true, hint,
+                "%s is unreachable, and no other node has capacity for %s in region %s",
+                owner != NULL ? owner->credential.name : who, asked, launch_region(l)->code);
 }
 
 /* No machine is large enough, as the catalog has them all. */
@@ -41,16 +40,16 @@ static void say_too_large(const struct launch *l, const struct catalog_sizes *si
 {
     const struct launch_spec *spec = &l->spec;
     const char *region = launch_region(l)->code;
-    char asked[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
     char most[FLY_TIME_TEXT_SIZE];
 
-    fly_size_format(spec->memory_bytes, asked);
+    fly_size_format(launch_memory(spec), asked);
     fly_size_format(sizes->memory_max_bytes, most);
-    if (spec->memory_bytes > sizes->memory_max_bytes) {
+    if (launch_memory(spec) > sizes->memory_max_bytes) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
                     "no machine in %s is large enough for %s of memory: the largest has %s", region,
                     asked, most);
-    } else if (spec->cores > sizes->cores_max) {
+    } else if (!reservation_shares_cpu(spec->reservation) && spec->cores > sizes->cores_max) {
         refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_TOO_LARGE, false, hint,
                     "no machine in %s is large enough for %u cores: the largest has %u", region,
                     spec->cores, sizes->cores_max);
@@ -70,20 +69,19 @@ static void say_full(const struct launch *l, const char *hint, struct refusal *r
     const struct owner_room *room = &l->result.room;
     const struct launch_spec *spec = &l->spec;
     const char *region = launch_region(l)->code;
-    char asked[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
     char most[FLY_TIME_TEXT_SIZE];
 
-    fly_size_format(spec->memory_bytes, asked);
+    (void)reservation_format(RESERVED(spec), asked);
     fly_size_format(room->memory_free_max_bytes, most);
     if (room->fits_empty) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "region %s is full: no machine has %u cores and %s free; the most available is "
+                    "region %s is full: no machine has %s free; the most available is "
                     "%u cores and %s",
-                    region, spec->cores, asked, room->cores_free_max, most);
+                    region, asked, room->cores_free_max, most);
     } else {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true, hint,
-                    "region %s has no capacity for %u cores and %s: the %s", region, spec->cores,
-                    asked,
+                    "region %s has no capacity for %s: the %s", region, asked,
                     room->cordoned > 0 /* by their owners' word: the catalog may not have it yet */
                         ? "machines that are large enough are cordoned or full"
                         : "slices whose machines are large enough are full");
@@ -112,9 +110,9 @@ static void say_region(const struct front *f, const struct launch *l, struct ref
     const char *region = launch_region(l)->code;
     const uint32_t silent = l->result.full[l->result.region].silent;
     const struct catalog_sizes sizes =
-        catalog_region_sizes(f->config.catalog, region, spec->cores, spec->memory_bytes);
+        catalog_region_sizes(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
     const struct catalog_region *near =
-        catalog_nearest_fit(f->config.catalog, region, spec->cores, spec->memory_bytes);
+        catalog_nearest_fit(f->config.catalog, region, launch_cores(spec), launch_memory(spec));
     const enum why why = why_full(spec, &l->result.full[l->result.region], &sizes);
     const char *hint = why == OF_SILENCE ? "try again; `flyrpc slice list` shows why"
                                          : "request a smaller VM: no region has that much capacity";
@@ -187,8 +185,9 @@ static const char *room_words(const struct front *f, const struct launch *l, uin
         [OF_CORDONS] = "is cordoned",
         [OF_SIZE] = "has no machine large enough",
     };
-    const struct catalog_sizes sizes = catalog_region_sizes(
-        f->config.catalog, l->spec.regions[region].code, l->spec.cores, l->spec.memory_bytes);
+    const struct catalog_sizes sizes =
+        catalog_region_sizes(f->config.catalog, l->spec.regions[region].code,
+                             launch_cores(&l->spec), launch_memory(&l->spec));
 
     *why = why_full(&l->spec, &l->result.full[region], &sizes);
     return words[*why];
@@ -201,8 +200,8 @@ static void meet_all(const struct front *f, const struct launch_spec *spec, bool
     const struct launch_full unheard = {.silent = 0};
 
     for (uint32_t i = 0; i < catalog_region_count(c); i++) {
-        const struct catalog_sizes sizes =
-            catalog_region_sizes(c, catalog_region_at(c, i)->code, spec->cores, spec->memory_bytes);
+        const struct catalog_sizes sizes = catalog_region_sizes(
+            c, catalog_region_at(c, i)->code, launch_cores(spec), launch_memory(spec));
         met[why_full(spec, &unheard, &sizes)] = true;
     }
 }
@@ -230,7 +229,7 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
     };
     static const enum why hopes[] = {OF_SILENCE, OF_VMS, OF_CORDONS, OF_SIZE, OF_NO_MACHINES};
     char words[REFUSAL_TEXT_SIZE] = "";
-    char asked[FLY_TIME_TEXT_SIZE];
+    char asked[RESERVATION_TEXT_SIZE];
     bool met[FLY_ARRAY_COUNT(ends)] = {false};
     size_t size = 0;
     enum why end = OF_NO_MACHINES;
@@ -252,9 +251,9 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
     for (size_t i = FLY_ARRAY_COUNT(hopes); i-- > 0;) {
         end = met[hopes[i]] ? hopes[i] : end;
     }
-    fly_size_format(l->spec.memory_bytes, asked);
+    (void)reservation_format(RESERVED(&l->spec), asked);
     refusal_set(r, ends[end].status, ends[end].reason, ends[end].retryable, ends[end].hint,
-                "no capacity for %u cores and %s: %s%s", l->spec.cores, asked, words,
+                "no capacity for %s: %s%s", asked, words,
                 l->spec.any ? ", and no other region has capacity" : "");
 }
 

@@ -86,7 +86,7 @@ bool front_quota_holds(struct front *f, struct rpc_call *call, const struct laun
 /* How many of `count` fit, of which each takes `size`. */
 static uint32_t fitting(uint32_t count, uint64_t size, uint64_t used, uint64_t max)
 {
-    const uint64_t room = max == 0 ? count : used < max ? (max - used) / size : 0;
+    const uint64_t room = max == 0 || size == 0 ? count : used < max ? (max - used) / size : 0;
 
     return room < count ? (uint32_t)room : count;
 }
@@ -108,10 +108,11 @@ static bool allow(struct front_quota *q, struct waiting *w)
 {
     struct launch_spec *spec = &w->spec;
     const uint32_t wanted = spec->together != 0 ? spec->together : 1;
+    const struct reservation amount = RESERVED(spec);
     uint32_t count = fitting(wanted, 1, q->used.vms, q->max.vms);
 
-    count = fitting(count, spec->cores, q->used.cores, q->max.cores);
-    count = fitting(count, spec->memory_bytes, q->used.memory_bytes, q->max.memory_bytes);
+    count = fitting(count, amount.millicores, q->used.millicores, q->max.millicores);
+    count = fitting(count, amount.memory_bytes, q->used.memory_bytes, q->max.memory_bytes);
     if (count < wanted && q->gave) {
         return false;
     }
@@ -120,8 +121,8 @@ static bool allow(struct front_quota *q, struct waiting *w)
     spec->bounded = true;
     spec->allowed = count == wanted || partial ? count : 0;
     q->used.vms += spec->allowed;
-    q->used.cores += (uint64_t)spec->allowed * spec->cores;
-    q->used.memory_bytes += spec->allowed * spec->memory_bytes;
+    q->used.millicores += (uint64_t)spec->allowed * amount.millicores;
+    q->used.memory_bytes += spec->allowed * amount.memory_bytes;
     q->gave = q->gave || spec->allowed > 0;
     return true;
 }
@@ -165,6 +166,7 @@ void front_quota_over(struct front_quota *q)
 static void use_text(struct slice_use use, struct slice_use max, char out[static USE_TEXT_SIZE])
 {
     char memory[FLY_TIME_TEXT_SIZE];
+    char cores[CORES_TEXT_SIZE];
     int size = 0;
 
     out[0] = '\0';
@@ -172,10 +174,10 @@ static void use_text(struct slice_use use, struct slice_use max, char out[static
         size += snprintf(out, USE_TEXT_SIZE, "%llu VM%s", (unsigned long long)use.vms,
                          use.vms == 1 ? "" : "s");
     }
-    if (max.cores != 0) {
-        size += snprintf(out + size, (size_t)(USE_TEXT_SIZE - size), "%s%llu core%s",
-                         size > 0 ? ", " : "", (unsigned long long)use.cores,
-                         use.cores == 1 ? "" : "s");
+    if (max.millicores != 0) {
+        size += snprintf(out + size, (size_t)(USE_TEXT_SIZE - size), "%s%s core%s",
+                         size > 0 ? ", " : "", millicores_format(use.millicores, cores),
+                         use.millicores == MILLICORES ? "" : "s");
     }
     if (max.memory_bytes != 0) {
         fly_size_format(use.memory_bytes, memory);

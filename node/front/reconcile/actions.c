@@ -138,6 +138,7 @@ static void fill_launch(struct owner_call *call, const Fly__V1__App *app,
     call->commit = call->succeeds = true;
     call->cores = p->cores;
     call->memory_bytes = p->memory_bytes;
+    call->reservation = RESERVATION_OF(p);
     call->workload.bytes[0] = 1; /* the host replaces it with the stored workload's digest */
     randombytes_buf(random, sizeof random);
     key_mint(&call->key, host->slice, (uint32_t)(now.wall_ms / 1000), random);

@@ -176,8 +176,8 @@ Fly__V1__ChangeAppReply *decide(struct reconciler *r, const struct app_view *vie
         .region = user->region,
         .admin = (user->scopes & TOKEN_SCOPE_ADMIN) != 0,
         .name_taken = name_taken,
-        .quota = {decision->quota.vms, decision->quota.cores, decision->quota.memory_bytes},
-        .used = {decision->used.vms, decision->used.cores, decision->used.memory_bytes}};
+        .quota = {decision->quota.vms, decision->quota.millicores, decision->quota.memory_bytes},
+        .used = {decision->used.vms, decision->used.millicores, decision->used.memory_bytes}};
     struct app_refusal why;
 
     decide_name_taken(r, app->name, app->owner, name_taken);

@@ -122,6 +122,7 @@ static Fly__V1__AppRelease *release_of(const Fly__V1__AppReplica *replica,
     p->digest = replica->digest;
     p->cores = replica->vm->cores;
     p->memory_bytes = replica->vm->memory_bytes;
+    RESERVATION_SET(p, RESERVATION_OF(replica->vm));
     if (w != NULL) {
         take_workload(release, w, pool);
     }

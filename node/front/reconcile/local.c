@@ -206,7 +206,7 @@ Fly__V1__AppHostReport *local_host(const struct reconciler *r, struct pool *pool
     host->region = pool_text(pool, machine->region);
     host->arch = pool_text(pool, arch);
     host->cores = machine->cores;
-    host->cores_free = machine->cores - machine->cores_used;
+    host->millicores_free = machine->cores * MILLICORES - machine->millicores_used;
     host->memory_bytes = machine->memory_bytes;
     host->memory_free_bytes = machine->memory_bytes - machine->memory_used_bytes;
     host->cordoned = machine->cordoned;

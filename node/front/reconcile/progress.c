@@ -112,7 +112,7 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .standby = slice->tag != r->f->config.tag,
                               .serves = host != NULL && !host->evacuating,
                               .revives = entry->revives,
-                              .cores_free = host != NULL ? host->cores_free : 0,
+                              .millicores_free = host != NULL ? host->millicores_free : 0,
                               .memory_free_bytes = host != NULL ? host->memory_free_bytes : 0,
                               .stock = stock_of,
                               .user = entry};

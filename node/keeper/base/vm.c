@@ -204,6 +204,10 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
     }
     vm->cores = (uint32_t)n.cores;
     vm->memory_bytes = (uint64_t)n.memory;
+    const json_t *reserved = json_object_get(vm->json, "reserved");
+    vm->reservation = (struct reservation){
+        (uint32_t)json_integer_value(json_object_get(reserved, "millicores")),
+        (uint64_t)json_integer_value(json_object_get(reserved, "memory_bytes"))};
     vm->processes_max = (uint32_t)n.processes;
     vm->disk_bytes = (uint64_t)n.disk;
     vm->port = (uint16_t)n.port;

@@ -25,6 +25,7 @@
 #include "node/keeper/base/health_policy.h"
 #include "node/keeper/base/life.h"
 #include "proto/base/status.h"
+#include "proto/model/reservation.h"
 
 enum {
     VM_IDS = 65536,             /* users and groups of each VM, from `ids` up */
@@ -51,6 +52,7 @@ struct vm {
     const char *name;
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     uint32_t processes_max;
     const json_t *command; /* strings, at least one */
     const json_t *env;     /* strings, or NULL */

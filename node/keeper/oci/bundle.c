@@ -9,10 +9,9 @@
 #include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/root.h"
 #include "node/keeper/oci/seccomp.h"
+#include "node/keeper/oci/shares.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
-
-enum { CPU_PERIOD_US = 100000 };
 
 static json_t *strings(const char *const *list)
 {
@@ -258,10 +257,7 @@ static json_t *resources(const struct vm *vm, const struct bundle_host *host)
     json_t *out = json_object();
 
     if (can->cores) {
-        (void)json_object_set_new(out, "cpu",
-                                  json_pack("{s:I, s:i}", "quota",
-                                            (json_int_t)vm->cores * CPU_PERIOD_US, "period",
-                                            CPU_PERIOD_US));
+        (void)json_object_set_new(out, "cpu", shares_cpu(vm));
     }
     if (can->memory) {
         json_t *memory = json_pack("{s:I}", "limit", (json_int_t)vm->memory_bytes);

@@ -34,18 +34,6 @@ static void key_get(struct fly_reader *r, struct command *c)
     fly_get_string8(r, c->subject, sizeof c->subject);
 }
 
-static void put_size(struct fly_writer *w, const struct command *c)
-{
-    fly_put_u32(w, c->cores);
-    fly_put_u64(w, c->memory_bytes);
-}
-
-static void get_size(struct fly_reader *r, struct command *c)
-{
-    c->cores = fly_get_u32(r);
-    c->memory_bytes = fly_get_u64(r);
-}
-
 static void machine_put(struct fly_writer *w, const struct command *c)
 {
     fly_put_string8(w, c->name);
@@ -53,7 +41,8 @@ static void machine_put(struct fly_writer *w, const struct command *c)
         fly_put_string8(w, c->region);
     }
     if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
-        put_size(w, c);
+        fly_put_u32(w, c->cores);
+        fly_put_u64(w, c->memory_bytes);
     }
 }
 
@@ -64,7 +53,8 @@ static void machine_get(struct fly_reader *r, struct command *c)
         fly_get_string8(r, c->region, sizeof c->region);
     }
     if (c->type == COMMAND_MACHINE_ADD || c->type == COMMAND_MACHINE_RESIZE) {
-        get_size(r, c);
+        c->cores = fly_get_u32(r);
+        c->memory_bytes = fly_get_u64(r);
     }
 }
 
@@ -75,7 +65,7 @@ static void launch_put(struct fly_writer *w, const struct command *c)
     hold_put(w, &c->hold);
     hold_put(w, &c->replaces);
     fly_put_u32(w, c->machine);
-    put_size(w, c);
+    reservation_put_size(w, c->cores, c->memory_bytes, c->reservation);
     fly_put_string8(w, c->name);
     if (c->type == COMMAND_LAUNCH_FOR) {
         fly_put_u32(w, c->ttl_s);
@@ -89,7 +79,7 @@ static void launch_get(struct fly_reader *r, struct command *c)
     hold_get(r, &c->hold);
     hold_get(r, &c->replaces);
     c->machine = fly_get_u32(r);
-    get_size(r, c);
+    reservation_get_size(r, &c->cores, &c->memory_bytes, &c->reservation);
     fly_get_string8(r, c->name, sizeof c->name);
     if (c->type == COMMAND_LAUNCH_FOR) {
         c->ttl_s = fly_get_u32(r);
@@ -350,6 +340,9 @@ bool entry_put(struct fly_writer *w, const struct command *command)
     fly_put_u16(w, (uint16_t)b.size);
     fly_put_bytes(w, body, b.size);
     set_count(w, count + 1);
+    if (reservation_is_partial(command->reservation)) {
+        w->data[1] = ENTRY_VERSION_RESERVATIONS;
+    }
     return true;
 }
 
@@ -426,10 +419,10 @@ enum fly_status entry_head_decode(struct fly_reader *r, struct batch_head *out,
     if (version < ENTRY_VERSION_FIRST) {
         return fly_error_set(error, FLY_DATA_LOSS, "invalid batch version %u", version);
     }
-    if (version > ENTRY_VERSION) {
+    if (version > ENTRY_VERSION_RESERVATIONS) {
         return fly_error_set(error, FLY_UNIMPLEMENTED,
                              "batch version %u is newer than this node's %u: upgrade flynode",
-                             version, ENTRY_VERSION);
+                             version, ENTRY_VERSION_RESERVATIONS);
     }
     out->version = version;
     return batch_head_get(r, SLICE_BATCH_COMMANDS_MAX, out, error);

@@ -25,6 +25,7 @@
 
 enum {
     ENTRY_VERSION = 2,
+    ENTRY_VERSION_RESERVATIONS = 3, /* of a batch in which a launch has a partial reservation */
     ENTRY_VERSION_FIRST = 1,
     ENTRY_HEAD_SIZE = 36,
     ENTRY_COMMAND_BYTES_MAX = 512
@@ -72,9 +73,10 @@ struct command {
     /* LAUNCH; MACHINE_ADD and RESIZE: of the machine */
     uint32_t machine; /* LAUNCH: slot */
     uint32_t cores;
-    uint64_t memory_bytes;        /* MEMORY: of all VMs and keys */
-    char name[FLY_NAME_SIZE];     /* VM's, may be empty; machine's for MACHINE_* */
-    char region[FLY_REGION_SIZE]; /* MACHINE_ADD */
+    uint64_t memory_bytes;          /* MEMORY: of all VMs and keys */
+    struct reservation reservation; /* LAUNCH */
+    char name[FLY_NAME_SIZE];       /* VM's, may be empty; machine's for MACHINE_* */
+    char region[FLY_REGION_SIZE];   /* MACHINE_ADD */
     /* FOUND */
     uint32_t tag;
     uint64_t incarnation;  /* LOSS: of the log that lost */

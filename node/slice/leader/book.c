@@ -33,7 +33,7 @@ void book_init(struct book *b, void *memory, const struct slice_state *state, co
     p += aligned(index_size(flights_max));
     b->memory_held = (uint64_t *)(void *)p;
     p += aligned(machines_max * sizeof(uint64_t));
-    b->cores_held = (uint32_t *)(void *)p;
+    b->millicores_held = (uint32_t *)(void *)p;
     p += aligned(machines_max * sizeof(uint32_t));
     rooms_init(&b->rooms, p, hash_seed);
     p += aligned(rooms_size(machines_max));
@@ -85,7 +85,7 @@ struct flight *book_add(struct book *b, const struct command *command, enum flig
     }
     if (reserve != NULL) {
         f->reserve = *reserve;
-        b->cores_held[reserve->machine] += reserve->cores;
+        b->millicores_held[reserve->machine] += reserve->millicores;
         b->memory_held[reserve->machine] += reserve->memory_bytes;
         book_look(b, reserve->machine);
         labels_add(&b->labels, command->subject, command->labels, reserve->machine);
@@ -109,12 +109,12 @@ void book_drop(struct book *b, struct flight *f)
     if (f->keyed) {
         index_drop(&b->by_key, f->hash, slot_of(b, f));
     }
-    FLY_CHECK(b->cores_held[r->machine] >= r->cores);
+    FLY_CHECK(b->millicores_held[r->machine] >= r->millicores);
     FLY_CHECK(b->memory_held[r->machine] >= r->memory_bytes);
-    b->cores_held[r->machine] -= r->cores;
+    b->millicores_held[r->machine] -= r->millicores;
     b->memory_held[r->machine] -= r->memory_bytes;
     labels_drop(&b->labels, f->command.subject, f->command.labels, r->machine);
-    if (r->cores != 0 || r->memory_bytes != 0) {
+    if (r->millicores != 0 || r->memory_bytes != 0) {
         book_look(b, r->machine);
     }
     fly_list_drop(&f->link);
@@ -160,11 +160,12 @@ bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind)
     return true;
 }
 
-static uint32_t cores_free(const struct book *b, const struct slice_machine *m, uint32_t machine)
+static uint32_t millicores_free(const struct book *b, const struct slice_machine *m,
+                                uint32_t machine)
 {
-    uint32_t taken = m->cores_used + b->cores_held[machine];
+    uint32_t taken = m->millicores_used + b->millicores_held[machine];
 
-    return taken < m->cores ? m->cores - taken : 0;
+    return taken < m->cores * MILLICORES ? m->cores * MILLICORES - taken : 0;
 }
 
 static uint64_t memory_free(const struct book *b, const struct slice_machine *m, uint32_t machine)
@@ -174,9 +175,9 @@ static uint64_t memory_free(const struct book *b, const struct slice_machine *m,
     return taken < m->memory_bytes ? m->memory_bytes - taken : 0;
 }
 
-uint32_t book_cores_free(const struct book *b, const struct slice_state *s, uint32_t machine)
+uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine)
 {
-    return cores_free(b, slice_machine_at(s, machine), machine);
+    return millicores_free(b, slice_machine_at(s, machine), machine);
 }
 
 uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uint32_t machine)
@@ -190,17 +191,17 @@ static bool serves(const struct slice_machine *m, const char *region)
 }
 
 bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
-               const char *region, uint32_t cores, uint64_t memory_bytes)
+               const char *region, struct reservation amount)
 {
     const struct slice_machine *m = slice_machine_at(s, machine);
 
-    return serves(m, region) && cores_free(b, m, machine) >= cores &&
-           memory_free(b, m, machine) >= memory_bytes;
+    return serves(m, region) && millicores_free(b, m, machine) >= amount.millicores &&
+           memory_free(b, m, machine) >= amount.memory_bytes;
 }
 
-static struct room room_of(const char *region, uint32_t cores, uint64_t memory_bytes)
+static struct room room_of(const char *region, uint32_t millicores, uint64_t memory_bytes)
 {
-    struct room room = {.cores = cores, .memory_bytes = memory_bytes};
+    struct room room = {.cores = millicores, .memory_bytes = memory_bytes};
 
     FLY_CHECK(fly_copy_string(room.region, sizeof room.region, region));
     return room;
@@ -210,16 +211,16 @@ void book_look(struct book *b, uint32_t machine)
 {
     const struct slice_machine *m = slice_machine_at(b->state, machine);
     const struct room room =
-        room_of(m->region, cores_free(b, m, machine), memory_free(b, m, machine));
+        room_of(m->region, millicores_free(b, m, machine), memory_free(b, m, machine));
     bool takes = m->name[0] != '\0' && !m->cordoned && strcmp(m->name, b->apart) != 0;
 
     rooms_put(&b->rooms, machine, takes ? &room : NULL);
 }
 
-uint32_t book_choose(const struct book *b, const char *region, uint32_t cores,
-                     uint64_t memory_bytes, bool least)
+uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
+                     bool least)
 {
-    const struct room wanted = room_of(region, cores, memory_bytes);
+    const struct room wanted = room_of(region, amount.millicores, amount.memory_bytes);
 
     return rooms_find(&b->rooms, &wanted, least);
 }

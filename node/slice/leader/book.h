@@ -26,7 +26,7 @@ enum { FLIGHT_WAITERS_MAX = 3 };
  * machine what it is about to lose. */
 struct reserve {
     uint32_t machine;
-    uint32_t cores;
+    uint32_t millicores;
     uint64_t memory_bytes;
 };
 
@@ -61,7 +61,7 @@ struct book {
                                * so flights of one batch stay neighbours in memory */
     struct index by_key;
     uint64_t *memory_held; /* per machine slot */
-    uint32_t *cores_held;
+    uint32_t *millicores_held;
     struct rooms rooms;   /* of the machines that take VMs, but the one apart */
     struct labels labels; /* of VMs that are there, and of flights */
     const struct slice_state *state;
@@ -94,15 +94,15 @@ struct flight *book_find_hold(const struct book *b, const struct hold_id *id);
 bool flight_wait(struct flight *f, uint64_t ticket, enum owner_call_kind kind);
 
 /* Free on a machine by the book. */
-uint32_t book_cores_free(const struct book *b, const struct slice_state *s, uint32_t machine);
+uint32_t book_millicores_free(const struct book *b, const struct slice_state *s, uint32_t machine);
 uint64_t book_memory_free(const struct book *b, const struct slice_state *s, uint32_t machine);
 /* Whether the machine can take the spec now: it is of the region, not cordoned, and has the room.
  * False for SLICE_NONE. */
 bool book_fits(const struct book *b, const struct slice_state *s, uint32_t machine,
-               const char *region, uint32_t cores, uint64_t memory_bytes);
+               const char *region, struct reservation amount);
 /* Of the machines that can take the spec, but the one apart, that with the most free cores, or with
  * the least; SLICE_NONE when none can. O(log machines). */
-uint32_t book_choose(const struct book *b, const char *region, uint32_t cores,
-                     uint64_t memory_bytes, bool least);
+uint32_t book_choose(const struct book *b, const char *region, struct reservation amount,
+                     bool least);
 
 #endif

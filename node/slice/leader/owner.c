@@ -457,11 +457,12 @@ int64_t owner_deadline(const struct owner *o)
     return f != NULL && f->expires_ms < due_ms ? f->expires_ms : due_ms;
 }
 
-void owner_book(const struct owner *o, uint32_t machine, uint64_t *cores, uint64_t *memory_bytes)
+void owner_book(const struct owner *o, uint32_t machine, uint64_t *millicores,
+                uint64_t *memory_bytes)
 {
     const struct slice_machine *m = slice_machine_at(o->state, machine);
 
-    *cores = (uint64_t)m->cores_used + o->book.cores_held[machine];
+    *millicores = (uint64_t)m->millicores_used + o->book.millicores_held[machine];
     *memory_bytes = m->memory_used_bytes + o->book.memory_held[machine];
 }
 

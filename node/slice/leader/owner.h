@@ -131,10 +131,11 @@ bool owner_away_at(const struct owner *o, uint32_t slot, struct key_away *out);
 
 /* Room for a spec in a region by the book (applied + proposed + held); with a workload, that of the
  * host only. O(machines). */
-void owner_room(const struct owner *o, const char *region, uint32_t cores, uint64_t memory_bytes,
+void owner_room(const struct owner *o, const char *region, struct reservation amount,
                 const struct fly_workload *workload, struct owner_room *out);
 /* What the book has given away on a machine: committed + proposed + held. For invariants. */
-void owner_book(const struct owner *o, uint32_t machine, uint64_t *cores, uint64_t *memory_bytes);
+void owner_book(const struct owner *o, uint32_t machine, uint64_t *millicores,
+                uint64_t *memory_bytes);
 
 /* Retention. Events first..last (seq) are there; first > last: none. */
 void owner_events_range(const struct owner *o, uint64_t *first, uint64_t *last);

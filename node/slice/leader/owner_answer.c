@@ -18,6 +18,7 @@ struct command owner_command_of(const struct owner_call *c, enum command_type ty
         .vm = c->vm,
         .cores = c->cores,
         .memory_bytes = c->memory_bytes,
+        .reservation = c->reservation,
         .workload = c->workload,
         .ttl_s = c->ttl_s,
         .seq = c->seq,
@@ -76,6 +77,7 @@ static void vm_from_record(const struct slice_totals *sum, const struct slice_re
         .number = r->number,
         .cores = r->cores,
         .memory_bytes = r->memory_bytes,
+        .reservation = r->reservation,
         .state = r->state,
         .workload = r->workload,
         .want = r->want,
@@ -158,6 +160,7 @@ static void tell_like(const struct vm *like, struct vm *out)
 
     out->cores = like->cores;
     out->memory_bytes = like->memory_bytes;
+    out->reservation = like->reservation;
     memcpy(out->region, like->region, sizeof out->region);
     memcpy(out->labels, like->labels, sizeof out->labels);
     vmid_name(like->id, made);

@@ -45,6 +45,7 @@ static void tell_spec(const struct owner_call *c, struct vm *out)
 {
     out->cores = c->cores;
     out->memory_bytes = c->memory_bytes;
+    out->reservation = c->reservation;
     out->workload = c->workload;
     memcpy(out->region, c->region, sizeof out->region);
     memcpy(out->labels, c->labels, sizeof out->labels);
@@ -111,11 +112,9 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {
-        other = book_choose(&o->book, c->region, c->cores, c->memory_bytes,
-                            c->packing == PACKING_BINPACK);
+        other = book_choose(&o->book, c->region, RESERVED(c), c->packing == PACKING_BINPACK);
     }
-    if (other == SLICE_NONE &&
-        book_fits(&o->book, o->state, host, c->region, c->cores, c->memory_bytes)) {
+    if (other == SLICE_NONE && book_fits(&o->book, o->state, host, c->region, RESERVED(c))) {
         return host;
     }
     return other;
@@ -136,7 +135,7 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
         c->lack.kind != HOST_LACKS_NOTHING) {
         struct owner_answer *a = owner_answer_new(o, c->ticket, c->kind, OWNER_ELSEWHERE);
         if (c->cores != PLACEMENT_KEY_ONLY && !keeps) { /* it looks at every machine */
-            owner_room(o, c->region, c->cores, c->memory_bytes, &c->workload, &a->room);
+            owner_room(o, c->region, RESERVED(c), &c->workload, &a->room);
         }
         a->room.fits_empty &= !too_large;
         if (machine == SLICE_NONE && !too_large && c->not_with[0] != '\0') {
@@ -158,8 +157,9 @@ static struct flight *place(struct owner *o, const struct owner_call *c, enum fl
     struct command launch = owner_command_of(c, workload_given(&c->workload) ? COMMAND_RUN
                                                 : c->ttl_s != 0              ? COMMAND_LAUNCH_FOR
                                                                              : COMMAND_LAUNCH);
-    const struct reserve reserve = {
-        .machine = machine, .cores = c->cores, .memory_bytes = c->memory_bytes};
+    const struct reserve reserve = {.machine = machine,
+                                    .millicores = RESERVED(c).millicores,
+                                    .memory_bytes = RESERVED(c).memory_bytes};
     launch.machine = machine;
     struct flight *f = book_add(&o->book, &launch, state, &reserve);
     if (f == NULL) {

@@ -55,11 +55,11 @@ uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 
     for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
         if ((slot != host && workload_given(&c->workload)) ||
-            !book_fits(&o->book, o->state, slot, c->region, c->cores, c->memory_bytes) ||
+            !book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) ||
             labels_on(&o->book.labels, c->subject, c->not_with, slot)) {
             continue;
         }
-        uint32_t free = book_cores_free(&o->book, o->state, slot);
+        uint32_t free = book_millicores_free(&o->book, o->state, slot);
         bool better = least ? free < best_free : free > best_free;
         if (best == SLICE_NONE || best == host || (slot != host && better)) {
             best = slot;

@@ -20,10 +20,10 @@ static bool reserve_loss(struct owner *o, const struct owner_call *c, uint32_t s
 
     *out = (struct reserve){
         .machine = slot,
-        .cores = m->cores > cores ? m->cores - cores : 0,
+        .millicores = m->cores > cores ? (m->cores - cores) * MILLICORES : 0,
         .memory_bytes = m->memory_bytes > memory_bytes ? m->memory_bytes - memory_bytes : 0,
     };
-    if (out->cores > book_cores_free(&o->book, o->state, slot) ||
+    if (out->millicores > book_millicores_free(&o->book, o->state, slot) ||
         out->memory_bytes > book_memory_free(&o->book, o->state, slot)) {
         owner_answer_refused(o, c->ticket, c->kind, FLY_FAILED_PRECONDITION,
                              "the machine has VMs that would not fit");
@@ -129,7 +129,7 @@ void owner_set_host(struct owner *o, const char *machine)
     }
 }
 
-void owner_room(const struct owner *o, const char *region, uint32_t cores, uint64_t memory_bytes,
+void owner_room(const struct owner *o, const char *region, struct reservation amount,
                 const struct fly_workload *workload, struct owner_room *out)
 {
     bool runs = workload_given(workload);
@@ -146,12 +146,13 @@ void owner_room(const struct owner *o, const char *region, uint32_t cores, uint6
             out->cordoned++;
             continue;
         }
-        uint32_t cores_free = book_cores_free(&o->book, o->state, slot);
+        uint32_t cores_free = book_millicores_free(&o->book, o->state, slot) / MILLICORES;
         uint64_t memory_free = book_memory_free(&o->book, o->state, slot);
         out->cores_max = m->cores > out->cores_max ? m->cores : out->cores_max;
         out->memory_max_bytes =
             m->memory_bytes > out->memory_max_bytes ? m->memory_bytes : out->memory_max_bytes;
-        out->fits_empty |= m->cores >= cores && m->memory_bytes >= memory_bytes;
+        out->fits_empty |=
+            m->cores * MILLICORES >= amount.millicores && m->memory_bytes >= amount.memory_bytes;
         if (cores_free > out->cores_free_max ||
             (cores_free == out->cores_free_max && memory_free > out->memory_free_max_bytes)) {
             out->cores_free_max = cores_free; /* both of one machine: the one with most cores */

@@ -21,7 +21,7 @@ enum { ROOMS_REGION_SIZE = 16 };
 /* What a machine can still take. */
 struct room {
     char region[ROOMS_REGION_SIZE]; /* padded with zeros */
-    uint32_t cores;
+    uint32_t cores;                 /* in any unit */
     uint64_t memory_bytes;
 };
 

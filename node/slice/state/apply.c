@@ -9,6 +9,7 @@
 
 #include "node/slice/queue/work_entry.h"
 #include "node/slice/state/apply_parts.h"
+#include "node/slice/state/machine_room.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
@@ -132,8 +133,8 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     }
     const struct slice_machine *m = slice_machine_at(t->s, c->machine);
     if (strlen(c->name) + strlen(c->labels) > FLY_NAMED_MAX || m->name[0] == '\0' || c->cores < 1 ||
-        c->memory_bytes < 1 || m->cores - m->cores_used < c->cores ||
-        m->memory_bytes - m->memory_used_bytes < c->memory_bytes) {
+        c->memory_bytes < 1 || c->cores > SLICE_MACHINE_CORES_MAX ||
+        !machine_has_room(m, RESERVED(c))) {
         return SLICE_NO_ROOM;
     }
     if (totals(t)->vms_created == VMID_NUMBER_MAX ||
@@ -142,9 +143,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     }
     struct slice_machine *w = state_machine_write(t->s, c->machine);
     t->result->machine = c->machine;
-    w->cores_used += c->cores;
-    w->memory_used_bytes += c->memory_bytes;
-    w->vm_count++;
+    machine_charge(w, RESERVED(c));
     struct slice_record *r = state_record_write(t->s, slot);
     r->kind = RECORD_VM;
     r->digest = c->digest;
@@ -164,6 +163,7 @@ static enum slice_code apply_launch(struct step *t, const struct command *c)
     r->machine = c->machine;
     r->cores = c->cores;
     r->memory_bytes = c->memory_bytes;
+    r->reservation = c->reservation;
     r->state = VM_STARTED;
     if (c->type == COMMAND_LAUNCH_FOR) {
         r->ends_ms = totals(t)->slice_ms + (int64_t)c->ttl_s * 1000;
@@ -262,10 +262,7 @@ static enum slice_code apply_destroy(struct step *t, const struct command *c)
     struct slice_record *r = state_record_write(t->s, slot);
     struct slice_machine *m = state_machine_write(t->s, r->machine);
     t->result->machine = r->machine;
-    FLY_CHECK(m->cores_used >= r->cores && m->memory_used_bytes >= r->memory_bytes);
-    m->cores_used -= r->cores;
-    m->memory_used_bytes -= r->memory_bytes;
-    m->vm_count--;
+    machine_refund(m, RESERVED(r));
     r->state = VM_DESTROYED;
     r->ends_ms = 0;
     r->destroyed_ms = t->head->wall_ms;

@@ -35,6 +35,7 @@ uint64_t step_emit_vm(struct step *t, enum event_type type, const struct slice_r
     memcpy(e->region, r->region, sizeof e->region);
     e->cores = r->cores;
     e->memory_bytes = r->memory_bytes;
+    e->reservation = r->reservation;
     e->machine_cores_free = m->cores - m->cores_used;
     e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
     e->want = (uint8_t)r->want;

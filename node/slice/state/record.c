@@ -148,13 +148,20 @@ void slice_vm_labels(const struct slice_state *s, uint32_t slot, char out[static
 /* --- what its user has in all --- */
 
 /* `by`: 1, or UINT64_MAX for one less. */
-static void count_use(struct slice_state *s, const struct packed_record *p, uint64_t by)
+static void count_use(struct slice_state *s, uint32_t slot, const struct packed_record *p,
+                      uint64_t by)
 {
+    const struct packed_run *run =
+        p->kind == RECORD_VM && p->partial ? item_at(&s->runs, slot, false) : NULL;
+
+    s->core.totals.partial += run != NULL ? (uint32_t)by : 0;
     if (p->kind == RECORD_VM && p->state != VM_DESTROYED) {
+        const struct reservation amount = reservation_amount(
+            p->cores, p->memory_bytes, run != NULL ? run->reservation : (struct reservation){0, 0});
         struct slice_use *use = &s->uses[p->subject];
         use->vms += by;
-        use->cores += by * p->cores;
-        use->memory_bytes += by * p->memory_bytes;
+        use->millicores += by * amount.millicores;
+        use->memory_bytes += by * amount.memory_bytes;
     }
 }
 
@@ -184,6 +191,9 @@ static void open_vm(const struct slice_state *s, uint32_t slot, const struct pac
         (p->named == NAMED_BY_NUMBER ? vmid_name_1 : vmid_name)(p->vm, out->name);
     }
     open_place(s, p, pictured, out);
+    if (p->partial) {
+        out->reservation = run->reservation;
+    }
     if (run != NULL && run->want != 0) {
         out->workload = run->workload;
         out->want = (enum vm_want)run->want;
@@ -219,10 +229,14 @@ void record_open(const struct slice_state *s, uint32_t slot, bool pictured,
 
 static void pack_run(struct slice_state *s, uint32_t slot, const struct slice_record *r)
 {
-    if (r->want != 0 || chunks_at(&s->runs, slot) != NULL) {
+    if (r->want != 0 || reservation_is_partial(r->reservation) ||
+        chunks_at(&s->runs, slot) != NULL) {
         struct packed_run *run = chunks_write(&s->runs, slot);
-        *run = (struct packed_run){
-            .workload = r->workload, .seen = r->seen, .turn = r->turn, .want = (uint8_t)r->want};
+        *run = (struct packed_run){.workload = r->workload,
+                                   .reservation = r->reservation,
+                                   .seen = r->seen,
+                                   .turn = r->turn,
+                                   .want = (uint8_t)r->want};
     }
 }
 
@@ -257,7 +271,7 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     if (s->core.totals.labelled > 0) {
         count_labels(s, p, UINT32_MAX);
     }
-    count_use(s, p, UINT64_MAX);
+    count_use(s, slot, p, UINT64_MAX);
     p->digest = r->digest;
     p->vm = r->vm;
     p->hold_counter = r->hold.counter;
@@ -271,16 +285,17 @@ void record_pack(struct slice_state *s, uint32_t slot, const struct slice_record
     p->kind = r->kind & 7;
     p->state = r->state & 15;
     p->named = r->named & 3;
+    p->partial = vm && reservation_is_partial(r->reservation);
     p->name = vm ? take_name(s, r) & SHARED_MAX : 0;
     if (r->labels[0] != '\0') {
         count_labels(s, p, 1);
     }
     p->machine = vm && r->state == VM_DESTROYED ? take_place(s, r) : r->machine;
-    count_use(s, p, 1);
     give_back(s, &before); /* after the new ones were taken: most are the same */
     if (vm) {
         pack_run(s, slot, r);
     }
+    count_use(s, slot, p, 1);
 }
 
 void record_release(struct slice_state *s, uint32_t slot)
@@ -289,7 +304,7 @@ void record_release(struct slice_state *s, uint32_t slot)
     const struct held_strings held = held_by(p);
 
     count_labels(s, p, UINT32_MAX);
-    count_use(s, p, UINT64_MAX);
+    count_use(s, slot, p, UINT64_MAX);
     give_back(s, &held);
     shared_give_back(&s->strings, p->subject);
 }

@@ -26,14 +26,16 @@ struct packed_record {
     uint32_t kind : 3;
     uint32_t state : 4;
     uint32_t named : 2;
+    uint32_t partial : 1; /* its packed_run has a reservation */
     uint32_t subject : 24;
     uint32_t name : 24;        /* as its user gave it; behind a NUL its labels, if it has any */
     uint32_t hold_leader : 24; /* slice, term and boot of the hold */
 } __attribute__((packed));
 
-/* What runs in a VM; beside the records, by the same slots. */
+/* What runs in a VM, and its partial reservation; beside the records, by the same slots. */
 struct packed_run {
     struct fly_workload workload;
+    struct reservation reservation;
     struct vm_seen seen;
     uint32_t turn;
     uint8_t want;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/slice/state/machine_room.h"
 #include "node/slice/state/record.h"
 #include "node/slice/state/snapshot_record.h"
 #include "node/slice/state/state_parts.h"
@@ -14,7 +15,7 @@
 #define TTL_MAX_MS (INT64_C(1000) * UINT32_MAX)
 
 enum {
-    VERSION = SNAPSHOT_SERIES,
+    VERSION = SNAPSHOT_RESERVATIONS,
     VERSION_FIRST = 1,
     HEAD_BYTES = 192,
     MACHINE_BYTES_MAX = 128,
@@ -47,7 +48,7 @@ static unsigned version_of(const struct slice_view *view)
     bool runs = false;
 
     if (view->core.totals.series) {
-        return SNAPSHOT_SERIES;
+        return view->core.totals.partial != 0 ? SNAPSHOT_RESERVATIONS : SNAPSHOT_SERIES;
     }
     if (work_viewed(&view->state->work)) {
         return SNAPSHOT_WORK;
@@ -315,14 +316,10 @@ static bool charge_machine(struct slice_state *s, const struct slice_record *r, 
         (named && (strcmp(m->name, r->machine_name) != 0 || strcmp(m->region, r->region) != 0))) {
         return false;
     }
-    if (m->cores - m->cores_used < r->cores ||
-        m->memory_bytes - m->memory_used_bytes < r->memory_bytes) {
+    if (!machine_has_room(m, RESERVED(r))) {
         return false;
     }
-    struct slice_machine *w = state_machine_write(s, r->machine);
-    w->cores_used += r->cores;
-    w->memory_used_bytes += r->memory_bytes;
-    w->vm_count++;
+    machine_charge(state_machine_write(s, r->machine), RESERVED(r));
     s->core.totals.vms_started++;
     return true;
 }

@@ -45,8 +45,7 @@ static void put_long(struct fly_writer *w, unsigned version, const struct slice_
     fly_put_u32(w, r->machine);
     fly_put_string8(w, r->machine_name);
     fly_put_string8(w, r->region);
-    fly_put_u32(w, r->cores);
-    fly_put_u64(w, r->memory_bytes);
+    reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
     fly_put_u8(w, (uint8_t)r->state);
     fly_put_u64(w, (uint64_t)r->destroyed_ms);
     fly_put_u64(w, r->seq);
@@ -68,8 +67,7 @@ static void get_long_vm(struct fly_reader *r, unsigned version, struct slice_rec
     out->machine = fly_get_u32(r);
     fly_get_string8(r, out->machine_name, sizeof out->machine_name);
     fly_get_string8(r, out->region, sizeof out->region);
-    out->cores = fly_get_u32(r);
-    out->memory_bytes = fly_get_u64(r);
+    reservation_get_size(r, &out->cores, &out->memory_bytes, &out->reservation);
     out->state = (enum vm_state)fly_get_u8(r);
     if (version < SNAPSHOT_ALLOCATIONS) {
         out->created_ms = (int64_t)fly_get_u64(r);
@@ -147,8 +145,7 @@ static void get_subject(struct fly_reader *r, bool same, struct snapshot_before 
 
 static void put_vm(struct fly_writer *w, unsigned version, const struct slice_record *r)
 {
-    fly_put_u32(w, r->cores);
-    fly_put_u64(w, r->memory_bytes);
+    reservation_put_size(w, r->cores, r->memory_bytes, r->reservation);
     fly_put_u64(w, r->seq);
     fly_put_u8(w, (uint8_t)r->state);
     if (r->named == NAMED_BY_USER) {
@@ -173,8 +170,7 @@ static void put_vm(struct fly_writer *w, unsigned version, const struct slice_re
 static void get_vm(struct fly_reader *r, unsigned version, bool runs, struct slice_record *out)
 {
     out->number = vmid_number(out->vm);
-    out->cores = fly_get_u32(r);
-    out->memory_bytes = fly_get_u64(r);
+    reservation_get_size(r, &out->cores, &out->memory_bytes, &out->reservation);
     out->seq = fly_get_u64(r);
     out->state = (enum vm_state)fly_get_u8(r);
     if (out->named == NAMED_BY_USER) {

@@ -17,6 +17,7 @@ enum {
     SNAPSHOT_WORK = 6, /* with queues behind the records */
     SNAPSHOT_SERIES =
         7, /* with shorter brief records, and a byte that says whether there are queues */
+    SNAPSHOT_RESERVATIONS = 8, /* like 7, but a VM has a partial reservation */
 };
 
 /* What the next record may have in common with the last one; zeroed at first. */

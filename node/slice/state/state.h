@@ -57,7 +57,8 @@ struct slice_machine {
     char name[FLY_NAME_SIZE]; /* empty: the slot is free */
     char region[FLY_REGION_SIZE];
     uint32_t cores;
-    uint32_t cores_used;
+    uint32_t cores_used; /* `millicores_used`, rounded up */
+    uint32_t millicores_used;
     uint64_t memory_bytes;
     uint64_t memory_used_bytes;
     uint32_t vm_count;
@@ -87,6 +88,7 @@ struct slice_record {
     uint32_t machine; /* slot; SLICE_NONE: it is destroyed */
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     enum vm_state state;
     struct fly_workload workload; /* zero: an allocation, and so are the next three */
     enum vm_want want;            /* RUN or STOP */
@@ -154,6 +156,7 @@ struct slice_totals {
     uint32_t finished;    /* brief ones; a series is one */
     uint32_t vms_started; /* not destroyed, whatever state they are in */
     uint32_t labelled;    /* VMs with labels, destroyed ones too */
+    uint32_t partial;     /* VMs with a partial reservation, destroyed ones too */
     uint64_t term;        /* of the last LEAD */
     uint64_t boot;        /* of the last LEAD */
     int64_t slice_ms;     /* of the last entry */
@@ -163,10 +166,10 @@ struct slice_totals {
     uint32_t purged_mint_s; /* minted keys up to here were forgotten, or too old when cancelled */
 };
 
-/* VMs that are not destroyed, and what they hold. */
+/* VMs that are not destroyed, and what they reserve. */
 struct slice_use {
     uint64_t vms;
-    uint64_t cores;
+    uint64_t millicores;
     uint64_t memory_bytes;
 };
 

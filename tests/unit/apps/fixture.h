@@ -119,7 +119,8 @@ static inline void reset(void)
         fly__v1__app_report__init(&x.reports[i]);
         x.up[i].region = i < 2 ? TEXT("SIN") : TEXT("FRA");
         x.up[i].arch = TEXT("amd64");
-        x.up[i].cores = x.up[i].cores_free = 4;
+        x.up[i].cores = 4;
+        x.up[i].millicores_free = 4 * MILLICORES;
         x.up[i].memory_bytes = x.up[i].memory_free_bytes = 8 * GB;
         x.hosts[i] = (struct app_host){
             .slice = i + 1, .name = names[i], .up = &x.up[i], .report = &x.reports[i]};
@@ -156,7 +157,7 @@ static inline void commit(void)
     x.view.replica_count = 0;
     for (size_t i = 0; i < HOSTS; i++) {
         x.reports[i].step_id = next->step_id;
-        x.up[i].cores_free = x.up[i].cores;
+        x.up[i].millicores_free = x.up[i].cores * MILLICORES;
         x.up[i].memory_free_bytes = x.up[i].memory_bytes;
     }
 }
@@ -177,11 +178,12 @@ static inline void run_slots(void)
         x.vms[at].id = x.ids[at];
         x.vms[at].region = x.up[slot->slice - 1].region;
         x.vms[at].cores = p->cores;
+        RESERVATION_SET(&x.vms[at], RESERVATION_OF(p));
         x.vms[at].memory_bytes = p->memory_bytes;
         x.vms[at].state = FLY__V1__VM_STATE__VM_STATE_STARTED;
         x.vms[at].want = FLY__V1__VM_WANT__VM_WANT_RUN;
         x.vms[at].healthy = true;
-        x.up[slot->slice - 1].cores_free -= p->cores;
+        x.up[slot->slice - 1].millicores_free -= RESERVED_PB(p).millicores;
         x.up[slot->slice - 1].memory_free_bytes -= p->memory_bytes;
         fly__v1__app_replica__init(x.replica_pointers[at] = &x.replicas[at]);
         x.replicas[at].vm = &x.vms[at];

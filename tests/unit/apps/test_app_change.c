@@ -84,14 +84,14 @@ static void test_quota(void **state)
         uint32_t count;
         const char *refusal;
     } cases[] = {
-        {"no quota", {0}, {9, 9, 9 * GB}, 4, NULL},
-        {"up to the quota", {4, 4, 4 * GB}, {2, 2, 2 * GB}, 4, NULL},
-        {"the same count at the quota", {2, 2, 2 * GB}, {2, 2, 2 * GB}, 2, NULL},
-        {"one VM too many", {3, 0, 0}, {2, 2, 2 * GB}, 4, "exceeds ada's quota of 3 VMs"},
-        {"other VMs count", {4, 0, 0}, {3, 3, 3 * GB}, 4, "quota of 4 VMs"},
-        {"cores", {0, 2, 0}, {2, 2, 2 * GB}, 3, "quota of 2 cores"},
-        {"memory", {0, 0, 2 * GB}, {2, 2, 2 * GB}, 3, "quota of 2"},
-        {"shrinking above a lowered quota", {1, 1, GB}, {5, 5, 5 * GB}, 1, NULL},
+        {"no quota", {0}, {9, 9000, 9 * GB}, 4, NULL},
+        {"up to the quota", {4, 4000, 4 * GB}, {2, 2000, 2 * GB}, 4, NULL},
+        {"the same count at the quota", {2, 2000, 2 * GB}, {2, 2000, 2 * GB}, 2, NULL},
+        {"one VM too many", {3, 0, 0}, {2, 2000, 2 * GB}, 4, "exceeds ada's quota of 3 VMs"},
+        {"other VMs count", {4, 0, 0}, {3, 3000, 3 * GB}, 4, "quota of 4 VMs"},
+        {"cores", {0, 2000, 0}, {2, 2000, 2 * GB}, 3, "quota of 2 cores"},
+        {"memory", {0, 0, 2 * GB}, {2, 2000, 2 * GB}, 3, "quota of 2"},
+        {"shrinking above a lowered quota", {1, 1000, GB}, {5, 5000, 5 * GB}, 1, NULL},
     };
 
     (void)state;
@@ -207,7 +207,7 @@ static void test_placement_refusals(void **state)
         x.web.arch = trouble == OTHER_ARCH ? TEXT("arm64") : TEXT("");
         x.up[2].cordoned = trouble == CORDONED;
         x.up[2].evacuating = trouble == EVACUATING;
-        x.up[2].cores_free = trouble == FULL ? 0 : 4;
+        x.up[2].millicores_free = trouble == FULL ? 0 : 4000;
         if (trouble == UNREACHABLE) {
             lose_host(3, 1000);
         }

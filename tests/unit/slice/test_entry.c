@@ -189,7 +189,7 @@ static void test_newer_forms_stop(void **state)
     size_t size = encode_all(data, sizeof data);
 
     (void)state;
-    data[1] = ENTRY_VERSION + 1;
+    data[1] = ENTRY_VERSION_RESERVATIONS + 1;
     assert_int_equal(decode_all(data, size, false), FLY_UNIMPLEMENTED);
     data[1] = ENTRY_VERSION;
     data[ENTRY_HEAD_SIZE] = COMMAND_LAST + 1;

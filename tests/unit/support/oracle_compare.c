@@ -29,6 +29,8 @@ const char *oracle_compare_event(const struct event *a, const struct event *b)
     DIFFER_TEXT(machine);
     DIFFER_TEXT(region);
     DIFFER(cores);
+    DIFFER(reservation.millicores);
+    DIFFER(reservation.memory_bytes);
     DIFFER(memory_bytes);
     DIFFER(machine_cores_free);
     DIFFER(machine_memory_free_bytes);
@@ -78,6 +80,8 @@ const char *oracle_compare_record(const struct slice_record *a, const struct sli
     DIFFER_TEXT(labels);
     DIFFER(machine);
     DIFFER(cores);
+    DIFFER(reservation.millicores);
+    DIFFER(reservation.memory_bytes);
     DIFFER(memory_bytes);
     DIFFER(state);
     if (memcmp(&a->workload, &b->workload, sizeof a->workload) != 0) {
@@ -133,6 +137,7 @@ static const char *compare_machine(const struct slice_machine *a, const struct s
     DIFFER_TEXT(region);
     DIFFER(cores);
     DIFFER(cores_used);
+    DIFFER(millicores_used);
     DIFFER(memory_bytes);
     DIFFER(memory_used_bytes);
     DIFFER(vm_count);
@@ -151,11 +156,12 @@ static bool same_use(const struct oracle *o, const struct slice_state *s)
         const struct slice_record *r = &o->records[i].r;
         if (r->kind == RECORD_VM && r->state != VM_DESTROYED && strcmp(r->subject, subject) == 0) {
             use.vms++;
-            use.cores += r->cores;
-            use.memory_bytes += r->memory_bytes;
+            use.millicores += RESERVED(r).millicores;
+            use.memory_bytes += RESERVED(r).memory_bytes;
         }
     }
-    return use.vms == real.vms && use.cores == real.cores && use.memory_bytes == real.memory_bytes;
+    return use.vms == real.vms && use.millicores == real.millicores &&
+           use.memory_bytes == real.memory_bytes;
 }
 
 const char *oracle_compare(const struct oracle *o, const struct slice_state *s)

@@ -283,6 +283,7 @@ static void vm_event(const struct oracle *o, struct event *e, const struct slice
     (void)fly_copy_string(e->machine, sizeof e->machine, r->machine_name);
     (void)fly_copy_string(e->region, sizeof e->region, r->region);
     e->cores = r->cores;
+    e->reservation = r->reservation;
     e->memory_bytes = r->memory_bytes;
     e->machine_cores_free = m->cores - m->cores_used;
     e->machine_memory_free_bytes = m->memory_bytes - m->memory_used_bytes;
@@ -442,8 +443,10 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
         return SLICE_NO_ROOM;
     }
     struct slice_machine *m = &o->machines[c->machine];
-    if (c->cores > m->cores - m->cores_used ||
-        c->memory_bytes > m->memory_bytes - m->memory_used_bytes) {
+    const struct reservation takes = RESERVED(c);
+    if (c->cores > SLICE_MACHINE_CORES_MAX ||
+        takes.millicores > m->cores * 1000 - m->millicores_used ||
+        takes.memory_bytes > m->memory_bytes - m->memory_used_bytes) {
         return SLICE_NO_ROOM;
     }
     *x = record_for(o, c, *x);
@@ -451,8 +454,9 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
         return SLICE_TABLE_FULL;
     }
     struct slice_record *r = &(*x)->r;
-    m->cores_used += c->cores;
-    m->memory_used_bytes += c->memory_bytes;
+    m->millicores_used += takes.millicores;
+    m->cores_used = (m->millicores_used + 999) / 1000;
+    m->memory_used_bytes += takes.memory_bytes;
     m->vm_count++;
     o->totals.vms_created++;
     o->totals.vms_started++;
@@ -470,6 +474,7 @@ static enum slice_code launch(struct oracle *o, const struct command *c, struct 
     (void)fly_copy_string(r->labels, sizeof r->labels, c->labels);
     r->machine = c->machine;
     r->cores = c->cores;
+    r->reservation = c->reservation;
     r->memory_bytes = c->memory_bytes;
     r->state = c->type == COMMAND_RUN ? VM_CREATING : VM_STARTED;
     r->workload = c->workload;
@@ -576,8 +581,9 @@ static enum slice_code destroy(struct oracle *o, const struct command *c,
         return SLICE_REPLAYED;
     }
     struct slice_machine *m = &o->machines[r->machine];
-    m->cores_used -= r->cores;
-    m->memory_used_bytes -= r->memory_bytes;
+    m->millicores_used -= RESERVED(r).millicores;
+    m->cores_used = (m->millicores_used + 999) / 1000;
+    m->memory_used_bytes -= RESERVED(r).memory_bytes;
     m->vm_count--;
     o->totals.vms_started--;
     r->state = VM_DESTROYED;
