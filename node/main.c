@@ -54,6 +54,9 @@ struct settings_args {
     SETTING("slice-memory", OPTION_FIRST + 31, "SIZE",                                             \
             "memory limit for VM and key records [512MB]")
 
+#define SETTING_GRPC                                                                               \
+    SETTING("grpc", OPTION_FIRST + 63, "ADDR", "gRPC listen address [7408], or off")
+
 #define SETTING_NNG                                                                                \
     SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC listener for nng REQ sockets [7405], or off")
 
@@ -167,6 +170,7 @@ static int run_dev(int argc, char **argv)
         SETTING("region", OPTION_FIRST + 12, "R", "region of this machine [SIN]"),
         SETTING_SLICE,
         SETTING_AGENT,
+        SETTING_GRPC,
         SETTING_NNG,
         SETTING_NAMES,
         SETTING_DOMAINS,
@@ -204,6 +208,7 @@ static int run_run(int argc, char **argv)
         SETTING("gossip", OPTION_FIRST + 13, "ADDR",
                 "gossip, UDP [the address of --rpc, port 7400]"),
         SETTING("pub", OPTION_FIRST + 14, "ADDR", "event stream [the address of --rpc, port 7402]"),
+        SETTING_GRPC,
         SETTING_NNG,
         SETTING_NAMES,
         SETTING_DOMAINS,

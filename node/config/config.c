@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/config/config_domains.h"
+#include "node/config/config_gateway.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
@@ -48,6 +49,7 @@ static const struct setting settings[] = {
     {"http-insecure", "FLYNODE_HTTP_INSECURE", offsetof(struct node_config, http_insecure), "off",
      NULL, SWITCH},
     {"ui-dir", "FLYNODE_UI_DIR", offsetof(struct node_config, ui_dir), "", NULL, TEXT},
+    {"grpc", "FLYNODE_GRPC", offsetof(struct node_config, grpc), "", NULL, TEXT},
     {"nng", "FLYNODE_NNG", offsetof(struct node_config, nng), "", NULL, TEXT},
     {"names", "FLYNODE_NAMES", offsetof(struct node_config, names), "", NULL, TEXT},
     {"names-tls", "FLYNODE_NAMES_TLS", offsetof(struct node_config, names_tls), "", NULL, TEXT},
@@ -410,6 +412,7 @@ enum fly_status config_check(const struct node_config *c, struct config_http *ht
     status = status == FLY_OK ? config_take_agent(c, &agent, error) : status;
     status = status == FLY_OK ? config_take_names(c, &rpc, &names, error) : status;
     status = status == FLY_OK ? config_check_domains(c, error) : status;
+    status = status == FLY_OK ? config_check_grpc(c, &rpc, false, error) : status;
     status = status == FLY_OK ? config_take_nng(c, &rpc, &nng, error) : status;
     if (status == FLY_OK && nng.told && nng.on && !nng.address.loopback) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

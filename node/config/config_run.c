@@ -9,6 +9,7 @@
 #include "node/config/config.h"
 
 #include "node/config/config_domains.h"
+#include "node/config/config_gateway.h"
 #include "node/etcd/etcd.h"
 #include "proto/auth/credential.h"
 #include "proto/base/bytes.h"
@@ -313,6 +314,9 @@ enum fly_status config_check_roles(const struct node_config *c, uint32_t roles,
     if ((roles & NODE_ROLE_PEER) == 0 && c->etcd[0] != '\0') {
         return needs_role("etcd", "peer", roles, error);
     }
+    if ((roles & NODE_ROLE_EDGE) == 0 && c->grpc[0] != '\0' && strcmp(c->grpc, "off") != 0) {
+        return needs_role("grpc", "edge", roles, error);
+    }
     if ((roles & NODE_ROLE_EDGE) == 0 && c->nng[0] != '\0' && strcmp(c->nng, "off") != 0) {
         return needs_role("nng", "edge", roles, error);
     }
@@ -404,6 +408,7 @@ enum fly_status config_check_run(const struct node_config *c, struct config_run 
     status = status == FLY_OK ? config_take_agent(c, &agent, error) : status;
     status = status == FLY_OK ? config_take_names(c, &out->rpc, &names, error) : status;
     status = status == FLY_OK ? config_check_domains(c, error) : status;
+    status = status == FLY_OK ? config_check_grpc(c, &out->rpc, true, error) : status;
     status = status == FLY_OK ? config_take_nng(c, &out->rpc, &nng, error) : status;
     status = status == FLY_OK ? config_take_etcd(c, &etcd, error) : status;
     if (status == FLY_OK && c->state[0] == '\0') {

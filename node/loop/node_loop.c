@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "node/join/founding.h"
+#include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -16,7 +17,7 @@ static void serving(struct node *n)
     front_listens(n->front, rpc_server_url(n->server, 0));
     fly_log_info("node.serving", F_STR("rpc", rpc_server_url(n->server, 0)),
                  F_STR("http", n->dash != NULL ? node_dash_url(n) : "off"), F_STR("node", n->name),
-                 F_STR("cluster", n->identity.record.id));
+                 F_STR("cluster", n->identity.record.id), F_STR("grpc", node_gateways_grpc_url(n)));
     if (n->run == NULL && strcmp(n->config->log_format, "text") == 0) {
         founding_say_dev(n->config->state, rpc_server_url(n->server, 0),
                          n->dash != NULL ? node_dash_url(n) : NULL);

@@ -12,6 +12,7 @@
 #include "dash/dash.h"
 #include "node/inventory/bring.h"
 #include "node/loop/methods.h"
+#include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -37,13 +38,12 @@ void node_share_descriptors(struct node *n)
 {
     uint32_t limit = descriptors_raise(DESCRIPTORS_MAX);
     bool dash = (n->roles & NODE_ROLE_DASH) != 0 && n->http->on;
-    bool door = (n->roles & NODE_ROLE_EDGE) != 0 && strcmp(n->config->nng, "off") != 0;
 
     n->shares =
         (struct descriptor_shares){.rpc = CONNECTIONS_MAX,
                                    .cluster = n->run != NULL ? LINKS_MAX + FEED_DESCRIPTORS_MAX : 0,
                                    .dash = dash ? DASH_CONNECTIONS_MAX * dash_descriptors(n) : 0,
-                                   .door = door ? DOOR_DESCRIPTORS_MAX : 0};
+                                   .door = node_gateways_descriptors(n)};
     uint32_t wanted = descriptor_shares_fit(&n->shares, limit);
     descriptors_keep(limit, n->shares.kept);
     if (limit < wanted) {

@@ -11,6 +11,7 @@
 #include "node/links/answer.h"
 #include "node/links/peer.h"
 #include "node/loop/methods.h"
+#include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -125,38 +126,8 @@ static size_t own_methods(const struct node *n, const struct rpc_method **out)
     return count;
 }
 
-/* The server's own way for the door. */
+/* Where the nng and gRPC listeners reach the server. */
 static const char inside[] = "inproc://flynode";
-
-static enum fly_status open_door(struct node *n, const struct rpc_tls *tls, struct fly_error *error)
-{
-    struct config_address rpc = {.host = "127.0.0.1", .port = CONFIG_RPC_PORT, .loopback = true};
-    char address[CONFIG_ADDRESS_TEXT_SIZE];
-    char url[CONFIG_ADDRESS_TEXT_SIZE + 16];
-    struct config_nng nng;
-
-    if (n->run != NULL) {
-        rpc = n->run->rpc;
-    } else {
-        (void)config_address_parse(n->config->rpc, CONFIG_RPC_PORT, &rpc); /* false: ipc */
-    }
-    enum fly_status status = config_take_nng(n->config, &rpc, &nng, error);
-    if (status != FLY_OK || !nng.on || (n->roles & NODE_ROLE_EDGE) == 0) {
-        return status;
-    }
-    config_address_format(nng.address.host, nng.address.port, address);
-    (void)snprintf(url, sizeof url, "%s://%s", nng.address.loopback ? "tcp" : "tls+tcp", address);
-    const struct door_config config = {
-        .url = url, .tls = tls, .server = inside, .connections_max = n->shares.door};
-    status = door_create(&n->door, &config, error);
-    if (status == FLY_UNAVAILABLE && !nng.told) {
-        fly_log_warn(
-            "nng.refused", F_STR("error", error->text),
-            F_STR("effect", "programs cannot call this node over nng: set --nng ADDR:PORT"));
-        return FLY_OK;
-    }
-    return status == FLY_OK ? FLY_OK : fly_error_wrap(error, "nng");
-}
 
 enum fly_status node_listen(struct node *n, struct fly_error *error)
 {
@@ -202,10 +173,10 @@ enum fly_status node_listen(struct node *n, struct fly_error *error)
     }
     if (status == FLY_OK) {
         folder_tell(&n->identity.folder, rpc_server_url(n->server, 0));
-        status = open_door(n, &tls, error);
-    }
-    if (status == FLY_OK) {
         status = front_watch_node(n->front, n->config->status, n->server, error);
+    }
+    if (status == FLY_OK) { /* last, since their default ports yield to other listeners */
+        status = node_gateways_open(n, inside, &tls, error);
     }
     return status;
 }

@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 
 #include "node/front/monitor/monitor.h"
+#include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -18,6 +19,7 @@ void node_begin_drain(struct node *n)
     n->drain_until_ms = fly_clock_boot_ms() + DRAIN_MS;
     atomic_store(&n->serving, false);
     node_builtin_shutdown(n);
+    node_gateways_drain(n);
     node_tell(n);
     /* a member gives up its seat only while the others can reach it */
     if (n->server != NULL && !seating_sits(n->seating)) {
@@ -59,8 +61,7 @@ void node_let_go(struct node *n)
     n->ingress = NULL;
     lan_destroy(n->lan);
     n->lan = NULL;
-    door_destroy(n->door);
-    n->door = NULL;
+    node_gateways_close(n);
     front_unwatch_node(n->front);
     rpc_server_destroy(n->server);
     n->server = NULL;

@@ -275,10 +275,11 @@ enum fly_status door_create(struct door **out, const struct door_config *config,
     struct door *door = calloc(1, sizeof *door);
     uint32_t max = config->connections_max;
 
-    FLY_CHECK(door != NULL && fly_copy_string(door->server, sizeof door->server, config->server));
+    FLY_CHECK(door != NULL);
+    door->pool = door_pool_create(&(struct door_pool_config){
+        .server = config->server, .agent = "nng", .channels_max = DOOR_TOKENS_MAX});
     door->connections_max = max == 0 || max > DOOR_CONNECTIONS_MAX ? DOOR_CONNECTIONS_MAX : max;
     fly_list_init(&door->lines);
-    fly_list_init(&door->tokens);
     (void)pthread_mutex_init(&door->lock, NULL);
     (void)pthread_cond_init(&door->changed, NULL);
     transport_budget_init(&door->budget, OUT_TOTAL_MAX);
@@ -296,6 +297,7 @@ enum fly_status door_create(struct door **out, const struct door_config *config,
         }
     }
     if (status != FLY_OK) {
+        door_pool_destroy(door->pool);
         release(door);
         return status;
     }
@@ -335,13 +337,10 @@ void door_destroy(struct door *door)
     transport_listener_destroy(door->listener);
     (void)pthread_mutex_lock(&door->lock);
     cut_all(door);
-    while (door->starting > 0) {
-        (void)pthread_cond_wait(&door->changed, &door->lock);
-    }
     (void)pthread_mutex_unlock(&door->lock);
-    door_token_close_all(door);
+    door_pool_destroy(door->pool);
     (void)pthread_mutex_lock(&door->lock);
-    while (door->line_count > 0 || door->token_count > 0) {
+    while (door->line_count > 0) {
         (void)pthread_cond_wait(&door->changed, &door->lock);
     }
     (void)pthread_mutex_unlock(&door->lock);

@@ -72,6 +72,9 @@ void door_refuse(struct door_line *line, const struct door_head *head, enum fly_
 static void finish(struct door_call *call)
 {
     (void)atomic_fetch_sub(&call->line->door->memory, call->memory);
+    if (call->lease.token != NULL) {
+        door_pool_release(&call->lease);
+    }
     transport_drop(call->line->transport);
     free(call);
 }

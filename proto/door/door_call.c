@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/edge.rpc.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -53,10 +54,11 @@ static bool look_up(const Fly__V1__NngRequest *q, const struct rpc_method **out,
     if (*out == NULL) {
         (void)fly_error_set(error, FLY_UNIMPLEMENTED, "unknown method '%.80s'", q->method);
     } else if (((*out)->flags & (RPC_STREAM | RPC_CLIENT_STREAM)) != 0) {
-        (void)fly_error_set(
-            error, FLY_UNIMPLEMENTED,
-            "%s is a streaming method, which nng requests do not support: use the edge's RPC port",
-            (*out)->name);
+        (void)fly_error_set(error, FLY_UNIMPLEMENTED,
+                            "%s is a streaming method, which nng requests do not support: %s",
+                            (*out)->name,
+                            *out == &rpc_edge_watch ? "call fly.v1.Edge/Events"
+                                                    : "use the edge's RPC or gRPC port");
         *out = NULL;
     }
     return *out != NULL;
@@ -86,7 +88,6 @@ static struct door_call *make(struct door_line *line, const struct door_head *he
     struct door_call *call = aligned_alloc(16, memory);
     FLY_CHECK(call != NULL);
     *call = (struct door_call){.line = line, .head = *head, .method = method, .memory = memory};
-    fly_list_init(&call->node);
     if (method != NULL) {
         struct fly_arena arena = fly_arena_over((uint8_t *)call + CALL_ROOM, size);
         call->request = validate_unpack(method->request, body, &arena);
@@ -99,6 +100,47 @@ static struct door_call *make(struct door_line *line, const struct door_head *he
     (void)trace_parse(q->traceparent, strlen(q->traceparent), &call->trace);
     transport_hold(line->transport);
     return call;
+}
+
+static void on_done(void *user, struct rpc_reply *reply)
+{
+    door_call_answer(user, reply);
+}
+
+static void on_leased(struct door_lease *lease, const struct rpc_reply *refusal)
+{
+    struct door_call *call = FLY_CONTAINER(lease, struct door_call, lease);
+    int64_t left_ms = call->until_ms - fly_clock_boot_ms();
+    const struct rpc_call_options options = {.timeout_ms = left_ms, .trace = call->trace};
+    enum fly_status status = FLY_DEADLINE_EXCEEDED;
+
+    if (refusal != NULL) {
+        door_call_answer(call, refusal);
+        return;
+    }
+    if (call->method == NULL) {
+        door_call_hello(call, rpc_channel_hello(lease->channel));
+        return;
+    }
+    if (left_ms > 0) {
+        status = rpc_channel_start(lease->channel, call->method, call->request, &options, on_done,
+                                   call, NULL);
+    }
+    if (status != FLY_OK) {
+        door_call_refuse(call, status, door_pool_explain(status));
+    }
+}
+
+static void relay(struct door_call *call, const char *token)
+{
+    struct door_client client = {
+        .token = token, .remote = transport_remote(call->line->transport), .may_open = true};
+    struct fly_error error;
+
+    call->lease.ready = on_leased;
+    if (door_pool_acquire(call->line->door->pool, &client, &call->lease, &error) != FLY_OK) {
+        door_call_refuse(call, error.status, error.text);
+    }
 }
 
 void door_call_take(struct door_line *line, const struct door_head *head, struct fly_bytes bytes)
@@ -124,7 +166,7 @@ void door_call_take(struct door_line *line, const struct door_head *head, struct
         call = make(line, head, method, q, &error);
     }
     if (call != NULL) {
-        door_token_call(line->door, q->token, call);
+        relay(call, q->token);
     } else {
         door_refuse(line, head, error.status, error.text);
     }

@@ -10,7 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
 #include "proto/door/door.h"
-#include "proto/rpc/channel.h"
+#include "proto/door/door_pool.h"
 #include "proto/rpc/timer.h"
 #include "proto/rpc/transport.h"
 
@@ -24,18 +24,14 @@ struct door {
     struct transport_config transport;
     struct transport_budget budget;
     struct transport_listener *listener;
-    char server[TRANSPORT_URL_SIZE];
+    struct door_pool *pool;
     uint32_t connections_max;
     atomic_size_t memory; /* of requests under way, and of large ones that are not whole yet */
 
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct fly_list lines;
-    struct fly_list tokens;
-    uint32_t line_count;  /* not disposed */
-    uint32_t token_count; /* not freed */
-    uint32_t listed;      /* of them, in `tokens` */
-    uint32_t starting;    /* threads that hand calls to a channel */
+    uint32_t line_count; /* not disposed */
     bool closing;
 };
 
@@ -66,8 +62,7 @@ struct door_head {
 struct door_call {
     struct door_line *line; /* holds its transport */
     struct door_head head;
-    struct door_token *token;
-    struct fly_list node;
+    struct door_lease lease;
     const struct rpc_method *method; /* NULL: HELLO's answer is wanted */
     const ProtobufCMessage *request;
     struct frame_trace trace;
@@ -90,9 +85,5 @@ void door_call_hello(struct door_call *call, struct fly_bytes hello);
 
 /* door_call.c: a whole message behind its head. */
 void door_call_take(struct door_line *line, const struct door_head *head, struct fly_bytes bytes);
-
-/* door_token.c: finds or opens the channel of a token, and makes the call there. */
-void door_token_call(struct door *door, const char *token, struct door_call *call);
-void door_token_close_all(struct door *door);
 
 #endif

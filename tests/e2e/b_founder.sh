@@ -25,7 +25,7 @@ founder() {
     kill $! && wait $!
 }
 export -f founder
-export tmp FLYNODE_NNG=off FLYNODE_NAMES=off
+export tmp FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 
 step "root invites, ada launches"
 expect_exit 0 timeout 60 unshare --mount --net --pid --fork --kill-child --mount-proc bash -c founder

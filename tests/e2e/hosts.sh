@@ -10,7 +10,7 @@
 # What the package brings is there: settings that name the state folder.
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/netns.sh"
-export FLYNODE_NNG=off FLYNODE_NAMES=off
+export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 
 space() { printf '%s%s\n' "$FLY_NETNS_PREFIX" "$1"; }
 

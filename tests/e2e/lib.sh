@@ -37,7 +37,7 @@ ln -s /usr/bin/gojq "$tmp/tools/jq"
 ln -s /usr/bin/python3 "$tmp/tools"
 PATH=$tmp/tools:$PATH
 export XDG_CONFIG_HOME=$tmp/config
-export FLYNODE_NNG=off FLYNODE_NAMES=off
+export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 # where logs are is what a script says, however long it takes
 export FLYNODE_MEMBERS=0
 out=$tmp/out

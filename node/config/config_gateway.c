@@ -1,0 +1,54 @@
+#include "node/config/config_gateway.h"
+
+#include <string.h>
+
+static enum fly_status take(const char *name, const char *value, uint16_t default_port,
+                            const struct config_address *rpc, struct config_nng *out,
+                            struct fly_error *error)
+{
+    int step = default_port - CONFIG_RPC_PORT;
+    bool room = rpc->port != 0 && rpc->port <= UINT16_MAX - step;
+
+    *out = (struct config_nng){.on = strcmp(value, "off") != 0, .told = value[0] != '\0'};
+    if (!out->on) {
+        return FLY_OK;
+    }
+    if (!out->told) {
+        out->address = *rpc;
+        out->address.port = room ? (uint16_t)(rpc->port + step) : 0;
+        return FLY_OK;
+    }
+    if (strstr(value, "://") != NULL || !config_address_parse(value, default_port, &out->address)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid %s '%.64s': must be off, ADDR or ADDR:PORT with an IP "
+                             "address of this host, such as 10.0.0.5:%u",
+                             name, value, default_port);
+    }
+    return FLY_OK;
+}
+
+enum fly_status config_take_nng(const struct node_config *c, const struct config_address *rpc,
+                                struct config_nng *out, struct fly_error *error)
+{
+    return take("nng", c->nng, CONFIG_NNG_PORT, rpc, out, error);
+}
+
+enum fly_status config_take_grpc(const struct node_config *c, const struct config_address *rpc,
+                                 struct config_nng *out, struct fly_error *error)
+{
+    return take("grpc", c->grpc, CONFIG_GRPC_PORT, rpc, out, error);
+}
+
+enum fly_status config_check_grpc(const struct node_config *c, const struct config_address *rpc,
+                                  bool has_tls, struct fly_error *error)
+{
+    struct config_nng grpc;
+    enum fly_status status = config_take_grpc(c, rpc, &grpc, error);
+
+    if (status == FLY_OK && !has_tls && grpc.on && !grpc.address.loopback) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "grpc '%.64s' is not on loopback: flynode dev runs without TLS",
+                             c->grpc);
+    }
+    return status;
+}
