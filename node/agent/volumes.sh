@@ -68,7 +68,8 @@ ready) # VM ALL PROGRAM [ARGUMENT...] - once its volumes exist; the keeper waits
             enter "${holder%/*}"
             if [ ! -e disk ]; then
                 set_aside "$size"
-                mke2fs -qF -t ext4 -m0 -O ^resize_inode \
+                bytes_per_inode=$((size < 536870912 ? 4096 : 8192))
+                mke2fs -qF -t ext4 -m0 -O ^resize_inode -i "$bytes_per_inode" \
                     -E lazy_itable_init=1,lazy_journal_init=1,nodiscard new >&2 ||
                     fail "mke2fs cannot create the file system: apt install e2fsprogs"
                 keep disk

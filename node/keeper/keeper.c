@@ -39,6 +39,9 @@ static void begin(struct keeper *k)
         cgroup_hurry();
         output_say(&k->output, "waking");
     }
+    if (disk_close_failed(&k->disk)) {
+        root_close(&k->root);
+    }
     disk_open(&k->disk);
 }
 
@@ -209,11 +212,23 @@ static void on_no_disk(struct disk *disk, const char *words)
     refuse(k, words);
 }
 
+static void on_disk_blocked(struct disk *disk, bool restart)
+{
+    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
+
+    status_check_limits_soon(k);
+    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
+        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
+        obey(k, life_restart(&k->life, k->vm.stop_timeout_ms, fly_clock_boot_ms()));
+    }
+}
+
 static void on_running(struct run *run)
 {
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
     const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
+    disk_watch(&k->disk);
     links_open(&k->links);
     k->stats.started_ms = fly_clock_wall_ms();
     k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);
@@ -239,6 +254,7 @@ static void on_refused(struct run *run, const char *words)
 
     k->stats.started_ms = 0;
     links_shut(&k->links);
+    disk_rest(&k->disk);
     refuse(k, words);
 }
 
@@ -251,6 +267,7 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     links_shut(&k->links);
     loop_unset(&k->look);
     status_check_limits(k);
+    disk_rest(&k->disk);
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }
 
@@ -374,7 +391,8 @@ static bool open_parts(struct keeper *k)
                             .children = &k->children,
                             .vm = vm,
                             .opened = on_disk,
-                            .refused = on_no_disk};
+                            .refused = on_no_disk,
+                            .blocked = on_disk_blocked};
     k->run = (struct run){.vm = vm,
                           .cgroup = &k->cgroup,
                           .loop = &k->loop,

@@ -77,7 +77,8 @@ void status_check_limits(struct keeper *k)
     k->over[0] = '\0';
     if (disk_use(&k->disk, &use) && use.full) {
         fly_size_format(k->vm.disk_bytes, size);
-        (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s", size);
+        (void)snprintf(k->over, sizeof k->over, STATE_OVER_DISK "%s",
+                       use.host_full ? "the host is out of disk space" : size);
     } else if (refused > k->forks_refused) {
         (void)snprintf(k->over, sizeof k->over, STATE_OVER_PROCESSES "%u", k->vm.processes_max);
     }

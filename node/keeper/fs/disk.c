@@ -19,7 +19,19 @@
 
 #include "proto/base/check.h"
 
-enum { AGAIN_MS = 20, BACKOFF_MAX = 12, TRIES_MAX = 3000, PATH_SIZE = 32, FULL_BYTES = 1 << 20 };
+#define MOUNT_OPTIONS "noinit_itable,errors=remount-ro"
+#define SMALL_BYTES (UINT64_C(512) << 20) /* mke2fs gives these an inode for every 4 KiB */
+#define LARGE_BYTES (UINT64_C(2) << 30)
+
+enum {
+    ARGUMENTS_MAX = 10,
+    STAT_BLOCK_BYTES = 512,
+    AGAIN_MS = 20,
+    BACKOFF_MAX = 12,
+    TRIES_MAX = 3000,
+    PATH_SIZE = 32,
+    FULL_BYTES = 1 << 20
+};
 
 enum answer { NOT_YET, THERE, NEVER };
 
@@ -47,13 +59,24 @@ static void drop_image(struct disk *disk)
 
 static enum answer make(struct disk *disk)
 {
+    const uint64_t size = disk->vm->disk_bytes;
     /* what is zero in a new file need not be written */
-    static const char *const argv[] = {
+    const char *argv[ARGUMENTS_MAX] = {
         "mke2fs",          "-qF",
         "-text4",          "-m0",
-        "-O^resize_inode", "-Elazy_itable_init=1,lazy_journal_init=1,nodiscard",
-        "/proc/self/fd/3", NULL};
+        "-O^resize_inode", "-Elazy_itable_init=1,lazy_journal_init=1,nodiscard"};
+    size_t count = 0;
 
+    while (argv[count] != NULL) {
+        count++;
+    }
+    if (size >= SMALL_BYTES) { /* the default disk holds all files of an uploaded directory */
+        argv[count++] = "-i8192";
+    }
+    if (size >= SMALL_BYTES && size <= LARGE_BYTES) { /* the host stores all of a used journal */
+        argv[count++] = "-Jsize=4";
+    }
+    argv[count] = "/proc/self/fd/3";
     if (rmdir("data") != 0 && errno != ENOENT) {
         return do_without(disk, "this VM was created without a limit; relaunch it to apply one");
     }
@@ -68,17 +91,18 @@ static enum answer make(struct disk *disk)
     return NEVER;
 }
 
-/* All of the file's blocks, but on a tmpfs, where they would be memory, and where the file system
- * cannot promise any. */
-static bool set_aside(int file, uint64_t size)
+/* The file is sparse. A host that cannot limit its growth reserves all blocks instead, unless they
+ * would be memory or the file system cannot reserve any. */
+static bool set_size(int file, uint64_t size)
 {
     struct statfs fs;
-    bool memory = fstatfs(file, &fs) == 0 && fs.f_type == TMPFS_MAGIC;
+    const bool sparse =
+        thin_is_supported() || (fstatfs(file, &fs) == 0 && fs.f_type == TMPFS_MAGIC);
 
-    if (!memory && fallocate(file, 0, 0, (off_t)size) == 0) {
+    if (!sparse && fallocate(file, 0, 0, (off_t)size) == 0) {
         return true;
     }
-    return (memory || errno == EOPNOTSUPP) && ftruncate(file, (off_t)size) == 0;
+    return (sparse || errno == EOPNOTSUPP) && ftruncate(file, (off_t)size) == 0;
 }
 
 static bool copy_image(int from, int to)
@@ -103,7 +127,7 @@ static bool copy_image(int from, int to)
 static bool put_file(struct disk *disk)
 {
     int file = open("disk.new", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    bool ok = file >= 0 && set_aside(file, disk->vm->disk_bytes) && copy_image(disk->image, file);
+    bool ok = file >= 0 && set_size(file, disk->vm->disk_bytes) && copy_image(disk->image, file);
     int error = errno;
 
     if (file >= 0) {
@@ -165,13 +189,19 @@ static bool is_current(int file)
     return fstat(file, &info) == 0 && info.st_nlink > 0;
 }
 
-bool disk_mount_device(const char *device, const char *target)
+static bool mount_device(const char *device, const char *target, bool thin)
 {
-    return mount(device, target, "ext4", MS_NOSUID | MS_NODEV, "noinit_itable,errors=remount-ro") ==
-           0;
+    /* discard returns freed blocks to the host; with noatime, a read needs no space there */
+    return mount(device, target, "ext4", MS_NOSUID | MS_NODEV | (thin ? MS_NOATIME : 0),
+                 thin ? MOUNT_OPTIONS ",discard" : MOUNT_OPTIONS) == 0;
 }
 
-bool disk_mount(const char *name, const char *target)
+bool disk_mount_device(const char *device, const char *target)
+{
+    return mount_device(device, target, false);
+}
+
+static bool mount_file(const char *name, const char *target, bool thin)
 {
     char path[PATH_SIZE];
     int file = open(name, O_RDWR | O_CLOEXEC);
@@ -179,7 +209,7 @@ bool disk_mount(const char *name, const char *target)
     int device = file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0 && is_current(file)
                      ? attach(file, path)
                      : -1;
-    bool ok = device >= 0 && disk_mount_device(path, target);
+    bool ok = device >= 0 && mount_device(path, target, thin);
     int error = errno;
 
     if (device >= 0) {
@@ -190,6 +220,20 @@ bool disk_mount(const char *name, const char *target)
     }
     errno = error;
     return ok;
+}
+
+bool disk_mount(const char *name, const char *target)
+{
+    return mount_file(name, target, false);
+}
+
+/* Disks from before 0.13.0 have all their blocks, and keep them. */
+static bool is_thin(const char *name)
+{
+    struct stat info;
+
+    return stat(name, &info) == 0 && info.st_blocks * STAT_BLOCK_BYTES < info.st_size &&
+           thin_is_supported();
 }
 
 static const char *words_of(int error)
@@ -205,8 +249,16 @@ static const char *words_of(int error)
 
 static enum answer mount_disk(struct disk *disk, bool used)
 {
+    const char *name = used ? "disk" : "disk.new";
+    const bool thin = is_thin(name);
+
     (void)mkdir("data", 0755);
-    if (disk_mount(used ? "disk" : "disk.new", "data")) {
+    if (mount_file(name, "data", thin)) {
+        if (thin && !thin_open(&disk->thin)) {
+            (void)say(disk, NEVER, "cannot limit the VM's disk through /sys", strerror(errno));
+            (void)umount2("data", MNT_DETACH);
+            return NEVER;
+        }
         disk->mounted = true;
         (void)rmdir("data/lost+found");
         return used || rename("disk.new", "disk") == 0
@@ -220,8 +272,12 @@ static enum answer mount_disk(struct disk *disk, bool used)
     if (used) {
         return say(disk, NEVER, "cannot mount the VM's disk", words_of(errno));
     }
+    const int error = errno;
     (void)unlink("disk.new");
-    return do_without(disk, words_of(errno));
+    /* an unlimited directory would take the last space of a full host */
+    return error == EIO || error == ENOSPC
+               ? say(disk, NEVER, "cannot create the VM's disk", strerror(error))
+               : do_without(disk, words_of(error));
 }
 
 static enum answer prepare(struct disk *disk)
@@ -271,10 +327,47 @@ static void on_again(struct loop_timer *timer)
     advance(FLY_CONTAINER(timer, struct disk, again));
 }
 
+static void on_check(struct loop_timer *timer)
+{
+    struct disk *disk = FLY_CONTAINER(timer, struct disk, check);
+
+    loop_set(disk->loop, timer, thin_limit(&disk->thin));
+    if (disk->thin.host_full || disk->thin.failed) {
+        disk->blocked(disk, !disk->thin.host_full);
+    }
+}
+
+void disk_watch(struct disk *disk)
+{
+    if (disk->thin.open) {
+        loop_set(disk->loop, &disk->check, thin_limit(&disk->thin));
+    }
+}
+
+void disk_rest(struct disk *disk)
+{
+    loop_unset(&disk->check);
+    if (disk->thin.open) {
+        thin_release(&disk->thin);
+    }
+}
+
+bool disk_close_failed(struct disk *disk)
+{
+    if (!disk->thin.open || !thin_has_failed(&disk->thin)) {
+        return false;
+    }
+    (void)umount2("data", MNT_DETACH);
+    disk->thin = (struct thin){.open = false};
+    disk->mounted = false;
+    return true;
+}
+
 void disk_init(struct disk *disk)
 {
     disk->make.ended = on_made;
     disk->again.due = on_again;
+    disk->check.due = on_check;
     disk->image = -1;
     disk->unlimited = disk->vm->disk_bytes == 0;
     if (disk->unlimited) {
@@ -317,5 +410,9 @@ bool disk_use(const struct disk *disk, struct disk_use *out)
     }
     *out = (struct disk_use){.used_bytes = (fs.f_blocks - fs.f_bfree) * fs.f_frsize,
                              .full = fs.f_bavail * fs.f_frsize < FULL_BYTES || fs.f_favail == 0};
+    /* blocks that the keeper withholds are free, but not available */
+    out->host_full = disk->thin.failed || (out->full && fs.f_favail != 0 &&
+                                           disk->thin.withheld_blocks > disk->thin.default_blocks);
+    out->full = out->full || out->host_full;
     return true;
 }

@@ -4,20 +4,18 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
-#include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/keeper/fs/app_mounts.h"
+#include "node/keeper/fs/app_share.h"
 #include "node/keeper/fs/detour.h"
+#include "node/keeper/fs/idmap.h"
 #include "node/keeper/fs/upper.h"
 #include "node/keeper/fs/volume.h"
 
@@ -28,52 +26,7 @@ enum {
     OPTIONS_SIZE = 4096, /* mount(2) takes no more */
     PATH_SIZE = 64,
     ETC_FILE_MAX = 65536,
-    SPARE_FILES = 8
 };
-
-/* --- the VM's ids --- */
-
-static bool put_map(pid_t pid, const char *name, uint32_t ids)
-{
-    char path[PATH_SIZE];
-
-    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    bool ok = fd >= 0 && dprintf(fd, "0 %u %d\n", ids, VM_IDS) > 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return ok;
-}
-
-/* A user namespace that maps an image's numbers to the VM's ids. The kernel makes one only for a
- * process, which then has nothing to do. -1: errno. */
-static int open_ids(uint32_t ids)
-{
-    char path[PATH_SIZE];
-    pid_t keeper = getpid();
-    pid_t pid = (pid_t)syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, NULL, NULL, NULL, NULL);
-
-    if (pid == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        while (getppid() == keeper) { /* the keeper may have died before the prctl */
-            (void)pause();
-        }
-        _exit(0);
-    }
-    if (pid < 0) {
-        return -1;
-    }
-    (void)snprintf(path, sizeof path, "/proc/%d/ns/user", pid);
-    int fd = put_map(pid, "uid_map", ids) && put_map(pid, "gid_map", ids)
-                 ? open(path, O_RDONLY | O_CLOEXEC)
-                 : -1;
-    int error = errno;
-    (void)kill(pid, SIGKILL);
-    (void)waitpid(pid, NULL, 0);
-    errno = error;
-    return fd;
-}
 
 /* --- mounts --- */
 
@@ -85,25 +38,6 @@ static enum fly_status refuse(struct fly_error *error, const char *what, const c
             : strerror(errno);
 
     return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s %s: %s", what, path, why);
-}
-
-/* The folder `source` at `target`, which is new, with the VM's ids. False: errno. */
-static bool mount_mapped(const char *source, const char *target, int ids, uint64_t attributes)
-{
-    struct mount_attr how = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
-                                         attributes,
-                             .userns_fd = (unsigned)ids};
-    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    bool ok = tree >= 0 && mount_setattr(tree, "", AT_EMPTY_PATH, &how, sizeof how) == 0 &&
-              mkdir(target, 0755) == 0 &&
-              move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0;
-    int error = errno;
-
-    if (tree >= 0) {
-        (void)close(tree);
-    }
-    errno = error;
-    return ok;
 }
 
 /* The file system in the file *source, which is then where that is mounted. False: errno. */
@@ -149,7 +83,7 @@ static enum fly_status mount_volumes(struct root *root, const json_t *volumes, i
                 json_string_value(json_object_get(volume, "path")));
         }
         (void)snprintf(target, sizeof target, "bundle/" ROOT_VOLUME, i);
-        if (!mount_mapped(source, target, ids, 0)) {
+        if (!idmap_mount(source, target, ids, 0)) {
             return refuse(error, "a volume cannot be mounted:", source);
         }
     }
@@ -171,7 +105,7 @@ static enum fly_status mount_layers(const struct vm *vm, int ids, struct fly_err
     for (size_t i = 0; i < count; i++) {
         const char *source = json_string_value(json_array_get(vm->layers, i));
         (void)snprintf(target, sizeof target, UPPER_LAYER, i);
-        if (!mount_mapped(source, target, ids, MOUNT_ATTR_RDONLY)) {
+        if (!idmap_mount(source, target, ids, MOUNT_ATTR_RDONLY)) {
             return refuse(error, "an image layer cannot be mounted:", source);
         }
         ok = ok && detour_make(vm, i);
@@ -286,21 +220,9 @@ static void adopt_volumes(int top, const json_t *volumes, uint32_t ids)
     }
 }
 
-/* overlayfs makes a few files for a moment when it is mounted. The VM may have as many as its disk
- * can, and only its program can remove some: so there are always these to give way. */
-static void keep_spare(bool keep)
-{
-    char path[PATH_SIZE];
-
-    for (int i = 0; i < SPARE_FILES; i++) {
-        (void)snprintf(path, sizeof path, "data/spare.%d", i);
-        (void)(keep ? mknod(path, S_IFREG | 0600, 0) : unlink(path));
-    }
-}
-
 static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error *error)
 {
-    keep_spare(false);
+    upper_keep_spare(false);
     enum fly_status status = mount_layers(vm, ids, error);
 
     if (status == FLY_OK) {
@@ -309,7 +231,7 @@ static enum fly_status open_image(const struct vm *vm, int ids, struct fly_error
         adopt_volumes(top, vm->volumes, vm->ids);
         (void)close(top);
     }
-    keep_spare(true);
+    upper_keep_spare(true);
     return status;
 }
 
@@ -332,24 +254,29 @@ void root_close(struct root *root)
     }
 }
 
-enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error)
+static enum fly_status refuse_app(struct fly_error *error)
 {
-    bool wanted = vm->layers != NULL || json_array_size(vm->volumes) > 0;
+    return fly_error_set(error, FLY_UNAVAILABLE, "cannot mount the app's directory: %s",
+                         strerror(errno));
+}
 
-    if (!wanted || access("bundle/" ROOT_FOLDER, F_OK) == 0) {
-        return FLY_OK;
-    }
+static enum fly_status open_mounts(struct root *root, const struct vm *vm, bool shared_app,
+                                   struct fly_error *error)
+{
     if ((mkdir(MOUNTS, 0755) != 0 && errno != EEXIST) ||
         mount("mounts", MOUNTS, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=755") != 0) {
         return fly_error_set(error, FLY_UNAVAILABLE, MOUNTS ": %s", strerror(errno));
     }
-    int ids = mkdir("bundle/" ROOT_FOLDER, 0755) == 0 ? open_ids(vm->ids) : -1;
+    int ids = mkdir("bundle/" ROOT_FOLDER, 0755) == 0 ? idmap_open(vm->ids) : -1;
     enum fly_status status =
         ids >= 0 ? mount_volumes(root, vm->volumes, ids, error)
                  : fly_error_set(error, FLY_FAILED_PRECONDITION,
                                  "cannot create a user namespace: %s", strerror(errno));
     if (status == FLY_OK && vm->folder != NULL && json_array_size(vm->volumes) > 0) {
         status = app_mounts_open(vm, error);
+    }
+    if (status == FLY_OK && shared_app && !app_share_open(vm, ids)) {
+        status = refuse_app(error);
     }
     if (status == FLY_OK && vm->layers != NULL) {
         status = open_image(vm, ids, error);
@@ -361,4 +288,15 @@ enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_err
         root_close(root);
     }
     return status;
+}
+
+enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error)
+{
+    const bool shared_app = app_share_is_chosen(vm);
+    const bool wanted = shared_app || vm->layers != NULL || json_array_size(vm->volumes) > 0;
+    const enum fly_status status = wanted && access("bundle/" ROOT_FOLDER, F_OK) != 0
+                                       ? open_mounts(root, vm, shared_app, error)
+                                       : FLY_OK;
+
+    return status == FLY_OK && shared_app && !app_share_mount(vm) ? refuse_app(error) : status;
 }

@@ -29,9 +29,9 @@ struct root {
     size_t lock_count;
 };
 
-/* In the keeper's folder, when `data` is there (disk.h). Mounts what vm.json names, once in a
- * keeper's life; without image and volumes, nothing. On an error nothing is mounted, and its words
- * say what is missing. ABORTED: a volume is still in use. */
+/* In the keeper's folder, when `data` is there (disk.h). Call it before each start: it mounts the
+ * image, the volumes and the app's directory (app_share.h), unless they are mounted. The error says
+ * what is missing. ABORTED: a volume is still in use. */
 enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error);
 /* Flushes and unmounts the volumes, and then lets the next VM have them. */
 void root_close(struct root *root);

@@ -14,6 +14,8 @@
 
 #define FRESH "data/upper.new"
 
+enum { SPARE_FILES = 8 };
+
 /* A folder as all layers have it together. */
 struct shape {
     struct stat info;
@@ -216,4 +218,14 @@ bool upper_make(const struct vm *vm)
     }
     errno = error;
     return ok;
+}
+
+void upper_keep_spare(bool keep)
+{
+    char path[32];
+
+    for (int i = 0; i < SPARE_FILES; i++) {
+        (void)snprintf(path, sizeof path, "data/spare.%d", i);
+        (void)(keep ? mknod(path, S_IFREG | 0600, 0) : unlink(path));
+    }
 }

@@ -21,6 +21,11 @@
  * errno. */
 bool upper_make(const struct vm *vm);
 
+/* Mounting overlayfs creates a few temporary files, and the VM may have used all inodes of its
+ * disk. So the keeper holds spare files, which it removes before a mount and creates again
+ * afterwards. */
+void upper_keep_spare(bool keep);
+
 /* What flylayer said of a layer's folders; NULL: nothing. The caller closes it. */
 FILE *upper_folders(const struct vm *vm, size_t layer);
 /* Whether a layer has files in that folder, and does not describe it. */

@@ -7,6 +7,7 @@
 #include "node/guest/env.h"
 #include "node/guest/user.h"
 #include "node/keeper/fs/app_mounts.h"
+#include "node/keeper/fs/app_share.h"
 #include "node/keeper/fs/root.h"
 #include "node/keeper/oci/seccomp.h"
 #include "node/keeper/oci/shares.h"
@@ -147,7 +148,8 @@ static void add_host(json_t *mounts, const struct bundle_host *host)
     for (size_t i = 0; host->etc[i] != NULL; i++) {
         add_mount(mounts, "bind", host->etc[i], host->etc[i], bind_read_only);
     }
-    (void)snprintf(path, sizeof path, "%s/data", host->folder);
+    (void)snprintf(path, sizeof path, "%s/%s", host->folder,
+                   host->shared_app ? APP_SHARE_DATA : "data");
     add_mount(mounts, "bind", path, "/data", "bind,rw,nosuid,nodev");
 }
 
@@ -178,6 +180,16 @@ static void add_volumes(json_t *mounts, const struct vm *vm, const struct bundle
         (void)snprintf(source, sizeof source, "%s/bundle/" APP_MOUNTS_HOME, host->folder);
         insert_bind(mounts, first, source, START_SCRIPT_HOME_VIEW, "rw");
         insert_bind(mounts, first, source, START_SCRIPT_HOME, "rw");
+    } else if (host->shared_app) {
+        (void)snprintf(source, sizeof source, "%s/" APP_SHARE_HOME, host->folder);
+        insert_bind(mounts, first, source, START_SCRIPT_HOME, "rw");
+    }
+    if (host->shared_app) {
+        (void)snprintf(source, sizeof source, "%s/" APP_SHARE_APP, host->folder);
+        insert_bind(mounts, first, source, START_SCRIPT_HOME "/app", "rw");
+        if (host->private_home) {
+            insert_bind(mounts, first, source, START_SCRIPT_HOME_VIEW "/app", "rw");
+        }
     }
     for (size_t i = 0; i < json_array_size(vm->volumes); i++) {
         const json_t *volume = json_array_get(vm->volumes, i);
@@ -312,10 +324,12 @@ static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
 char *bundle_config(const struct vm *vm, const struct bundle_host *host)
 {
     bool image = vm->layers != NULL;
+    json_t *command = host->shared_app ? app_share_command(vm) : json_deep_copy(vm->command);
+    json_t *program = process(vm, command, environment(vm), false);
 
+    json_decref(command);
     return text_of(json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o}", "ociVersion", "1.0.0",
                              "root", "path", image ? ROOT_FOLDER : "root", "readonly", (int)!image,
-                             "hostname", vm->name, "process",
-                             process(vm, vm->command, environment(vm), false), "mounts",
+                             "hostname", vm->name, "process", program, "mounts",
                              mounts_of(vm, host), "linux", linux_part(vm, host)));
 }

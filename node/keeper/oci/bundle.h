@@ -27,6 +27,7 @@ struct bundle_host {
     const char *cgroup; /* as cgroupsPath has it */
     bool oom_group;     /* cgroup v2: who is over the limit goes whole */
     bool private_home;  /* from app_mounts_choose */
+    bool shared_app;    /* from app_share_choose */
 };
 
 /* Pure: the text of config.json, to be freed. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/keeper/fs/app_mounts.h"
+#include "node/keeper/fs/app_share.h"
 #include "node/keeper/net/link_names.h"
 #include "node/keeper/oci/bundle.h"
 #include "proto/base/bytes.h"
@@ -162,6 +163,7 @@ enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
         return fly_error_set(error, FLY_UNAVAILABLE, "cannot write the bundle: %s",
                              strerror(errno));
     }
+    host.shared_app = app_share_choose(vm);
     put_volumes(vm);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(etc_shared); i++) {
         if (put_target(etc_shared[i])) {

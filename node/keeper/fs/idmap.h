@@ -1,0 +1,17 @@
+/*
+ * idmap - mounts that show the host's user IDs 0 to 65535 as the IDs of a VM. Shell.
+ * Source: mount_setattr(2).
+ */
+#ifndef FLY_KEEPER_IDMAP_H
+#define FLY_KEEPER_IDMAP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Returns a user namespace for the VM whose IDs begin at `ids`, or -1 with errno. */
+int idmap_open(uint32_t ids);
+/* Mounts the directory `source` at `target`, which it creates. With a NULL target, it only checks
+ * that `source` supports such a mount. `attributes`: MOUNT_ATTR_*. False: errno. */
+bool idmap_mount(const char *source, const char *target, int ids, uint64_t attributes);
+
+#endif

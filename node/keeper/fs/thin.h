@@ -1,0 +1,38 @@
+/*
+ * thin - keeps a VM's sparse disk within its allowance (proto/base/disk_space.h). Shell.
+ *
+ * A write to a sparse image on a full host would be an I/O error, long after the program wrote.
+ * Instead, the keeper withholds free blocks through `reserved_clusters` of the VM's ext4, so the
+ * program gets ENOSPC at once. The functions use the image `disk`, which is mounted at `data`.
+ * Source: Documentation/admin-guide/ext4.rst, "/sys entries".
+ */
+#ifndef FLY_KEEPER_THIN_H
+#define FLY_KEEPER_THIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct thin {
+    bool open;
+    uint32_t loop;            /* number of the loop device */
+    uint64_t default_blocks;  /* that ext4 withholds by itself */
+    uint64_t withheld_blocks; /* now */
+    uint64_t errors;          /* that the file system had recorded before this mount */
+    uint64_t used_bytes;      /* at the previous check */
+    bool host_full;           /* the VM cannot write, although its disk has free blocks */
+    bool failed;              /* after an I/O error, the file system is read-only until remounted */
+};
+
+/* Whether this host can limit thin disks. If not, disks must be reserved. */
+bool thin_is_supported(void);
+/* After the mount. False: errno. */
+bool thin_open(struct thin *thin);
+/* The present value for `failed`. */
+bool thin_has_failed(const struct thin *thin);
+/* Renews the allowance, and returns the milliseconds until the next call. */
+int64_t thin_limit(struct thin *thin);
+/* Withholds nothing while no program runs, as after thin_open: overlayfs needs a few blocks, and
+ * without them it mounts read-only. */
+void thin_release(struct thin *thin);
+
+#endif
