@@ -35,7 +35,7 @@ static enum fly_status put_entry(struct packing *p, enum archive_kind kind, cons
 {
     uint8_t head[ARCHIVE_HEAD_SIZE + ARCHIVE_NAME_MAX];
 
-    if (++p->entries > 2 * ARCHIVE_ENTRIES_MAX) {
+    if (kind != ARCHIVE_UP && ++p->entries > ARCHIVE_ENTRIES_MAX) {
         return fly_error_set(
             p->error, FLY_INVALID_ARGUMENT,
             "the directory has more than %d files: remove files that the program does not need",

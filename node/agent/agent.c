@@ -284,7 +284,7 @@ static void release(struct agent *a)
     if (a->loop.epoll >= 0) {
         (void)close(a->loop.epoll);
     }
-    folder_close(&a->workloads);
+    store_fini(a);
     folder_close(&a->vms);
     free((char *)a->config.runtime);
     free((char *)a->config.useless);

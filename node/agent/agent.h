@@ -35,6 +35,8 @@
 
 /* Where flyagent listens, for the user that it was told. */
 #define AGENT_SOCKET "/run/flyagent/socket"
+/* The default state directory of flyagent. */
+#define AGENT_STATE "/var/lib/flyagent"
 
 enum {
     AGENT_JOBS_MAX = 256, /* descriptions to store and sockets to open, at a time */

@@ -38,7 +38,9 @@
 #include "proto/model/placement.h"
 
 enum {
-    AGENT_VMS_MAX = 2048, /* a machine has at most 1,024 cores; the rest is being removed */
+    AGENT_VMS_MAX = 4096, /* including those that are being removed */
+    AGENT_PROGRAMS_MAX =
+        3000, /* a host with so many accepts no more; one launch adds up to 1,000 */
     AGENT_TEXT_SIZE = 200,
     AGENT_TRIES_MAX = 5,     /* starts in a row that come to nothing; then the VM has failed */
     AGENT_FAILED_MS = 60000, /* one that goes when it has ended leaves its log so long */

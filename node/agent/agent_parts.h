@@ -95,6 +95,17 @@ struct folders {
     struct child_run removes;
 };
 
+/* store.c: which app each stored release belongs to, so that a deploy reads only its own */
+struct store_entry {
+    struct fly_workload digest;
+    char app[FLY_NAME_SIZE];
+};
+struct store_index {
+    struct store_entry *entries;
+    size_t count;
+    bool loaded; /* by the first question about an app */
+};
+
 /* repack.c */
 enum { REPACKS_MAX = 8 }; /* directories whose index is in memory */
 struct repack;
@@ -132,6 +143,7 @@ struct agent {
     char keeper[PATH_MAX];
     char boot_id[STATE_BOOT_SIZE];
     struct folder workloads;
+    struct store_index index;
     struct folder vms;
     struct folders folders;
     struct repack *repacks[REPACKS_MAX]; /* the most recently used first */
@@ -191,6 +203,11 @@ uint32_t store_uses(struct agent *a, const struct fly_workload *digest);
 typedef void store_see(void *user, const struct fly_workload *digest, const Fly__V1__Workload *w,
                        const struct stat *info);
 bool store_each(struct agent *a, store_see *see, void *user);
+/* The same for the releases of all apps with this name; "": as store_each. */
+bool store_each_of_app(struct agent *a, const char *app, store_see *see, void *user);
+/* Deletes a file of the description `digest`. */
+void store_remove(struct agent *a, const struct fly_workload *digest, const char *name);
+void store_fini(struct agent *a);
 
 /* --- variables.c: the variables of programs --- */
 
@@ -236,6 +253,8 @@ void folders_sweep(struct agent *a);
 /* Whether the disk has room for `what`, which is so large. RESOURCE_EXHAUSTED: it has not. */
 enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *what,
                                    struct fly_error *error);
+/* The space that must be free for a VM's thin disk: a stated size, or a part of the default. */
+uint64_t folders_disk_needed(const Fly__V1__Workload *w);
 
 /* --- repack.c: archives of directories, for other hosts --- */
 
@@ -280,8 +299,9 @@ struct releases {
     struct release *list;
     size_t count;
 };
-/* All whose descriptions are here. False: some may be missing. releases_free in every case. */
-bool releases_find(struct agent *a, struct releases *out);
+/* The stored releases of all apps with this name, or with "" of all apps. False: some may be
+ * missing. releases_free in every case. */
+bool releases_find(struct agent *a, const char *app, struct releases *out);
 void releases_free(struct releases *of);
 /* Whether the description is one of the last of its app, and stays though no VM has it. */
 bool releases_keep(const struct releases *of, const struct fly_workload *workload);

@@ -18,23 +18,22 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "node/agent/agent_parts.h"
 #include "node/agent/unpack.h"
+#include "node/keeper/fs/host_space.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 #include "proto/model/workload.h"
 
+#define GONE "gone"
+
 enum {
-    UPLOADS_MAX = 32,     /* at a time; one more ends the one that rests longest */
-    OF_SUBJECT_MAX = 100, /* folders that one subject has here */
-    IN_ALL_MAX = 1000,
-    FREE_BYTES_MIN = 256 << 20, /* the disk keeps so much beside folders and VMs */
-    FREE_FILES_MIN = 10000,
+    UPLOADS_MAX = 32, /* at a time; one more ends the one that rests longest */
+    DEFAULT_DISK_NEEDS = 64000000,
     SYNC_BYTES = 8 << 20, /* at a time: the log of the slice has the same disk */
     HEX_SIZE = 2 * FLY_WORKLOAD_SIZE,
     NAME_SIZE = HEX_SIZE + 1 + FLY_SUBJECT_SIZE,
@@ -77,16 +76,29 @@ bool folders_sent(struct agent *a, const char *subject, const struct fly_workloa
 enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *what,
                                    struct fly_error *error)
 {
-    struct statvfs disk;
+    struct host_space host;
 
-    if (fstatvfs(a->folders.dir.fd, &disk) != 0 ||
-        ((uint64_t)disk.f_bavail * disk.f_frsize >= size + FREE_BYTES_MIN &&
-         (disk.f_files == 0 || disk.f_favail >= FREE_FILES_MIN))) { /* 0: it has no limit */
+    if (!host_space_read(a->folders.dir.dir, &host) ||
+        (host.spare_bytes >= size && !host.lacks_inodes)) {
         return FLY_OK;
     }
+    if (host.spare_bytes >= size) {
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
+                             "not enough disk space on the host for %s: no free inodes", what);
+    }
     return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                         "not enough disk space on the host for %s: needs %llu MB", what,
-                         (unsigned long long)size / 1000000 + 1);
+                         "not enough disk space on the host for %s: needs %llu MB, but %llu MB "
+                         "are free beyond the host's reserve of %llu MB",
+                         what, (unsigned long long)size / 1000000 + 1,
+                         (unsigned long long)host.spare_bytes / 1000000,
+                         (unsigned long long)host.reserve_bytes / 1000000);
+}
+
+uint64_t folders_disk_needed(const Fly__V1__Workload *w)
+{
+    const uint64_t size = workload_disk(w);
+
+    return w->disk_bytes != 0 || size < DEFAULT_DISK_NEEDS ? size : DEFAULT_DISK_NEEDS;
 }
 
 enum fly_status folders_check(struct agent *a, const char *subject, struct fly_bytes description,
@@ -105,8 +117,21 @@ enum fly_status folders_check(struct agent *a, const char *subject, struct fly_b
                      : fly_error_set(error, FLY_NOT_FOUND,
                                      "the VM's uploaded directory is not on this host");
     }
-    return status == FLY_OK ? folders_check_disk(a, workload_disk(workload), "the VM's disk", error)
-                            : status;
+    return status == FLY_OK
+               ? folders_check_disk(a, folders_disk_needed(workload), "the VM's disk", error)
+               : status;
+}
+
+/* By a child, because there may be many files. */
+static void remove_gone(struct agent *a)
+{
+    char path[PATH_MAX + 32];
+    const char *const argv[] = {"rm", "-rf", "--", path, NULL};
+
+    (void)snprintf(path, sizeof path, "%s/folders/" GONE, a->dir);
+    if (a->folders.removes.watch.fd < 0 && folder_has(&a->folders.dir, GONE)) {
+        (void)child_run(&a->folders.removes, argv, "/dev/null");
+    }
 }
 
 static void on_removed(struct child_run *child, int status)
@@ -114,23 +139,21 @@ static void on_removed(struct child_run *child, int status)
     struct agent *a = FLY_CONTAINER(child, struct agent, folders.removes);
 
     if (status == 0) {
-        loop_set(&a->loop, &a->sweep, 0); /* the next one */
+        loop_set(&a->loop, &a->sweep, 0); /* for what could not be moved meanwhile */
     }
 }
 
-/* One at a time, and not by this thread: it may have many files. */
-static void remove_tree(struct agent *a, const char *name)
+/* Moves a directory out of use, for remove_gone. The first one becomes GONE itself, because a full
+ * disk has no room for a new directory. */
+static void discard(struct agent *a, const char *name)
 {
-    const struct folder *dir = &a->folders.dir;
-    char path[PATH_MAX + 32];
-    const char *const argv[] = {"rm", "-rf", "--", path, NULL};
+    const int dir = a->folders.dir.fd;
+    char target[sizeof GONE + 32];
 
-    if (a->folders.removes.watch.fd >= 0) {
-        return;
-    }
-    (void)snprintf(path, sizeof path, "%s/folders/gone", a->dir);
-    if (renameat(dir->fd, name, dir->fd, "gone") == 0 || errno == ENOTEMPTY || errno == EEXIST) {
-        (void)child_run(&a->folders.removes, argv, "/dev/null");
+    (void)snprintf(target, sizeof target, GONE "/.gone-%llu",
+                   (unsigned long long)a->folders.next++);
+    if (renameat(dir, name, dir, target) != 0) {
+        (void)renameat(dir, name, dir, GONE);
     }
 }
 
@@ -159,39 +182,9 @@ static struct upload *find(struct agent *a, const struct agent_upload *of)
     return NULL;
 }
 
-static enum fly_status check_count(struct agent *a, const struct agent_upload *of,
-                                   struct fly_error *error)
-{
-    DIR *list = store_list(a->folders.dir.fd, ".");
-    const struct dirent *entry = NULL;
-    uint32_t all = 0;
-    uint32_t own = 0;
-
-    while (list != NULL && (entry = readdir(list)) != NULL) {
-        bool marker = strlen(entry->d_name) > HEX_SIZE && entry->d_name[HEX_SIZE] == '-';
-        all += marker;
-        own += marker && strcmp(entry->d_name + HEX_SIZE + 1, of->subject) == 0;
-    }
-    if (list != NULL) {
-        (void)closedir(list);
-    }
-    if (own >= OF_SUBJECT_MAX || all >= IN_ALL_MAX) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
-                             "the host stores %u uploaded directories, %u of them yours: destroy "
-                             "unused VMs and try again in 15 minutes",
-                             all, own);
-    }
-    return FLY_OK;
-}
-
 static enum fly_status begin(struct agent *a, const struct agent_upload *of, struct upload **out,
                              struct fly_error *error)
 {
-    enum fly_status status = check_count(a, of, error);
-
-    if (status != FLY_OK) {
-        return status;
-    }
     if (a->folders.upload_count == UPLOADS_MAX) {
         close_upload(a, FLY_CONTAINER(a->folders.uploads.next, struct upload, link));
     }
@@ -213,7 +206,7 @@ static enum fly_status begin(struct agent *a, const struct agent_upload *of, str
     } while (made != 0 && errno == EEXIST);
     u->root = openat(a->folders.dir.fd, u->fresh, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (u->root < 0 || !unpack_begin(&u->unpack, u->root)) {
-        status =
+        const enum fly_status status =
             fly_error_set(error, FLY_UNAVAILABLE, "%s: %s", a->folders.dir.dir, strerror(errno));
         close_upload(a, u);
         return status;
@@ -313,7 +306,8 @@ enum fly_status folders_take(struct agent *a, const struct agent_upload *part, u
     }
     *have = u->have;
     if (status != FLY_OK || u->have == u->of.size) {
-        remove_tree(a, u->fresh); /* if it did not become the folder */
+        discard(a, u->fresh); /* if it did not become the folder */
+        remove_gone(a);
         close_upload(a, u);
     }
     return status;
@@ -340,6 +334,11 @@ static void add_named(void *user, const struct fly_workload *digest, const Fly__
     }
 }
 
+static int compare(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct fly_workload));
+}
+
 static bool is_needed(struct agent *a, const char *name, const struct named *named)
 {
     struct fly_workload digest;
@@ -353,10 +352,9 @@ static bool is_needed(struct agent *a, const char *name, const struct named *nam
     if (!fly_hex_decode(name, strnlen(name, HEX_SIZE), digest.bytes, sizeof digest.bytes)) {
         return name[0] == '.';
     }
-    for (size_t i = 0; i < named->count; i++) {
-        if (memcmp(&named->digests[i], &digest, sizeof digest) == 0) {
-            return true;
-        }
+    if (named->count > 0 &&
+        bsearch(&digest, named->digests, named->count, sizeof digest, compare) != NULL) {
+        return true;
     }
     return fstatat(a->folders.dir.fd, name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
            info.st_mtim.tv_sec + AGENT_UNUSED_S >= fly_clock_wall_ms() / 1000;
@@ -376,20 +374,24 @@ void folders_sweep(struct agent *a)
         }
     }
     bool known = store_each(a, add_named, &named);
+    if (named.count > 0) {
+        qsort(named.digests, named.count, sizeof named.digests[0], compare);
+    }
     while (list != NULL && known && (entry = readdir(list)) != NULL) {
         if (is_needed(a, entry->d_name, &named)) {
             continue;
         }
         if (strlen(entry->d_name) > HEX_SIZE) {
             (void)unlinkat(a->folders.dir.fd, entry->d_name, 0);
-        } else {
-            remove_tree(a, entry->d_name);
+        } else if (strcmp(entry->d_name, GONE) != 0) {
+            discard(a, entry->d_name);
         }
     }
     if (list != NULL) {
         (void)closedir(list);
     }
     free(named.digests);
+    remove_gone(a);
 }
 
 /* --- its life --- */

@@ -266,7 +266,7 @@ void images_answer(struct agent *a, bool prune, uint64_t ticket)
 
     all.list = calloc(IMAGES_MAX, sizeof *all.list);
     FLY_CHECK(all.list != NULL);
-    if (!knows_vms(a) || !releases_find(a, &all.kept) || !find_needed(&all)) {
+    if (!knows_vms(a) || !releases_find(a, "", &all.kept) || !find_needed(&all)) {
         (void)fly_error_set(&failed.error, FLY_UNAVAILABLE,
                             "the host is still loading the workloads of its VMs: try again");
         a->hooks.told(a->hooks.user, ticket, &failed);

@@ -271,7 +271,7 @@ static enum fly_status choose_port(struct local *l, struct fly_error *error)
  * place. */
 static void choose_ids(struct local *l)
 {
-    uint32_t place = vmid_tag(l->id) % IDS_COUNT;
+    uint32_t place = (uint32_t)((vmid_tag(l->id) + vmid_number(l->id)) % IDS_COUNT);
     uint32_t ids = l->file.ids;
 
     for (; ids == 0 || others_have(l, ids, 0); place = (place + 1) % IDS_COUNT) {

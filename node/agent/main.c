@@ -51,7 +51,7 @@ static void take_options(int argc, char **argv, struct options *out)
                                           {NULL, 0, NULL, 0}};
     int option = 0;
 
-    *out = (struct options){.state = "/var/lib/flyagent"};
+    *out = (struct options){.state = AGENT_STATE};
     while ((option = getopt_long(argc, argv, "", known, NULL)) != -1) {
         if (option == 'h') {
             (void)fputs(usage, stdout);

@@ -133,12 +133,12 @@ static void retain(struct retention *retention, struct release *first, const str
     }
 }
 
-bool releases_find(struct agent *a, struct releases *out)
+bool releases_find(struct agent *a, const char *app, struct releases *out)
 {
     struct retention retention = {0};
 
     *out = (struct releases){.count = 0};
-    const bool all = store_each(a, add, out);
+    const bool all = store_each_of_app(a, app, add, out);
     for (size_t i = 0; i < out->count; i++) {
         out->list[i].used = store_uses(a, &out->list[i].workload) > 0;
     }
@@ -179,7 +179,7 @@ bool releases_use_folder(struct agent *a, const char *owner, const char *app,
     struct releases all = {.count = 0};
     bool used = false;
 
-    (void)store_each(a, add, &all);
+    (void)store_each_of_app(a, app, add, &all);
     for (size_t i = 0; i < all.count; i++) {
         const struct release *r = &all.list[i];
         used = used || (strcmp(r->owner, owner) == 0 && strcmp(r->app, app) == 0 &&
@@ -194,7 +194,7 @@ void releases_sweep(struct agent *a)
     DIR *dir = store_list(a->workloads.fd, ".");
     const struct dirent *entry = NULL;
     struct releases kept;
-    const bool known = releases_find(a, &kept);
+    const bool known = releases_find(a, "", &kept);
 
     while (dir != NULL && known && (entry = readdir(dir)) != NULL) {
         struct fly_workload digest;
@@ -204,7 +204,7 @@ void releases_sweep(struct agent *a)
             fstatat(a->workloads.fd, entry->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
             info.st_mtim.tv_sec + AGENT_UNUSED_S < fly_clock_wall_ms() / 1000 &&
             store_uses(a, &digest) == 0 && !releases_keep(&kept, &digest)) {
-            (void)unlinkat(a->workloads.fd, entry->d_name, 0);
+            store_remove(a, &digest, entry->d_name);
         }
     }
     releases_free(&kept);
@@ -398,18 +398,24 @@ static void fill(struct agent *a, const struct releases *of, const Fly__V1__Rele
     }
 }
 
+/* "": the question concerns more than one app. */
+static const char *app_of(const Fly__V1__SliceReleasesRequest *q)
+{
+    return q->drop == NULL || strcmp(q->drop->app, q->ask->app) == 0 ? q->ask->app : "";
+}
+
 void releases_answer(struct agent *a, struct fly_bytes question, uint64_t ticket)
 {
     Fly__V1__SliceReleasesRequest *q =
         fly__v1__slice_releases_request__unpack(NULL, question.size, question.data);
     struct answer *answer = calloc(1, sizeof *answer);
     struct agent_told told = {.error.status = FLY_OK};
-    struct releases all;
+    struct releases all = {.count = 0};
 
     FLY_CHECK(answer != NULL);
     fly__v1__releases_reply__init(&answer->reply);
     answer->reply.releases = answer->pointers;
-    if (!releases_find(a, &all) || q == NULL || q->ask == NULL) {
+    if (q == NULL || q->ask == NULL || !releases_find(a, app_of(q), &all)) {
         (void)fly_error_set(&told.error, FLY_UNAVAILABLE,
                             "the host cannot read its stored releases");
     } else {

@@ -45,7 +45,7 @@ static bool can_run(struct agent *a, const struct agent_upload *of, const Fly__V
                     struct fly_error *error)
 {
     return (variables_have(a, of, "PATH") || programs_check(a, of->bytes, error) == FLY_OK) &&
-           folders_check_disk(a, workload_disk(w), "the VM's disk", error) == FLY_OK &&
+           folders_check_disk(a, folders_disk_needed(w), "the VM's disk", error) == FLY_OK &&
            check_volumes(a, w, error) == FLY_OK;
 }
 

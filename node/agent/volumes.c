@@ -82,8 +82,9 @@ enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
     for (size_t i = 0; i < w->n_volumes; i++) {
         fresh += is_there(a, w->owner, w->volumes[i]->name) ? 0 : workload_volume(w->volumes[i]);
     }
-    return fresh > 0 ? folders_check_disk(a, fresh + workload_disk(w), "the VM's volumes", error)
-                     : FLY_OK;
+    return fresh > 0
+               ? folders_check_disk(a, fresh + folders_disk_needed(w), "the VM's volumes", error)
+               : FLY_OK;
 }
 
 enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_bytes description,

@@ -45,11 +45,14 @@ static void store(struct node *n, const struct owner_call *call, struct owner_no
     FLY_CHECK(run != NULL);
     run->call = *call;
     run->call.description = run->call.env = (struct fly_bytes){.size = 0};
-    if (a->jobs == AGENT_JOBS_MAX ||
+    const bool full = n->programs.count >= AGENT_PROGRAMS_MAX;
+    if (full || a->jobs == AGENT_JOBS_MAX ||
         !agent_store(a->agent, call->subject, &call->workload, call->description, call->env,
                      (uint64_t)(uintptr_t)run)) {
         run->call.host_status = FLY_RESOURCE_EXHAUSTED;
-        run->call.host_text = "this host cannot accept more programs at the moment";
+        run->call.host_text =
+            full ? "a host is limited to 3,000 VMs with a program: destroy unused VMs"
+                 : "this host cannot accept more programs at the moment";
         host_call(n->host, &run->call, now);
         free(run);
         return;

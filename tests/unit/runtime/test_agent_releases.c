@@ -337,7 +337,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     fly__v1__releases_reply__free_unpacked(reply, NULL);
-    folder_close(&agent.workloads);
+    store_fini(&agent);
     folder_close(&parent);
     free(agent.core);
     return place_remove(state);
