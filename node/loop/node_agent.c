@@ -257,6 +257,7 @@ bool node_agent_host(void *user, struct host_facts *out)
         return false;
     }
     facts_read(&n->facts, out);
+    facts_read_disk(geteuid() == 0 ? n->config->state : AGENT_STATE, out);
     out->slice = n->tag;
     (void)fly_copy_string(out->machine, sizeof out->machine, n->reconcile.host_name);
     return true;

@@ -16,6 +16,8 @@ void host_facts_fill(struct host_message *message, const struct host_facts *fact
     message->pb.memory_bytes = facts->memory_bytes;
     message->pb.memory_free_bytes = facts->memory_free_bytes;
     message->pb.uptime_s = facts->uptime_s;
+    message->pb.disk_bytes = facts->disk_bytes;
+    message->pb.disk_free_bytes = facts->disk_free_bytes;
     for (uint32_t i = 0; i < facts->runtime_count; i++) {
         message->runtimes[i] = (Fly__V1__HostRuntime)FLY__V1__HOST_RUNTIME__INIT;
         message->runtimes[i].name = (char *)facts->runtimes[i].name;
@@ -32,7 +34,9 @@ void host_facts_read(const Fly__V1__Host *pb, struct host_facts *out)
                                .load = pb->load >= 0 && pb->load <= LOAD_MAX ? pb->load : 0,
                                .memory_bytes = pb->memory_bytes,
                                .memory_free_bytes = pb->memory_free_bytes,
-                               .uptime_s = pb->uptime_s};
+                               .uptime_s = pb->uptime_s,
+                               .disk_bytes = pb->disk_bytes,
+                               .disk_free_bytes = pb->disk_free_bytes};
     (void)fly_copy_string(out->arch, sizeof out->arch, pb->arch);
     (void)fly_copy_string(out->model, sizeof out->model, pb->model);
     for (size_t i = 0; i < pb->n_runtimes && i < HOST_RUNTIMES_MAX; i++) {

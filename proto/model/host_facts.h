@@ -26,13 +26,15 @@ struct host_facts {
     uint64_t memory_bytes;
     uint64_t memory_free_bytes;
     uint64_t uptime_s;
+    uint64_t disk_bytes; /* 0: unknown */
+    uint64_t disk_free_bytes;
     uint32_t runtime_count;
     struct host_runtime runtimes[HOST_RUNTIMES_MAX];
 };
 
 /* The longest fly.v1.Host of these facts, packed. */
 enum {
-    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 +
+    HOST_BYTES_MAX = (2 + FLY_ARCH_SIZE) + (2 + 64) + 6 + 9 + 3 * 11 + 2 * 12 +
                      HOST_RUNTIMES_MAX * (2 + (2 + 16) + (2 + 24)),
 };
 

@@ -19,6 +19,7 @@
 #include "fly/v1/admin.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
+#include "proto/base/disk_space.h"
 #include "proto/base/time.h"
 
 enum { CONNECT_MS = 2000, CLOCK_MS = 500, DISK_PERCENT_MIN = 10, WORDS_SIZE = 512 };
@@ -272,6 +273,38 @@ static void look_at_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 
 /* --- the rest --- */
 
+static void look_at_host_disks(struct doctor *d, const struct machine_list *list)
+{
+    const size_t before = d->wrong;
+    size_t hosts = 0;
+    char mend[WORDS_SIZE];
+
+    for (size_t i = 0; i < list->count; i++) {
+        const Fly__V1__Machine *m = list->machines[i];
+        if (m->host == NULL || m->host->disk_bytes == 0) {
+            continue;
+        }
+        hosts++;
+        if (disk_space_is_low(m->host->disk_bytes, m->host->disk_free_bytes)) {
+            (void)snprintf(mend, sizeof mend,
+                           "free disk space on %s: destroy unused apps, remove volumes and "
+                           "snapshots, or run flyrpc images prune",
+                           m->name);
+            put(d, "host disks",
+                words(d,
+                      "%s has %llu MB of %llu MB free; at %llu MB, deploys fail and the disks of "
+                      "VMs stop growing",
+                      m->name, (unsigned long long)m->host->disk_free_bytes / 1000000,
+                      (unsigned long long)m->host->disk_bytes / 1000000,
+                      (unsigned long long)disk_space_reserve(m->host->disk_bytes) / 1000000),
+                mend);
+        }
+    }
+    if (hosts > 0 && d->wrong == before) {
+        put(d, "host disks", words(d, "hosts with enough free disk space: %zu", hosts), NULL);
+    }
+}
+
 static void look_at_runtimes(struct doctor *d)
 {
     struct machine_list list = {.count = 0};
@@ -294,10 +327,11 @@ static void look_at_runtimes(struct doctor *d)
             }
         }
     }
-    machine_list_fini(&list);
     if (d->wrong == before) {
         put(d, "runtimes", words(d, "machines that run programs: %zu", hosts), NULL);
     }
+    look_at_host_disks(d, &list);
+    machine_list_fini(&list);
 }
 
 static void put_app_finding(void *user, const char *problem, const char *fix)
@@ -365,7 +399,8 @@ COMMAND_MAIN(command_doctor)
     const struct command_spec spec = {
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
-               "Checks nodes, ports, clocks, certificates, versions, runtimes, apps and your "
+               "Checks nodes, ports, clocks, certificates, versions, runtimes, the disk space of "
+               "hosts, apps and your "
                "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",

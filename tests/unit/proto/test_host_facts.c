@@ -25,6 +25,8 @@ static void test_there_and_back(void **state)
                                .memory_bytes = UINT64_MAX,
                                .memory_free_bytes = UINT64_MAX,
                                .uptime_s = UINT64_MAX,
+                               .disk_bytes = UINT64_MAX,
+                               .disk_free_bytes = UINT64_MAX,
                                .runtime_count = HOST_RUNTIMES_MAX};
     struct host_message message;
     struct host_facts back;
