@@ -212,17 +212,6 @@ static void on_no_disk(struct disk *disk, const char *words)
     refuse(k, words);
 }
 
-static void on_disk_blocked(struct disk *disk, bool restart)
-{
-    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
-
-    status_check_limits_soon(k);
-    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
-        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
-        obey(k, life_restart(&k->life, k->vm.stop_timeout_ms, fly_clock_boot_ms()));
-    }
-}
-
 static void on_running(struct run *run)
 {
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
@@ -328,6 +317,17 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
     case CTL_RESTART:
         obey(k, sleep_restart(&k->sleep, &k->life, grace_ms, now));
         return;
+    }
+}
+
+static void on_disk_blocked(struct disk *disk, bool restart)
+{
+    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
+
+    status_check_limits_soon(k);
+    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
+        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
+        on_want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
     }
 }
 
