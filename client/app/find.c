@@ -17,6 +17,9 @@ static enum fly_status read_toml(struct app_file *file, const char *folder, cons
     enum fly_status status = app_read(folder, name, text, file->error);
     if (status == FLY_OK && toml_read(&file->toml, text, &why) != FLY_OK) {
         status = fly_error_set(file->error, FLY_INVALID_ARGUMENT, "%s:%s", name, why.text);
+    } else if (status == FLY_OK && file->toml.nul_line != 0) {
+        status = app_refuse(file, file->toml.nul_line, "a setting cannot contain \\u0000");
+        toml_fini(&file->toml);
     }
     free(text);
     return status;

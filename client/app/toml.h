@@ -1,8 +1,8 @@
 /*
  * toml - a TOML file as jansson's values, with the line of each key for words about it.
  *
- * TOML 1.0 (https://toml.io/en/v1.0.0) without dates, times, inf and nan, which JSON lacks too.
- * Inline tables may go over several lines. Pure.
+ * TOML 1.0 (https://toml.io/en/v1.0.0). Dates, times, inf and nan, which JSON lacks, become strings
+ * as they are written. Inline tables may go over several lines, as in TOML 1.1. Pure.
  */
 #ifndef FLY_CLIENT_TOML_H
 #define FLY_CLIENT_TOML_H
@@ -12,11 +12,12 @@
 
 #include "proto/base/status.h"
 
-enum { TOML_DEPTH_MAX = 32, TOML_KEY_SIZE = 128 };
+enum { TOML_DEPTH_MAX = 32, TOML_KEY_SIZE = 1024 };
 
 struct toml {
-    json_t *root;  /* the file's table */
-    json_t *lines; /* by table and key */
+    json_t *root;      /* the file's table */
+    json_t *lines;     /* by table and key */
+    unsigned nul_line; /* of the last \u0000, which is read as U+2400; 0: there is none */
 };
 
 /* `text`: UTF-8 with a NUL behind it. INVALID_ARGUMENT: "12: what to change", and `toml` is empty.

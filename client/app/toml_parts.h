@@ -39,6 +39,9 @@ void toml_set_made(struct toml_reader *r, const json_t *table, enum toml_made ma
 /* The value is the table's or array's then. ALREADY_EXISTS, and refused: so is the key. */
 enum fly_status toml_put(struct toml_reader *r, const struct toml_place *place, json_t *value);
 
+/* The size of the date, the time or both at `text`; 0: there is no valid one. */
+size_t toml_time_size(const char *text);
+
 /* A key, bare or quoted, and the blanks around it. */
 enum fly_status toml_read_key(struct toml_reader *r, char out[static TOML_KEY_SIZE]);
 /* "a.b.c =" in `table`: makes a and b. */

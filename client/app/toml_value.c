@@ -9,9 +9,10 @@
 #include "proto/base/check.h"
 #include "proto/base/text.h"
 
-enum { WORD_MAX = 64 }; /* characters of a number */
+enum { WORD_MAX = 128 /* characters of a number */, SYMBOL_FOR_NUL = 0x2400 };
 
 static const char hex[] = "0123456789abcdefABCDEF";
+static const char word_ends[] = " \t\r\n,]}#";
 static const char bare[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
 
 /* \u00e9 and \U0001f600, whose digits begin at `at`. */
@@ -22,14 +23,14 @@ static enum fly_status read_code(struct toml_reader *r, size_t digits, char **to
 
     (void)snprintf(text, sizeof text, "%.*s", (int)digits, r->at);
     const unsigned long code = strtoul(text, &end, 16);
-    if (strspn(text, hex) != digits || code == 0 || code > 0x10ffff ||
-        (code >= 0xd800 && code < 0xe000)) {
+    if (strspn(text, hex) != digits || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) {
         return toml_refuse(r,
                            "invalid Unicode escape \\%c%.*s: expected a code point of %zu digits",
                            digits == 4 ? 'u' : 'U', (int)strspn(text, hex), text, digits);
     }
     r->at += digits;
-    *to += fly_text_put((uint32_t)code, *to);
+    r->toml->nul_line = code == 0 ? r->line : r->toml->nul_line;
+    *to += fly_text_put(code == 0 ? SYMBOL_FOR_NUL : (uint32_t)code, *to);
     return FLY_OK;
 }
 
@@ -124,7 +125,7 @@ static json_t *read_based(const char *word)
 
     errno = 0;
     const long long value = strtoll(word + 2, &end, base);
-    return errno == 0 && *end == '\0' && word[2] != '\0' && word[2] != '-' && word[2] != '+'
+    return errno == 0 && *end == '\0' && word[2] != '\0' && word[2 + strspn(word + 2, hex)] == '\0'
                ? json_integer(value)
                : NULL;
 }
@@ -137,7 +138,7 @@ static json_t *read_word(const char *word)
     const bool based = word[0] == '0' && word[1] != '\0' && strchr("xob", word[1]) != NULL;
     const char *const digits = based ? hex : "0123456789";
 
-    for (size_t i = word[0] == '+' && word[1] != '-'; word[i] != '\0'; i++) {
+    for (size_t i = word[0] == '+' && strspn(word + 1, "0123456789") > 0; word[i] != '\0'; i++) {
         if (word[i] != '_') {
             plain[size++] = word[i];
         } else if (i == 0 || strchr(digits, word[i - 1]) == NULL || word[i + 1] == '\0' ||
@@ -165,14 +166,25 @@ static enum fly_status read_scalar(struct toml_reader *r, json_t **out)
         *out = status == FLY_OK ? json_stringn(r->scratch, size) : NULL;
         return status;
     }
-    size = strcspn(r->at, " \t\r\n,]}#");
+    size = toml_time_size(r->at);
+    const char *unsigned_word = r->at + (*r->at == '+' || *r->at == '-');
+    if (strncmp(unsigned_word, "inf", 3) == 0 || strncmp(unsigned_word, "nan", 3) == 0) {
+        size = (size_t)(unsigned_word + 3 - r->at);
+    }
+    if (size > 0 && strchr(word_ends, r->at[size]) != NULL) {
+        *out = json_stringn(r->at, size);
+        r->at += size;
+        return FLY_OK;
+    }
+    size = strcspn(r->at, word_ends);
     (void)snprintf(word, sizeof word, "%.*s", (int)(size < INT32_MAX ? size : INT32_MAX), r->at);
     *out = size > 0 && size <= WORD_MAX ? read_word(word) : NULL;
     if (*out == NULL) {
         return size == 0
                    ? toml_refuse(r, "the value is missing")
-                   : toml_refuse(r, "'%s' is not a number, true or false: put strings in quotes",
-                                 word);
+                   : toml_refuse(
+                         r, "'%s' is not a number, a date, true or false: put strings in quotes",
+                         word);
     }
     r->at += size;
     return FLY_OK;

@@ -17,6 +17,8 @@ static void test_read(void **state)
         const char *text;
         const char *json;
     } rows[] = {
+        {"a = [2024-02-29, 1979-05-27 07:32:00.5+01:00, 07:32:00, -inf, nan] # x",
+         "{\"a\":[\"2024-02-29\",\"1979-05-27 07:32:00.5+01:00\",\"07:32:00\",\"-inf\",\"nan\"]}"},
         {"", "{}"},
         {"\n# nothing\r\n \t# here", "{}"},
         {"a = 1\nb = 3_000\r\nc = +7\nd = -0\n", "{\"a\":1,\"b\":3000,\"c\":7,\"d\":0}"},
@@ -67,7 +69,7 @@ static void test_refused(void **state)
         {"a", "1: ", "needs a value after ="},
         {"a =", "1: ", "missing"},
         {"a = 1 b = 2", "1: ", "expected a new line"},
-        {"\n\na = 2024-01-01", "3: ", "put strings in quotes"},
+        {"\n\na = 2023-02-29", "3: ", "put strings in quotes"},
         {"a = 1.", "1: ", "put strings in quotes"},
         {"a = 01", "1: ", "put strings in quotes"},
         {"a = 1__0", "1: ", "put strings in quotes"},
@@ -78,7 +80,8 @@ static void test_refused(void **state)
         {"a = '''x\ny", "1: ", "missing closing quote"},
         {"a = \"\\d\"", "1: ", "single quotes"},
         {"a = \"\\ud800\"", "1: ", "invalid Unicode escape"},
-        {"a = \"\\u0000\"", "1: ", "invalid Unicode escape"},
+        {"a = 24:00:00", "1: ", "put strings in quotes"},
+        {"a = infinity", "1: ", "put strings in quotes"},
         {"a = \"\x01\"", "1: ", "control character"},
         {"a = [1 2]", "1: ", "expected , or"},
         {"a = [1,,2]", "1: ", "missing"},
