@@ -42,9 +42,9 @@ static bool add(struct variables *v, char *name, char *value, const char *path, 
         return false;
     }
     if (at == WORKLOAD_VARIABLES_MAX) {
-        command_usage(
-            "a program can have at most %d environment variables: move some values into a file",
-            WORKLOAD_VARIABLES_MAX);
+        command_usage("a program can have at most %d environment variables: let the program read "
+                      "some values from a configuration file",
+                      WORKLOAD_VARIABLES_MAX);
     }
     if (at == v->count) {
         v->list[at] = malloc(sizeof *v->list[at]);
@@ -242,26 +242,57 @@ static char *read_file(const char *path, size_t *size)
     return text;
 }
 
+/* Files that were written for other platforms often set these, so they are no reason to refuse one.
+ */
+static bool skip_reserved(const char *name, const char *value, const char *path, unsigned line)
+{
+    if (strcmp(name, "PORT") == 0) {
+        const bool number = value[0] != '\0' && value[strspn(value, "0123456789")] == '\0';
+        (void)fprintf(stderr,
+                      "note: %s:%u: PORT is skipped: Flylight sets it to the app's port, which "
+                      "--port %.5s chooses\n",
+                      path, line, number ? value : "PORT");
+        return true;
+    }
+    if (strncmp(name, "FLY_", 4) == 0) {
+        (void)fprintf(stderr,
+                      "note: %s:%u: %.64s is skipped: names that begin with FLY_ are reserved\n",
+                      path, line, name);
+        return true;
+    }
+    return false;
+}
+
 void variables_take_file(struct variables *v, const char *path)
 {
-    size_t size = 0;
-    char *text = read_file(path, &size);
-    struct envfile file;
-    struct envfile_variable one;
+    struct envfile file = {.path = path, .environment = getenv};
     struct fly_error error = {0};
-    enum fly_status status = envfile_init(&file, path, text, size, &error);
+    const char *name = NULL;
+    const json_t *one = NULL;
 
-    bool used = false;
-    while (status == FLY_OK && (status = envfile_next(&file, &one, &error)) == FLY_OK &&
-           one.name != NULL) {
-        used = add(v, one.name, one.value, path, one.line) || used;
-    }
-    if (!used) {
-        free(text);
-    }
-    if (status != FLY_OK) {
+    file.text = read_file(path, &file.size);
+    json_t *found = envfile_read(&file, &error);
+    free(file.text);
+    if (found == NULL) {
         command_usage("--env-file: %s", error.text);
     }
+    json_object_foreach(found, name, one)
+    {
+        const unsigned line = (unsigned)json_integer_value(json_object_get(one, "line"));
+        const json_int_t replaces = json_integer_value(json_object_get(one, "replaces"));
+        const char *value = json_string_value(json_object_get(one, "value"));
+        char *pair = NULL;
+        if (replaces != 0) {
+            (void)fprintf(stderr, "note: %s:%u: %.64s replaces the value on line %lld\n", path,
+                          line, name, replaces);
+        }
+        FLY_CHECK(asprintf(&pair, "%s%c%s", name, '\0', value) > 0);
+        if (skip_reserved(name, value, path, line) ||
+            !add(v, pair, pair + strlen(name) + 1, path, line)) {
+            free(pair);
+        }
+    }
+    json_decref(found);
 }
 
 bool variables_take_image(struct variables *v, const char *text, struct fly_error *error)

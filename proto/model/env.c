@@ -10,16 +10,24 @@ static const ProtobufCMessageDescriptor *const type = &fly__v1__workload__descri
 _Static_assert(ENV_SEAL_SIZE == crypto_box_SEALBYTES, "a box");
 _Static_assert(ENV_KEY_SIZE == crypto_box_PUBLICKEYBYTES, "an agent's key");
 
-enum fly_status env_check_name(const char *name, struct fly_error *error)
+enum fly_status env_check_syntax(const char *name, struct fly_error *error)
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789";
+    static const char letters[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789.-:[]";
 
-    if (name[0] == '\0' || name[strspn(name, letters)] != '\0' ||
-        (name[0] >= '0' && name[0] <= '9')) {
+    if (name[0] == '\0' || name[strspn(name, letters)] != '\0' || strspn(name, "0123456789-") > 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "invalid environment variable name '%.64s': use letters, digits and "
-                             "_, and do not start with a digit",
+                             "_.-:[], and do not start with a digit or -",
                              name);
+    }
+    return FLY_OK;
+}
+
+enum fly_status env_check_name(const char *name, struct fly_error *error)
+{
+    if (env_check_syntax(name, error) != FLY_OK) {
+        return error->status;
     }
     if (strcmp(name, "PORT") == 0) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

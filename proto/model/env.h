@@ -38,8 +38,9 @@ struct env_launch {
     struct fly_bytes key; /* of the launch */
 };
 
-/* A name has letters, digits and _, and is none of those that Flylight sets. Else INVALID_ARGUMENT,
- * in words. */
+/* A name has letters, digits and _.-:[], and begins with neither a digit nor -. */
+enum fly_status env_check_syntax(const char *name, struct fly_error *error);
+/* The same, and it is none of those that Flylight sets. Else INVALID_ARGUMENT, in words. */
 enum fly_status env_check_name(const char *name, struct fly_error *error);
 
 /* Takes the variables out of a packed workload, which is otherwise not judged, and names the owner

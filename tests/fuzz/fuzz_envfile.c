@@ -9,27 +9,33 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static char *environment(const char *name)
+{
+    static char value[] = "set";
+
+    return name[0] == 'E' ? value : NULL;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static char text[1 << 16];
-    struct envfile file;
-    struct envfile_variable one;
-    struct fly_error error;
-    const char *last = text;
+    struct fly_error error = {.status = FLY_OK};
+    const char *name = NULL;
+    const json_t *one = NULL;
 
     if (size >= sizeof text) {
         return 0;
     }
     memcpy(text, data, size);
     text[size] = '\0';
-    enum fly_status status = envfile_init(&file, "f", text, size, &error);
-    while (status == FLY_OK && (status = envfile_next(&file, &one, &error)) == FLY_OK &&
-           one.name != NULL) {
-        FLY_CHECK(env_check_name(one.name, &error) == FLY_OK);
-        FLY_CHECK(one.name >= last && one.value > one.name);
-        last = one.value + strlen(one.value);
-        FLY_CHECK(last <= text + size && file.at <= text + size && file.at >= last);
+    json_t *found = envfile_read(&(struct envfile){"f", text, size, environment}, &error);
+    FLY_CHECK((found == NULL) == (error.text[0] != '\0'));
+    json_object_foreach(found, name, one)
+    {
+        const json_t *value = json_object_get(one, "value");
+        FLY_CHECK(env_check_syntax(name, &error) == FLY_OK);
+        FLY_CHECK(strlen(json_string_value(value)) == json_string_length(value));
     }
-    FLY_CHECK(status == FLY_OK || error.text[0] != '\0');
+    json_decref(found);
     return 0;
 }

@@ -1,147 +1,219 @@
 #include "client/lib/input/envfile.h"
 
-#include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/input/interpolate.h"
+#include "proto/base/check.h"
 #include "proto/model/env.h"
 #include "proto/wire/validate.h"
 
+enum { EXPANDED_MAX = 4 << 20 }; /* all values together, since references can double each line */
+
 static const char blanks[] = " \t";
 
-enum fly_status envfile_init(struct envfile *file, const char *path, char *text, size_t size,
-                             struct fly_error *error)
-{
-    static const char mark[] = "\xef\xbb\xbf"; /* some editors begin UTF-8 with it */
+struct reader {
+    const struct envfile *file;
+    json_t *variables;
+    char *at;
+    unsigned line; /* of `at` */
+    struct fly_writer values;
+    struct fly_error problem;
+};
 
-    *file = (struct envfile){.path = path, .at = text, .line = 1};
-    if (strlen(text) != size || !validate_utf8((const uint8_t *)text, size)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "%s is not valid UTF-8: save the file as UTF-8", path);
-    }
-    file->at += strncmp(text, mark, sizeof mark - 1) == 0 ? sizeof mark - 1 : 0;
-    return FLY_OK;
+static enum fly_status refuse(struct reader *r, const char *what)
+{
+    return fly_error_set(&r->problem, FLY_INVALID_ARGUMENT, "%s", what);
 }
 
-static enum fly_status refuse(const struct envfile *file, unsigned line, const char *name,
-                              const char *what, struct fly_error *error)
+/* Cuts the line at its end, without trailing blanks. `at` is then on the next line. */
+static void end_line(struct reader *r, char *line)
 {
-    return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%u: %.64s%s%s", file->path, line, name,
-                         name[0] != '\0' ? ": " : "", what);
-}
+    char *end = line + strcspn(line, "\n");
 
-/* The end of the line without its blanks, which is cut there; `at` is then on the next one. */
-static void end_line(struct envfile *file, char *line)
-{
-    size_t size = strcspn(line, "\n");
-    char *end = line + size;
-
-    file->at = end + (*end == '\n');
-    file->line += *end == '\n';
+    r->at = end + (*end == '\n');
+    r->line += *end == '\n';
     while (end > line && strchr(" \t\r", end[-1]) != NULL) {
         end--;
     }
     *end = '\0';
 }
 
-/* What a shell would do to it without quotes, and others do not. */
-static enum fly_status read_plain(struct envfile *file, const char *name, char *value,
-                                  struct fly_error *error)
+static const char *find(void *user, const char *name, bool braces)
 {
-    unsigned line = file->line;
-    bool blank = value[0] != '\0' && strchr(blanks, value[0]) != NULL;
+    const struct reader *r = user;
+    const json_t *earlier = json_object_get(r->variables, name);
 
-    end_line(file, value);
-    if (blank && value[0] != '\0') {
-        return refuse(file, line, name,
-                      "ambiguous space after =: remove the space, or put quotes around the value",
-                      error);
-    }
-    if (strpbrk(value, "$`\\'\"") != NULL) {
-        return refuse(file, line, name,
-                      "shells and Docker interpret $, `, \\ and quotes differently: put single "
-                      "quotes around the value",
-                      error);
-    }
-    if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
-        return refuse(
-            file, line, name,
-            "ambiguous #: move the comment to its own line, or put quotes around the value", error);
-    }
-    return FLY_OK;
+    return earlier != NULL ? json_string_value(json_object_get(earlier, "value"))
+           : braces        ? r->file->environment(name)
+                           : NULL;
 }
 
-/* Up to the closing quote, on whatever line that is. */
-static enum fly_status read_quoted(struct envfile *file, const char *name, char *value,
-                                   struct fly_error *error)
+static enum fly_status put_reference(struct reader *r, const char **at)
 {
-    const char quote = value[0];
-    unsigned line = file->line;
-    char *from = value + 1;
-    char *to = value;
+    struct fly_error cause;
+    const enum fly_status status =
+        interpolate(&(struct interpolation){find, r}, at, &r->values, &cause);
 
-    for (; *from != quote; from++) {
-        bool escape = quote == '"' && *from == '\\';
-        if (*from == '\0') {
-            return refuse(file, line, name, "missing closing quote", error);
-        }
-        if (escape && from[1] != '\0' && strchr("\"\\$`", from[1]) != NULL) {
-            from++;
-        } else if (quote == '"' && strchr("$`\\", *from) != NULL) {
-            return refuse(file, file->line, name,
-                          "$, ` and \\ are ambiguous in double quotes: use single quotes, which "
-                          "can contain literal line breaks",
-                          error);
-        }
-        file->line += *from == '\n';
-        if (*from != '\r' || from[1] != '\n') {
-            *to++ = *from;
-        }
-    }
-    line = file->line;
-    char *rest = from + 1;
-    end_line(file, rest);
-    size_t gap = strspn(rest, blanks);
-    if (rest[gap] != '\0' && (gap == 0 || rest[gap] != '#')) {
-        return refuse(file, line, name, "unexpected text after the closing quote", error);
-    }
-    *to = '\0';
-    return FLY_OK;
+    return status == FLY_OK
+               ? FLY_OK
+               : fly_error_set(
+                     &r->problem, FLY_INVALID_ARGUMENT, "%.120s%s", cause.text,
+                     status == FLY_NOT_FOUND
+                         ? ": set it on an earlier line, or use single quotes for a literal $"
+                         : "");
 }
 
-static enum fly_status read_variable(struct envfile *file, char *name, struct envfile_variable *out,
-                                     struct fly_error *error)
+/* `quote` is the character around the text, or NUL. */
+static enum fly_status put_value(struct reader *r, const char *text, char quote)
 {
-    struct fly_error wrong;
-    unsigned line = file->line;
+    static const char letters[] = "nrt\"\\$`";
+    static const char means[] = "\n\r\t\"\\$`";
+    enum fly_status status = FLY_OK;
 
-    if (strncmp(name, "export", 6) == 0 && name[6] != '\0' && strchr(blanks, name[6]) != NULL) {
+    while (status == FLY_OK && *text != '\0') {
+        const bool expands = quote != '\'';
+        const char *letter =
+            expands && text[0] == '\\' && text[1] != '\0' && (quote == '"' || text[1] == '$')
+                ? strchr(letters, text[1])
+                : NULL;
+        if (letter != NULL) {
+            fly_put_u8(&r->values, (uint8_t)means[letter - letters]);
+            text += 2;
+        } else if (expands && interpolate_begins(text)) {
+            status = put_reference(r, &text);
+        } else if (expands && (*text == '`' || (*text == '$' && strspn(text + 1, "$(") > 0))) {
+            status = refuse(r, "programs disagree about `, $( and $$: put single quotes around the "
+                               "value to keep it unchanged");
+        } else {
+            text += strncmp(text, "\r\n", 2) == 0;
+            fly_put_u8(&r->values, (uint8_t)*text++);
+        }
+    }
+    return status;
+}
+
+/* `value` begins right after the equals sign. */
+static enum fly_status read_plain(struct reader *r, char *value)
+{
+    size_t size = 0;
+
+    end_line(r, value);
+    for (size_t i = 0; value[i] != '\0' && (value[i] != '#' || size == i); i++) {
+        size = strchr(blanks, value[i]) == NULL ? i + 1 : size;
+    }
+    value[size] = '\0';
+    return put_value(r, value + strspn(value, blanks), '\0');
+}
+
+static enum fly_status read_quoted(struct reader *r, char *value)
+{
+    const char quote = *value++;
+    char *end = value;
+
+    for (; *end != quote; end++) {
+        end += quote == '"' && end[0] == '\\' && end[1] != '\0';
+        if (*end == '\0') {
+            return refuse(r, "missing closing quote");
+        }
+        r->line += *end == '\n';
+    }
+    *end++ = '\0';
+    end_line(r, end);
+    const size_t gap = strspn(end, blanks);
+    if (end[gap] != '\0' && (gap == 0 || end[gap] != '#')) {
+        return refuse(r, "unexpected text after the closing quote");
+    }
+    return put_value(r, value, quote);
+}
+
+/* `rest` follows the name, which may be a part of a secret until the line is known to be valid. */
+static enum fly_status read_value(struct reader *r, const char *name, char *rest,
+                                  const char **shown)
+{
+    char *sign = rest + strspn(rest, " \t\r");
+    const char separator = *sign;
+    const char *inherited = NULL;
+
+    if (separator != '=') {
+        end_line(r, rest);
+    }
+    *rest = '\0';
+    if (separator == '\n' || separator == '\0' || separator == '#') {
+        inherited = r->file->environment(name);
+    }
+    if (separator != '=' && inherited == NULL) {
+        return refuse(r, "a line must be NAME=VALUE, or the name of a variable of your shell");
+    }
+    if (env_check_syntax(name, &r->problem) != FLY_OK) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    *shown = name;
+    if (inherited != NULL) {
+        fly_put_bytes(&r->values, inherited, strlen(inherited));
+        return FLY_OK;
+    }
+    char *value = sign + 1 + strspn(sign + 1, blanks);
+    return *value == '"' || *value == '\'' ? read_quoted(r, value) : read_plain(r, sign + 1);
+}
+
+static enum fly_status read_variable(struct reader *r, char *name, struct fly_error *error)
+{
+    const unsigned line = r->line;
+    const size_t begin = r->values.size;
+    const char *shown = "";
+
+    if (strncmp(name, "export", 6) == 0 && strspn(name + 6, blanks) > 0) {
         name += 6 + strspn(name + 6, blanks);
     }
-    char *end = name + strcspn(name, "= \t\r\n");
-    if (*end != '=') {
-        return refuse(file, line, "",
-                      "a line must be NAME=VALUE, with no space before the =", error);
+    enum fly_status status = read_value(r, name, name + strcspn(name, "= \t\r\n"), &shown);
+    if (status == FLY_OK && r->values.failed) {
+        status = refuse(r, "the values expand to more than 4 MiB");
     }
-    *end = '\0';
-    if (env_check_name(name, &wrong) != FLY_OK) {
-        return refuse(file, line, "", wrong.text, error);
+    json_t *value = json_stringn((const char *)r->values.data + begin, r->values.size - begin);
+    if (status == FLY_OK && value == NULL) {
+        status = refuse(r, "a variable of your shell is not valid UTF-8");
     }
-    char *value = end + 1;
-    *out = (struct envfile_variable){.name = name, .value = value, .line = line};
-    return value[0] == '"' || value[0] == '\'' ? read_quoted(file, name, value, error)
-                                               : read_plain(file, name, value, error);
+    if (status != FLY_OK) {
+        json_decref(value);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s:%u: %.64s%s%s", r->file->path, line,
+                             shown, shown[0] != '\0' ? ": " : "", r->problem.text);
+    }
+    json_t *replaces = json_object_get(json_object_get(r->variables, name), "line");
+    FLY_CHECK(json_object_set_new(r->variables, name,
+                                  json_pack("{s:o,s:i,s:O*}", "value", value, "line", (int)line,
+                                            "replaces", replaces)) == 0);
+    return FLY_OK;
 }
 
-enum fly_status envfile_next(struct envfile *file, struct envfile_variable *out,
-                             struct fly_error *error)
+json_t *envfile_read(const struct envfile *file, struct fly_error *error)
 {
-    *out = (struct envfile_variable){.name = NULL};
-    while (*file->at != '\0') {
-        char *line = file->at + strspn(file->at, " \t\r");
-        if (*line != '\n' && *line != '#' && *line != '\0') {
-            return read_variable(file, line, out, error);
-        }
-        end_line(file, line);
+    static const char mark[] = "\xef\xbb\xbf"; /* some editors begin UTF-8 with it */
+    struct reader r = {.file = file, .at = file->text, .line = 1};
+    enum fly_status status = FLY_OK;
+
+    if (strlen(file->text) != file->size ||
+        !validate_utf8((const uint8_t *)file->text, file->size)) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
+                            "%s is not valid UTF-8: save the file as UTF-8", file->path);
+        return NULL;
     }
-    return FLY_OK;
+    r.at += strncmp(r.at, mark, sizeof mark - 1) == 0 ? sizeof mark - 1 : 0;
+    r.variables = json_object();
+    r.values = fly_writer_over(malloc(EXPANDED_MAX), EXPANDED_MAX);
+    FLY_CHECK(r.variables != NULL && r.values.data != NULL);
+    while (status == FLY_OK && *r.at != '\0') {
+        char *line = r.at + strspn(r.at, " \t\r");
+        if (*line != '\n' && *line != '#' && *line != '\0') {
+            status = read_variable(&r, line, error);
+        } else {
+            end_line(&r, line);
+        }
+    }
+    free(r.values.data);
+    if (status != FLY_OK) {
+        json_decref(r.variables);
+        return NULL;
+    }
+    return r.variables;
 }

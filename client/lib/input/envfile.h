@@ -1,39 +1,35 @@
 /*
- * envfile - environment variables in a file, as people write them for shells, Docker and dotenv:
+ * envfile - environment variables in a file, as Docker Compose and the dotenv libraries read them:
  *
  *   # a comment
- *   DATABASE_URL=postgres://db/app?a=1&b=2      blanks at its end do not count
- *   export GREETING="say \"hello\""
- *   PASSWORD='$ecret, as it stands'             quotes may go over several lines
+ *   DATABASE_URL=postgres://${DB_HOST:-db}/app   # a comment after a space
+ *   export GREETING="say \"hello\"\n"
+ *   PASSWORD='$ecret, unchanged'                 # quotes may span lines
+ *   HTTP_PROXY                                   # copied from the environment
  *
- * Those programs do not read all lines alike. One that means this to one of them and that to
- * another is refused, with what to write instead: a program that starts with half a password is
- * worse. Pure.
+ * Those programs expand an unset variable to nothing, and disagree about $$ and commands. Such a
+ * line is refused, because a program that starts with half a password is worse. Pure.
  */
 #ifndef FLY_CLIENT_ENVFILE_H
 #define FLY_CLIENT_ENVFILE_H
 
+#include <jansson.h>
 #include <stddef.h>
 
 #include "proto/base/status.h"
 
 struct envfile {
-    const char *path; /* for words */
-    char *at;
-    unsigned line; /* of `at` */
+    const char *path; /* for messages */
+    char *text;       /* `size` bytes and a NUL; reading changes it */
+    size_t size;
+    /* The caller's environment, as getenv. Earlier lines take precedence, and $NAME without braces
+     * sees only them. */
+    char *(*environment)(const char *name);
 };
 
-struct envfile_variable {
-    char *name; /* NULL: that was the last one */
-    char *value;
-    unsigned line;
-};
-
-/* `text` has `size` bytes and then a NUL; it is changed, and variables point into it. */
-enum fly_status envfile_init(struct envfile *file, const char *path, char *text, size_t size,
-                             struct fly_error *error);
-/* INVALID_ARGUMENT: "PATH:LINE: " and what to change. */
-enum fly_status envfile_next(struct envfile *file, struct envfile_variable *out,
-                             struct fly_error *error);
+/* An object that maps each name to {"value": …, "line": …}, in the order of the file. If a name has
+ * several lines, the last one counts and "replaces" is the line before. NULL: INVALID_ARGUMENT,
+ * with "PATH:LINE: " and what to change. */
+json_t *envfile_read(const struct envfile *file, struct fly_error *error);
 
 #endif

@@ -1,4 +1,4 @@
-/* envfile: what everybody reads alike is read so, and the rest is refused by line and remedy. */
+/* envfile: files are read as Compose and dotenv read them; a refusal names line and remedy. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,23 +14,31 @@
 
 enum { TEXT_SIZE = 1024 };
 
-/* All variables as <NAME=VALUE>, then the refusal if there is one. */
+static char *environment(const char *name)
+{
+    static char value[] = "shell";
+
+    return strcmp(name, "OUTER") == 0 ? value : NULL;
+}
+
+/* All variables as <NAME=VALUE>, or the refusal. */
 static void read_all(const char *text, char out[static TEXT_SIZE])
 {
     char copy[TEXT_SIZE];
-    struct envfile file;
-    struct envfile_variable one;
     struct fly_error error = {.status = FLY_OK};
+    const char *name = NULL;
+    const json_t *one = NULL;
     size_t size = 0;
 
-    out[0] = '\0';
     FLY_CHECK(fly_copy_string(copy, sizeof copy, text));
-    enum fly_status status = envfile_init(&file, "f", copy, strlen(copy), &error);
-    while (status == FLY_OK && (status = envfile_next(&file, &one, &error)) == FLY_OK &&
-           one.name != NULL) {
-        size += (size_t)snprintf(out + size, TEXT_SIZE - size, "<%s=%s>", one.name, one.value);
+    json_t *found = envfile_read(&(struct envfile){"f", copy, strlen(copy), environment}, &error);
+    (void)snprintf(out, TEXT_SIZE, "%s", found == NULL ? error.text : "");
+    json_object_foreach(found, name, one)
+    {
+        size += (size_t)snprintf(out + size, TEXT_SIZE - size, "<%s=%s>", name,
+                                 json_string_value(json_object_get(one, "value")));
     }
-    (void)snprintf(out + size, TEXT_SIZE - size, "%s", status != FLY_OK ? error.text : "");
+    json_decref(found);
 }
 
 static void test_read(void **state)
@@ -51,9 +59,16 @@ static void test_read(void **state)
         {"A='$x `y` \\n \"q\" # '\n", "<A=$x `y` \\n \"q\" # >"},
         {"A=\" it's \\\"so\\\" \\\\ \\$5 \" # why\n", "<A= it's \"so\" \\ $5 >"},
         {"A='one\r\ntwo\n'\t\nB=3", "<A=one\ntwo\n><B=3>"},
-        {"\xc3\x84=1",
-         "f:1: invalid environment variable name '\xc3\x84': use letters, digits and _, "
-         "and do not start with a digit"},
+        {"A = 1 # one\nB=#2\nC= # none\nD= 'x'", "<A=1><B=#2><C=><D=x>"},
+        {"A=1\nB=2\nA=3", "<A=3><B=2>"},
+        {"discovery.type=one\nLogging:Level-2=two\nPORT=80",
+         "<discovery.type=one><Logging:Level-2=two><PORT=80>"},
+        {"A=it's {\"a\":1} a\\b 5$ \\$A", "<A=it's {\"a\":1} a\\b 5$ $A>"},
+        {"A=\"one\\ntwo\\d\"", "<A=one\ntwo\\d>"},
+        {"A=Shop\nB=\"${A}\"\nC=$A/${OUTER}\nOUTER", "<A=Shop><B=Shop><C=Shop/shell><OUTER=shell>"},
+        {"OUTER=file\nB=${OUTER}", "<OUTER=file><B=file>"},
+        {"E=\nA=${E:-a}${E-b}${X-c}${E:+d}${E+e}${X+f}${E?g}", "<E=><A=ace>"},
+        {"A=${X:-${Y:-${OUTER}}!}${OUTER:-${X}}", "<A=shell!shell>"},
     };
     char got[TEXT_SIZE];
 
@@ -71,20 +86,27 @@ static void test_refused(void **state)
         const char *begin;
         const char *part;
     } rows[] = {
-        {"A=1\nB", "<A=1>f:2: ", "NAME=VALUE"},
-        {"A =1", "f:1: ", "no space before the ="},
-        {"\n\nA= 1", "f:3: A: ", "space after ="},
-        {"A=1 # one", "f:1: A: ", "ambiguous #"},
-        {"A=$HOME/x", "f:1: A: ", "single quotes"},
-        {"A=it's", "f:1: A: ", "single quotes"},
-        {"A=a\\b", "f:1: A: ", "single quotes"},
-        {"A=\"one\n$two\"", "f:2: A: ", "single quotes"},
-        {"A=\"one\\ntwo\"", "f:1: A: ", "line break"},
+        {"A=1\nB", "f:2: a line", "NAME=VALUE"},
+        {"A B=1", "f:1: a line", "NAME=VALUE"},
+        {"\xc3\x84=1", "f:1: ", "invalid environment variable name"},
+        {"A=pa$word", "f:1: A: word is not set", "single quotes"},
+        {"A=pa$OUTER", "f:1: A: OUTER is not set", "single quotes"},
+        {"A='1\n2'\nB=\"${C}\"\nC=1", "f:3: B: C is not set", "earlier line"},
+        {"A=pa$$word", "f:1: A: ", "single quotes"},
+        {"A=$(date)", "f:1: A: ", "single quotes"},
+        {"A=`date`", "f:1: A: ", "single quotes"},
+        {"A=${B:?set it}", "f:1: A: ", "B is required: set it"},
+        {"A=${B:-x", "f:1: A: ", "invalid reference"},
+        {"A=${OUTER:-x", "f:1: A: ", "invalid reference"},
+        {"A=${OUTER/x/y}", "f:1: A: ", "invalid reference"},
+        {"A=${", "f:1: A: ", "invalid reference"},
+        {"A=12345678\nA=$A$A$A$A$A$A$A$A$A$A\nA=$A$A$A$A$A$A$A$A$A$A\nA=$A$A$A$A$A$A$A$A$A$A\n"
+         "A=$A$A$A$A$A$A$A$A$A$A\nA=$A$A$A$A$A$A$A$A$A$A\nA=$A$A$A$A$A$A$A$A$A$A",
+         "f:7: A: ", "4 MiB"},
         {"A='one\ntwo", "f:1: A: ", "missing closing quote"},
-        {"A=\"one\\", "f:1: A: ", "double quotes"},
-        {"A='one\n'two\nB=1", "f:2: A: ", "after the closing quote"},
+        {"A=\"one\\", "f:1: A: ", "missing closing quote"},
+        {"A='one\n'two\nB=1", "f:1: A: ", "after the closing quote"},
         {"A='one'#two", "f:1: A: ", "after the closing quote"},
-        {"PORT=80", "f:1: ", "--port"},
         {"\xff\xfe"
          "A",
          "f is not valid UTF-8", ""},

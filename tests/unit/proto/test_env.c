@@ -161,7 +161,7 @@ static void test_names(void **state)
         {"PORTS", NULL},
         {"", "variable name"},
         {"9A", "variable name"},
-        {"A-B", "variable name"},
+        {"A B", "variable name"},
         {"\xc3\xa4", "name"},
         {"A=B", "name"},
         {"PORT", "--port"},
