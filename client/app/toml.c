@@ -125,6 +125,7 @@ enum fly_status toml_read(struct toml *toml, const char *text, struct fly_error 
     enum fly_status status = FLY_OK;
 
     *toml = (struct toml){.root = json_object(), .lines = json_object()};
+    r.at += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     r.made = json_object();
     r.scratch = malloc(size + 1);
     FLY_CHECK(toml->root != NULL && toml->lines != NULL && r.made != NULL && r.scratch != NULL);

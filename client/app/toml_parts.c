@@ -32,7 +32,7 @@ void toml_skip_lines(struct toml_reader *r)
     for (;;) {
         toml_skip_blanks(r);
         if (*r->at == '#') {
-            r->at += strcspn(r->at, "\n");
+            r->at += strcspn(r->at, "\r\n"); /* a lone CR must not hide the next line */
         }
         r->at += r->at[0] == '\r' && r->at[1] == '\n';
         if (*r->at != '\n') {

@@ -68,6 +68,7 @@ static void test_refused(void **state)
     } rows[] = {
         {"a", "1: ", "needs a value after ="},
         {"a =", "1: ", "missing"},
+        {"# one\ra = 1", "1: ", "invalid key"},
         {"a = 1 b = 2", "1: ", "expected a new line"},
         {"\n\na = 2023-02-29", "3: ", "put strings in quotes"},
         {"a = 1.", "1: ", "put strings in quotes"},
