@@ -144,7 +144,11 @@ static void obey(struct keeper *k, enum life_step step)
     if (k->loop.ended) {
         return; /* state.h: this end is the keeper's, not the VM's */
     }
-    status_publish(k);
+    if (step == LIFE_WAIT && !k->gate.closed && gate_holds(&k->gate)) {
+        status_publish_soon(k); /* the callers go first: writing a file can take milliseconds */
+    } else {
+        status_publish(k);
+    }
     switch (step) {
     case LIFE_WAIT:
         return;

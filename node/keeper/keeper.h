@@ -64,6 +64,7 @@ struct keeper {
     struct lease lease;
     struct loop_watch signals;
     struct loop_timer tick;  /* life's */
+    struct loop_timer publish;
     struct loop_timer store; /* state.json could not be written */
     struct loop_timer look;  /* whether it is at its limits */
     bool looking;            /* `look` is set */

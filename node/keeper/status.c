@@ -8,6 +8,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/time.h"
 
+enum { PUBLISH_SOON_MS = 5 };
+
 static void store(struct keeper *k)
 {
     /* that it was being created lasts: a host that comes back knows by that what it lost */
@@ -67,6 +69,16 @@ void status_publish(struct keeper *k)
     ctl_tell(&k->ctl, k->line);
 }
 
+static void on_publish(struct loop_timer *timer)
+{
+    status_publish(FLY_CONTAINER(timer, struct keeper, publish));
+}
+
+void status_publish_soon(struct keeper *k)
+{
+    loop_set(&k->loop, &k->publish, PUBLISH_SOON_MS);
+}
+
 /* What the VM wants too much of: its end may have told it already, in life's words. */
 void status_check_limits(struct keeper *k)
 {
@@ -108,6 +120,7 @@ static void on_look(struct loop_timer *timer)
 
 void status_init(struct keeper *k)
 {
+    k->publish.due = on_publish;
     k->store.due = on_store;
     k->look.due = on_look;
 }

@@ -9,6 +9,7 @@
 void status_init(struct keeper *k);
 /* Reports the state if it has changed. */
 void status_publish(struct keeper *k);
+void status_publish_soon(struct keeper *k);
 /* Notes which limits the VM has reached. */
 void status_check_limits(struct keeper *k);
 /* The same a little later, and then status_publish. */
