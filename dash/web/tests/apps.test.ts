@@ -6,6 +6,7 @@ const running = { name: 'a', state: 'running', desired: 2, healthy: 2, stopped: 
 
 test.each([
   [{}, 'ok', 'running'],
+  [{ state: 'sleeping' }, 'idle', 'sleeping'],
   [{ state: 'degraded', healthy: 1 }, 'warn', 'degraded'],
   [{ state: 'failed', healthy: 0 }, 'bad', 'failed'],
   [{ state: 'updating', rollout: { release: 4 } }, 'busy', 'deploying release 4'],

@@ -31,6 +31,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   starting: 'busy',
   stopping: 'busy',
   stopped: 'idle',
+  sleeping: 'idle',
   failed: 'bad',
   unhealthy: 'bad',
 }

@@ -60,10 +60,10 @@ export function fullWord(region: Region, cores: number, memory: number): string 
   return region.coresFree < cores || region.memoryFree < memory ? 'full' : null
 }
 
-export function vmLook(state: string): Look {
+export function vmLook(state: string, reason = ''): Look {
   switch (state) {
     case 'started':
-      return { tone: 'ok', word: 'started' }
+      return reason === 'sleeping' ? { tone: 'idle', word: 'sleeping' } : { tone: 'ok', word: 'started' }
     case 'creating':
     case 'stopping':
     case 'destroying':
@@ -77,6 +77,7 @@ export function vmLook(state: string): Look {
 
 const REASONS: Readonly<Record<string, string>> = {
   disk: 'the disk is full',
+  sleeping: 'the next connection wakes the program',
   processes: 'process limit reached',
   unhealthy: 'the program does not answer its health check',
   runtime: 'the host could not start the program',

@@ -36,8 +36,8 @@
   <tbody>
     {#each vms as vm (vm.id)}
       {@const unwell = vmTrouble(vm)}
-      {@const tone = unwell?.tone ?? vmLook(vm.state).tone}
-      {@const word = unwell?.word ?? vmLook(vm.state).word}
+      {@const tone = unwell?.tone ?? vmLook(vm.state, vm.program?.reason).tone}
+      {@const word = unwell?.word ?? vmLook(vm.state, vm.program?.reason).word}
       {@const why = full && unwell !== null ? whyText(vm) : ''}
       <tr data-vm={vm.id}>
         <td>

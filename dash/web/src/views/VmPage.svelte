@@ -41,7 +41,7 @@
     heard.find((change) => change.type === 'vm_destroyed')?.timeMs ?? (vm?.destroyedMs || destroyedMs),
   )
   const status = $derived(gone > 0 ? 'destroyed' : (vm?.state ?? ''))
-  const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status))
+  const look = $derived((gone === 0 && vm !== null && status !== 'failed' ? vmTrouble(vm) : null) ?? vmLook(status, vm?.program?.reason))
   const ended = $derived(status === 'stopped' || status === 'failed')
   const launchedHere = $derived(launcher.state === 'launched' && launcher.message.startsWith(vm?.id ?? ' '))
   const runs = $derived(vm !== null && vm.program !== null && gone === 0)
