@@ -91,11 +91,11 @@ static void warn_about_links(struct deploy *d)
 
     for (size_t i = 0; i < links->count && d->command.session.hello != NULL; i++) {
         const Fly__V1__Link *link = links->list[i];
+        char text[VM_LINK_TEXT_SIZE];
         if (strcmp(link->name, d->plan.input.name) != 0 &&
             is_unknown_name(&d->command, link->name)) {
-            command_say(&d->command,
-                        "warning: no VM is named %s, so the link %s:%u does not work yet",
-                        link->name, link->name, link->port);
+            command_say(&d->command, "warning: no VM is named %s, so the link %s does not work yet",
+                        link->name, vm_link_text(link, text));
         }
     }
 }

@@ -132,8 +132,8 @@ static json_t *describe_links(const struct vm_links *links)
     json_t *lines = json_array();
 
     for (size_t i = 0; i < links->count; i++) {
-        (void)json_array_append_new(
-            lines, json_sprintf("%s:%u", links->list[i]->name, links->list[i]->port));
+        char text[VM_LINK_TEXT_SIZE];
+        (void)json_array_append_new(lines, json_string(vm_link_text(links->list[i], text)));
     }
     return lines;
 }

@@ -96,16 +96,13 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
     }
 }
 
-enum { LINK_TEXT_SIZE = FLY_NAME_SIZE + 16 };
-
 /* `word`: NAME or NAME:PORT. */
 static bool has_link(Fly__V1__Link *const *list, size_t count, const char *word)
 {
-    char text[LINK_TEXT_SIZE];
+    char text[VM_LINK_TEXT_SIZE];
 
     for (size_t i = 0; i < count; i++) {
-        (void)snprintf(text, sizeof text, "%s:%u", list[i]->name, list[i]->port);
-        if (strcmp(list[i]->name, word) == 0 || strcmp(text, word) == 0) {
+        if (strcmp(list[i]->name, word) == 0 || strcmp(vm_link_text(list[i], text), word) == 0) {
             return true;
         }
     }
@@ -126,9 +123,8 @@ static void keep_links(const struct attached *a, struct vm_links *links,
         }
     }
     for (size_t i = 0; i < previous->n_links; i++) {
-        char text[LINK_TEXT_SIZE];
-        (void)snprintf(text, sizeof text, "%s:%u", previous->links[i]->name,
-                       previous->links[i]->port);
+        char room[VM_LINK_TEXT_SIZE];
+        const char *text = vm_link_text(previous->links[i], room);
         bool keeps = !has_link(links->list, links->count, text);
         json_array_foreach(a->unlink, k, word)
         {

@@ -95,9 +95,9 @@ const struct argp_option launch_options[] = {
      "Mount a persistent volume that outlives the VM (repeatable). SIZE applies to a new volume "
      "(default 1 GB); the mode is rw (default) or ro (read-only)",
      1},
-    {"link", PROGRAM_LINK, "NAME:PORT", 0,
-     "Let the program connect by name to a port of another of your VMs on any host, such as "
-     "db:5432 (repeatable)",
+    {"link", PROGRAM_LINK, "NAME", 0,
+     "Let the program reach every TCP and UDP port of this app or VM by name, on any host "
+     "(repeatable). NAME:PORT does the same",
      1},
     {"open", PROGRAM_OPEN, NULL, 0, "Allow links from other users' VMs", 1},
     {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program exits and will not be restarted",

@@ -23,9 +23,11 @@ void vm_links_take(struct vm_links *links, const char *value)
     if (size < FLY_NAME_SIZE) {
         memcpy(name, value, size);
     }
-    if (!fly_name_ok(name) || port[digits] != '\0' || number == 0 || number > PORT_MAX) {
-        command_usage(
-            "--link: invalid link '%.80s': expected a VM name and a port, such as db:5432", value);
+    if (!fly_name_ok(name) || port[digits] != '\0' || (number == 0 && value[size] == ':') ||
+        number > PORT_MAX) {
+        command_usage("--link: invalid link '%.80s': expected the name of an app or VM, such as db "
+                      "or db:5432",
+                      value);
     }
     Fly__V1__Link *link = &links->links[links->count];
     fly__v1__link__init(link);
@@ -34,9 +36,20 @@ void vm_links_take(struct vm_links *links, const char *value)
     links->list[links->count++] = link;
 }
 
+const char *vm_link_text(const Fly__V1__Link *link, char out[static VM_LINK_TEXT_SIZE])
+{
+    if (link->port == 0) {
+        return link->name;
+    }
+    (void)snprintf(out, VM_LINK_TEXT_SIZE, "%s:%u", link->name, link->port);
+    return out;
+}
+
 void vm_links_put_options(const struct vm_links *links)
 {
+    char text[VM_LINK_TEXT_SIZE];
+
     for (size_t i = 0; i < links->count; i++) {
-        (void)fprintf(stderr, " --link %s:%u", links->names[i], links->links[i].port);
+        (void)fprintf(stderr, " --link %s", vm_link_text(&links->links[i], text));
     }
 }

@@ -1,6 +1,6 @@
 /*
- * link_socket - where keepers ask for links (node/keeper/net/links.h). The node answers them: here
- * each connection is only handed on.
+ * link_socket - where keepers ask for links (node/keeper/net/link_wire.h). The node answers them:
+ * here each connection is only handed on.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
 
-enum { BACKLOG = 128 };
+enum { BACKLOG = 4096 };
 
 static void on_keeper(struct loop_watch *watch, uint32_t events)
 {

@@ -170,7 +170,7 @@ static void obey(struct ctl_client *client, const json_t *request)
         delete_log(client);
     } else if (strcmp(what, "dial") == 0) {
         ctl_dial(client, client->ctl->vm->port);
-    } else if (strcmp(what, "link") == 0) {
+    } else if (strcmp(what, "link") == 0 || strcmp(what, "link_udp") == 0) {
         ctl_link(client, request);
     } else if (strcmp(what, "exec") == 0) {
         ctl_exec(client, request);
@@ -181,7 +181,7 @@ static void obey(struct ctl_client *client, const json_t *request)
     } else {
         ctl_refuse(client,
                    "\"do\" must be watch, stop, kill, start, restart, end, lease, log, delete_log, "
-                   "dial, link, exec, size, signal or stats");
+                   "dial, link, link_udp, exec, size, signal or stats");
     }
 }
 

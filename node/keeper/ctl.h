@@ -11,8 +11,7 @@
  * since counts from the end, and finds a line's beginning
  *   {"do":"delete_log"}                              {"from":BYTE}: the next line's first
  *   {"do":"dial"}                                    the answer carries a socket to the VM's port
- *   {"do":"link","port":5432,"stranger":true}        the same of any port, for another VM; if that
- *                                                    is another user's, this one has to be open
+ *   {"do":"link",…}  {"do":"link_udp",…}             for the private network (net/link_wire.h)
  *   {"do":"exec","command":[…],"terminal":"xterm"}   with one terminal, and its TERM; or without,
  *                                                    and with descriptors 0, 1 and 2. When the
  *                                                    program has ended, {"exit_code":N} follows
@@ -40,6 +39,7 @@
 #include "node/keeper/base/vm.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
+#include "node/keeper/net/inbound.h"
 #include "node/keeper/net/inside.h"
 #include "node/keeper/oci/stats.h"
 
@@ -58,6 +58,7 @@ struct ctl {
     bool without_unified;
     struct stats *stats;
     struct lease *lease;
+    struct inbound *inbound;
     bool (*vm_lives)(const struct ctl *ctl);
     const char *(*state)(struct ctl *ctl); /* the present line */
     /* `turn`: negative: as it was */

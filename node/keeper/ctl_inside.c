@@ -46,19 +46,16 @@ void ctl_dial(struct ctl_client *client, uint16_t port)
     dial_for_caller(&client->dial, ctl->loop, ctl->inside, port, -1);
 }
 
+/* The connection stops being a client, so that callers who wait cannot keep out the agent. */
 void ctl_link(struct ctl_client *client, const json_t *request)
 {
-    json_int_t port = json_integer_value(json_object_get(request, "port"));
+    struct inbound *inbound = client->ctl->inbound;
+    const int control = loop_release(client->ctl->loop, &client->watch);
+    const int carried = client->fds[0] > 0 ? client->fds[0] : -1;
 
-    if (port < 1 || port > UINT16_MAX) {
-        ctl_refuse(client, "port must be 1 to %d", UINT16_MAX);
-    } else if (json_is_true(json_object_get(request, "stranger")) && !client->ctl->vm->open) {
-        ctl_refuse(
-            client,
-            "the VM belongs to another user and was not launched with `flyrpc launch --open`");
-    } else {
-        ctl_dial(client, (uint16_t)port);
-    }
+    client->fds[0] = 0;
+    ctl_end(client);
+    inbound_take(inbound, control, request, carried);
 }
 
 /* --- one more program --- */

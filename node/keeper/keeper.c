@@ -13,6 +13,7 @@
 
 #include "node/keeper/requests.h"
 #include "node/keeper/status.h"
+#include "node/keeper/net/name_files.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
@@ -42,6 +43,7 @@ static void begin(struct keeper *k)
     if (disk_close_failed(&k->disk)) {
         root_close(&k->root);
     }
+    (void)name_files_write(&k->vm); /* the host's search domains may have changed */
     disk_open(&k->disk);
 }
 
@@ -418,6 +420,7 @@ static bool open_parts(struct keeper *k)
                           .without_unified = k->cgroup.hybrid,
                           .stats = &k->stats,
                           .lease = &k->lease,
+                          .inbound = &k->links.inbound,
                           .vm_lives = vm_lives,
                           .state = tell_state,
                           .want = on_want};
@@ -430,7 +433,11 @@ static bool open_parts(struct keeper *k)
     k->relay = (struct relay){.loop = &k->loop, .dial = dial_in, .output = &k->output};
     relay_init(&k->relay, files - kept_for_links);
     k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};
-    k->links = (struct links){.vm = vm, .inside = &k->run.inside, .output = &k->output};
+    k->links = (struct links){.vm = vm,
+                              .inside = &k->run.inside,
+                              .output = &k->output,
+                              .life = &k->life,
+                              .incoming = &k->relay};
     links_init(&k->links, &k->loop, files);
     k->lease = (struct lease){.loop = &k->loop, .over = on_lease_over};
     if (!ring_open(&k->ring) || !run_init(&k->run) ||

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/front/apps/apps.h"
 #include "node/front/reconcile/reconcile.h"
 #include "node/front/storage/storage.h"
 #include "node/host/ticket.h"
@@ -202,6 +203,13 @@ static bool open_tunnel(void *user, uint64_t vm, uint64_t ticket)
     return n->agent.jobs < AGENT_JOBS_MAX / 2 && open_exec(user, vm, ticket);
 }
 
+static const Fly__V1__App *find_app(void *user, const char *owner, const char *name)
+{
+    const struct node *n = user;
+
+    return n->front != NULL ? apps_find(n->front, owner, name) : NULL;
+}
+
 /* Any thread. */
 static void ring_execs(void *user)
 {
@@ -291,6 +299,7 @@ void node_agent_open(struct node *n)
                                            .tag = n->tag,
                                            .ring = ring_execs,
                                            .open = open_tunnel,
+                                           .app = find_app,
                                            .user = n};
 
     n->execs = execs_create(&execs);

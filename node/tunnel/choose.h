@@ -1,17 +1,47 @@
 /*
- * choose - which VM a name means for another one. Pure.
+ * choose - which VM a name of the private network means for another VM. Pure.
  *
- * VMs of the same user come first, whatever others call theirs; then those of the user who has the
- * name (node/names/names.h). Of several copies, any that answers.
+ * A VM may use these names, and the first that fits counts:
+ *
+ *   1. The names that it links to. They mean its owner's app or VM, or else that of the user who
+ *      has the name (node/names/names.h).
+ *   2. The processes of its own app.
+ *   3. Its own app, and its owner's apps that link to it.
+ *
+ * An app's name means its main process, unless the request names a process too.
  */
 #ifndef FLY_NODE_TUNNEL_CHOOSE_H
 #define FLY_NODE_TUNNEL_CHOOSE_H
 
+#include "fly/v1/apps.pb-c.h"
 #include "node/names/names.h"
 #include "proto/base/status.h"
 
-/* `subject`: whose VM asks; `chance`: any number. NULL: none, in words. */
-const struct named_vm *tunnel_choose(const struct names *names, const char *subject,
-                                     const char *name, uint32_t chance, struct fly_error *error);
+/* What a node knows. */
+struct tunnel_view {
+    const struct names *names;
+    /* NULL: there is no record. */
+    const Fly__V1__App *(*app)(const void *user, const char *owner, const char *name);
+    /* Whether the node of the VM's host can be reached. */
+    bool (*reachable)(const void *user, uint64_t vm);
+    const void *user;
+};
+
+struct tunnel_wish {
+    const char *subject; /* the owner of the VM that asks */
+    const char *own_app; /* that VM's app, or else its name */
+    const char *name;
+    const char *process; /* "": none is named */
+    bool linked;
+};
+
+/* Whether the VM may use the name. It need not lead anywhere yet. */
+bool tunnel_knows(const struct tunnel_view *view, const struct tunnel_wish *wish);
+/* Prefers reachable hosts, and then healthy replicas. `chance`: any number. NULL: none, in words;
+ * UNAVAILABLE: a replica is expected soon. */
+const struct named_vm *tunnel_choose(const struct tunnel_view *view, const struct tunnel_wish *wish,
+                                     uint32_t chance, struct fly_error *error);
+/* The process that has this key (process_key.h). NULL: the record, which may be NULL, has none. */
+const Fly__V1__AppProcess *tunnel_process(const Fly__V1__App *app, uint32_t key, bool *is_main);
 
 #endif

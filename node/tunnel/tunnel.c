@@ -1,60 +1,22 @@
 #include "node/tunnel/tunnel.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
-#include <jansson.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-#include "fly/v1/slice.rpc.h"
 #include "node/keeper/base/packet.h"
+#include "node/keeper/net/link_wire.h"
 #include "node/keeper/net/relay.h"
 #include "node/links/answer.h"
-#include "node/tunnel/bells.h"
-#include "node/tunnel/pump.h"
-#include "node/tunnel/where.h"
+#include "node/tunnel/tunnel_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/descriptors.h"
-#include "proto/base/list.h"
-#include "proto/model/software.h"
 #include "proto/model/vmid.h"
 
-enum { TEXT_MAX = 1024 }; /* of what a keeper says */
-
-enum which { ASKER, KEEPER, SOCKET, ENDS };
-
-struct tunnel {
-    struct fly_list link;
-    struct tunnels *all;
-    struct bell *bell;
-    uint64_t id;
-    struct ends ends;
-    struct end end[ENDS]; /* the keeper here that asks; the one that is asked; bytes */
-    /* The other node: whose VM asks, or which has the VM. */
-    struct rpc_call *call;
-    struct links_stream there;
-    char node[FLY_NAME_SIZE]; /* its name, if it has the VM */
-    uint32_t port;
-    bool stranger; /* who asks is not the user whose VM it is */
-    bool asked;    /* what is wanted is known */
-    uint32_t granted;
-    struct pump *pump; /* NULL: it does not stand yet */
-};
-
-struct tunnels {
-    struct tunnels_config config;
-    struct fly_list live;
-    struct fly_list ended;
-    uint32_t count; /* of those that live */
-    bool stopped;
-    uint64_t next_id;
-    struct bells bells;
-    struct bell bell_memory[TUNNELS_MAX];
-};
+#define LIMIT_TEXT "this node has reached its limit of %d connections between VMs"
 
 struct tunnels *tunnels_create(const struct tunnels_config *config)
 {
@@ -75,320 +37,103 @@ void tunnels_destroy(struct tunnels *all)
     free(all);
 }
 
-/* --- the end of one --- */
-
 static void on_gone(struct ends *ends)
 {
     free(FLY_CONTAINER(ends, struct tunnel, ends));
 }
 
-/* The next turn frees it. */
-static void finish(struct tunnel *t)
-{
-    for (enum which which = ASKER; which < ENDS; which++) {
-        end_close(&t->end[which]);
-    }
-    links_stream_close(&t->there);
-    t->call = NULL;
-    bell_release(t->bell);
-    t->all->count--;
-    fly_list_drop(&t->link);
-    fly_list_append(&t->all->ended, &t->link);
-    t->all->config.ring(t->all->config.user);
-}
-
-/* {KEY: TEXT} for the keeper that asked. */
-static void answer(struct tunnel *t, const char *key, json_t *value, int fd)
-{
-    json_t *all = json_pack("{s:o}", key, value);
-    char *text = json_dumps(all, JSON_COMPACT);
-
-    FLY_CHECK(text != NULL);
-    (void)packet_send(t->end[ASKER].fd, (struct fly_bytes){(const uint8_t *)text, strlen(text)},
-                      fd);
-    free(text);
-    json_decref(all);
-}
-
-/* UNAVAILABLE: who wants it may try again. */
-static void fail(struct tunnel *t, const struct fly_error *error)
-{
-    struct refusal r;
-
-    if (t->end[SOCKET].fd >= 0) {
-        relay_spoil(t->end[SOCKET].fd);
-    }
-    if (t->end[ASKER].fd >= 0) {
-        answer(t, error->status == FLY_UNAVAILABLE ? "again" : "error", json_string(error->text),
-               -1);
-    }
-    if (t->call != NULL) {
-        refusal_set(&r, error->status, FLY__V1__REASON__REASON_NONE,
-                    error->status == FLY_UNAVAILABLE, NULL, "%s", error->text);
-        refusal_send(t->call, &r);
-    }
-    finish(t);
-}
-
-__attribute__((format(printf, 3, 4))) static void
-fail_with(struct tunnel *t, enum fly_status status, const char *format, ...)
-{
-    struct fly_error error = {.status = status};
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(error.text, sizeof error.text, format, args);
-    va_end(args);
-    fail(t, &error);
-}
-
-/* --- bytes --- */
-
-static void move(struct tunnel *t)
-{
-    switch (pump_move(t->pump)) {
-    case PUMP_WAITS:
-        return;
-    case PUMP_MORE:
-        bell_ring(t->bell);
-        return;
-    case PUMP_OVER:
-        if (t->call != NULL) {
-            rpc_call_reply(t->call, NULL);
-        }
-        finish(t);
-        return;
-    case PUMP_BROKE:
-        fail_with(t, FLY_UNAVAILABLE, "the connection was lost");
-        return;
-    }
-}
-
-static void on_socket(struct end *end)
-{
-    struct tunnel *t = FLY_CONTAINER(end->of, struct tunnel, ends);
-
-    t->pump->readable = true;
-    move(t);
-}
-
-static void begin(struct tunnel *t, int fd)
-{
-    t->pump = malloc(sizeof *t->pump);
-    FLY_CHECK(t->pump != NULL);
-    memset(t->pump, 0, offsetof(struct pump, chunk)); /* untouched buffers take no memory */
-    end_open(&t->end[SOCKET], fd);
-    t->pump->socket = &t->end[SOCKET];
-    t->pump->call = t->call;
-    t->pump->there = &t->there;
-    t->pump->granted = t->granted;
-    t->pump->readable = true;
-    move(t);
-}
-
-/* --- to a VM on this host --- */
-
-/* Its keeper has made the connection. */
-static void take_connection(struct tunnel *t, int fd)
-{
-    Fly__V1__SliceDial stands = FLY__V1__SLICE_DIAL__INIT;
-
-    if (t->call == NULL) {
-        answer(t, "ok", json_true(), fd);
-        (void)close(fd);
-        finish(t);
-    } else if (!descriptors_spare(fd)) { /* the last ones are the log's */
-        (void)close(fd);
-        fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
-    } else {
-        relay_prepare(fd);
-        stands.grants = PUMP_WINDOW;
-        (void)rpc_call_send(t->call, &stands.base);
-        end_close(&t->end[KEEPER]);
-        begin(t, fd);
-    }
-}
-
-static void on_keeper(struct end *end)
-{
-    struct tunnel *t = FLY_CONTAINER(end->of, struct tunnel, ends);
-    char line[TEXT_MAX];
-    int fd = -1;
-    ssize_t size = packet_receive(end->fd, line, sizeof line, &fd);
-
-    if (size < 0 && errno == EAGAIN) {
-        return;
-    }
-    if (fd >= 0) {
-        take_connection(t, fd);
-        return;
-    }
-    json_t *all = size > 0 ? json_loadb(line, (size_t)size, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
-    const char *why = json_string_value(json_object_get(all, "error"));
-    if (why != NULL && strncmp(why, "\"do\" must be", 12) == 0) { /* a keeper of 0.4.0 */
-        fail_with(t, FLY_FAILED_PRECONDITION,
-                  "the VM was launched before its host was upgraded: launch the VM again");
-    } else if (why != NULL) {
-        fail_with(t, FLY_FAILED_PRECONDITION, "%s", why);
-    } else {
-        fail_with(t, FLY_UNAVAILABLE, "the VM has stopped");
-    }
-    json_decref(all);
-}
-
-void tunnels_opened(struct tunnels *all, uint64_t ticket, int fd, const struct fly_error *error)
-{
-    char line[80];
-
-    for (struct fly_list *at = all->live.prev; at != &all->live; at = at->prev) {
-        struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
-        if (t->id != ticket) {
-            continue;
-        }
-        if (fd < 0) {
-            fail(t, error);
-            return;
-        }
-        int size = snprintf(line, sizeof line, "{\"do\":\"link\",\"port\":%u,\"stranger\":%s}\n",
-                            t->port, t->stranger ? "true" : "false");
-        (void)send(fd, line, (size_t)size, MSG_DONTWAIT | MSG_NOSIGNAL);
-        end_open(&t->end[KEEPER], fd);
-        end_wait(&t->end[KEEPER], UV_READABLE);
-        return;
-    }
-    if (fd >= 0) {
-        (void)close(fd); /* nobody wants it any more */
-    }
-}
-
-static void reach(struct tunnel *t, uint64_t vm, const char *subject)
-{
-    const struct tunnels_config *config = &t->all->config;
-    struct fly_error error;
-
-    if (where_is(config, vm, subject, &t->stranger, &error) != FLY_OK) {
-        fail(t, &error);
-    } else if (!config->open(config->user, vm, t->id)) {
-        fail_with(t, FLY_UNAVAILABLE, "too many concurrent requests to VMs on the target host");
-    }
-}
-
-/* --- to a VM on another host --- */
-
-static void reach_away(struct tunnel *t, const struct tunnel_target *target)
-{
-    const struct tunnels_config *config = &t->all->config;
-    const struct rpc_call_options options = {.bulk = target->owner->meta.software >=
-                                                     SOFTWARE_BULK_CALLS};
-    Fly__V1__SliceDial first = FLY__V1__SLICE_DIAL__INIT;
-
-    (void)fly_copy_string(t->node, sizeof t->node, target->owner->credential.name);
-    t->there.changed = bell_ring;
-    t->there.user = t->bell;
-    first.vm = target->vm;
-    first.port = t->port;
-    first.subject = (char *)target->subject;
-    first.grants = PUMP_WINDOW;
-    if (config->links == NULL ||
-        !links_stream_open(config->links, &target->owner->credential.id, &rpc_slice_dial, &options,
-                           &t->there) ||
-        rpc_stream_send(t->there.stream, &first.base, 0) != FLY_OK) {
-        fail_with(t, FLY_UNAVAILABLE, "node %s, which runs the VM, is unreachable", t->node);
-        return;
-    }
-    bell_ring(t->bell); /* a stream tells only who has looked */
-}
-
-/* The other node has made the connection: the keeper that asked gets one end of ours. */
-static void hand_over(struct tunnel *t)
-{
-    int ends[2] = {-1, -1};
-
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0 ||
-        !descriptors_spare(ends[0]) || !descriptors_spare(ends[1])) {
-        fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
-        for (int i = 0; i < 2 && ends[i] >= 0; i++) {
-            (void)close(ends[i]);
-        }
-        return;
-    }
-    answer(t, "ok", json_true(), ends[1]);
-    (void)close(ends[1]);
-    end_close(&t->end[ASKER]);
-    begin(t, ends[0]);
-}
-
-static void hear_away(struct tunnel *t)
-{
-    struct rpc_reply got = {.status = FLY_UNAVAILABLE};
-    enum rpc_next next =
-        t->there.stream != NULL ? rpc_stream_next(t->there.stream, 0, &got) : RPC_NEXT_END;
-
-    if (next == RPC_NEXT_MESSAGE) {
-        t->granted = ((const Fly__V1__SliceDial *)got.message)->grants;
-        hand_over(t);
-    } else if (next == RPC_NEXT_END && got.status == FLY_UNIMPLEMENTED) {
-        fail_with(t, FLY_FAILED_PRECONDITION,
-                  "node %s, which runs the VM, is too old to support links: upgrade the node",
-                  t->node);
-    } else if (next == RPC_NEXT_END) {
-        fail_with(t, got.status, "%s",
-                  got.text[0] != '\0' ? got.text : "the connection to the VM's node was lost");
-    }
-    rpc_reply_fini(&got);
-}
-
 /* --- who asks --- */
 
-static void take_question(struct tunnel *t, const char *text, size_t size)
+static const char *text_of(const json_t *request, const char *key)
 {
-    const struct tunnels_config *config = &t->all->config;
-    json_t *all = json_loadb(text, size, 0, NULL);
-    const char *vm = json_string_value(json_object_get(all, "vm"));
-    const char *name = json_string_value(json_object_get(all, "name"));
+    const char *text = json_string_value(json_object_get(request, key));
+
+    return text != NULL ? text : "";
+}
+
+static void identify(struct tunnel *t, uint64_t from)
+{
+    struct fly_error error;
+    json_t *identity = where_identity(&t->all->config, from, &error);
+
+    if (identity == NULL) {
+        tunnel_fail(t, &error);
+        return;
+    }
+    tunnel_answer(t, json_pack("{s:b, s:o}", "ok", 1, "identity", identity), -1);
+    tunnel_finish(t);
+}
+
+static void resolve(struct tunnel *t, uint64_t from, const struct tunnel_wish *wish)
+{
+    struct fly_error error;
+
+    if (where_knows(&t->all->config, from, wish, &error) != FLY_OK) {
+        tunnel_fail(t, &error);
+        return;
+    }
+    tunnel_answer(t, json_pack("{s:b}", "ok", 1), -1);
+    tunnel_finish(t);
+}
+
+static void take_question(struct tunnel *t, const json_t *request)
+{
+    const char *verb = text_of(request, "do");
+    const struct tunnel_wish wish = {.name = text_of(request, verb[0] == '\0' ? "name" : "host"),
+                                     .process = text_of(request, "process"),
+                                     .linked = !json_is_false(json_object_get(request, "linked"))};
     struct tunnel_target target;
     struct fly_error error;
     uint64_t from = 0;
+    const bool has_vm = vmid_parse(text_of(request, "vm"), &from);
 
-    t->port = (uint32_t)json_integer_value(json_object_get(all, "port"));
-    if (vm == NULL || name == NULL || !vmid_parse(vm, &from)) {
-        fail_with(t, FLY_INVALID_ARGUMENT, "the node expects vm, name and port");
-    } else if (where_leads(config, from, name, &target, &error) != FLY_OK) {
-        fail(t, &error);
-    } else if (target.owner == NULL) {
-        reach(t, target.vm, target.subject);
+    t->port = (uint32_t)json_integer_value(json_object_get(request, "port"));
+    t->udp = strcmp(verb, "udp") == 0;
+    if (has_vm && strcmp(verb, "identify") == 0) {
+        identify(t, from);
+    } else if (!has_vm || wish.name[0] == '\0') {
+        tunnel_fail_with(t, FLY_INVALID_ARGUMENT, "the node expects vm, name and port");
+    } else if (strcmp(verb, "resolve") == 0) {
+        resolve(t, from, &wish);
+    } else if (t->udp != (t->carried >= 0) || (t->udp && !descriptors_spare(t->carried))) {
+        tunnel_fail_with(t, FLY_UNAVAILABLE, "the node is out of file descriptors");
+    } else if (where_leads(&t->all->config, from, &wish, &target, &error) != FLY_OK) {
+        tunnel_fail(t, &error);
     } else {
-        reach_away(t, &target);
+        tunnel_reach(t, &target);
     }
-    json_decref(all);
 }
 
 static void on_asker(struct end *end)
 {
     struct tunnel *t = FLY_CONTAINER(end->of, struct tunnel, ends);
-    char text[TEXT_MAX];
-    ssize_t size = recv(end->fd, text, sizeof text, MSG_DONTWAIT);
+    char text[LINKS_PACKET_MAX];
+    const ssize_t size = t->asked ? 0 : packet_receive(end->fd, text, sizeof text, &t->carried);
 
     if (size < 0 && errno == EAGAIN) {
         return;
     }
-    if (size <= 0 || t->asked) {
-        finish(t); /* it does not wait any more */
+    if (size <= 0) {
+        tunnel_finish(t); /* it does not wait any more */
         return;
     }
     t->asked = true;
-    take_question(t, text, (size_t)size);
+    json_t *request = json_loadb(text, (size_t)size, 0, NULL);
+    take_question(t, request);
+    json_decref(request);
 }
 
 static struct tunnel *make(struct tunnels *all)
 {
-    static void (*const ready[ENDS])(struct end *) = {on_asker, on_keeper, on_socket};
+    static void (*const ready[ENDS])(struct end *) = {on_asker, tunnel_on_keeper, tunnel_on_socket,
+                                                      tunnel_on_socket};
     struct tunnel *t = all->count < TUNNELS_MAX && !all->stopped ? calloc(1, sizeof *t) : NULL;
 
     if (t == NULL) {
         return NULL;
     }
     t->all = all;
+    t->carried = -1;
     t->bell = bells_take(&all->bells, t);
     t->id = TUNNEL_TICKET | ++all->next_id;
     t->ends = (struct ends){.loop = all->config.loop, .gone = on_gone};
@@ -412,6 +157,43 @@ void tunnels_ask(struct tunnels *all, int fd)
     end_wait(&t->end[ASKER], UV_READABLE);
 }
 
+static void note_client(struct tunnel *t)
+{
+    const union ip_address client = source_of(t->carried);
+    const void *address = client.any.sa_family == AF_INET ? (const void *)&client.v4.sin_addr
+                                                          : (const void *)&client.v6.sin6_addr;
+
+    (void)inet_ntop(client.any.sa_family, address, t->client, sizeof t->client);
+}
+
+void tunnels_carry(struct tunnels *all, const struct tunnel_entry *entry, int fd)
+{
+    struct tunnel_target target = {.vm = entry->vm};
+    struct tunnel *t = make(all);
+    struct fly_error error;
+
+    if (t == NULL) {
+        (void)fly_error_set(&error, FLY_UNAVAILABLE, LIMIT_TEXT, TUNNELS_MAX);
+        entry->done(entry->user, entry->context, fd, &error);
+        return;
+    }
+    t->entry = *entry;
+    t->carried = fd;
+    t->port = entry->port;
+    t->udp = entry->udp;
+    t->published = t->asked = true;
+    if (!t->udp) {
+        relay_prepare(fd);
+        note_client(t);
+    }
+    (void)fly_copy_string(target.subject, sizeof target.subject, entry->subject);
+    if (where_runs(&all->config, &target, &error) != FLY_OK) {
+        tunnel_fail(t, &error);
+    } else {
+        tunnel_reach(t, &target);
+    }
+}
+
 /* Another node's first message. */
 static void hear_call(struct tunnel *t)
 {
@@ -423,9 +205,16 @@ static void hear_call(struct tunnel *t)
         t->asked = true;
         t->port = first->port;
         t->granted = first->grants;
-        reach(t, first->vm, first->subject);
+        t->udp = first->udp;
+        t->published = first->published;
+        struct tunnel_target target = {.vm = first->vm};
+        if (first->client[strspn(first->client, "0123456789abcdef.:")] == '\0') {
+            (void)fly_copy_string(t->client, sizeof t->client, first->client);
+        }
+        (void)fly_copy_string(target.subject, sizeof target.subject, first->subject);
+        tunnel_reach(t, &target);
     } else if (next == RPC_NEXT_END) {
-        fail_with(t, FLY_INVALID_ARGUMENT, "the request must name a VM");
+        tunnel_fail_with(t, FLY_INVALID_ARGUMENT, "the request must name a VM");
     }
     rpc_reply_fini(&got);
 }
@@ -442,8 +231,8 @@ void tunnels_serve(struct tunnels *all, struct rpc_call *call)
     struct refusal r;
 
     if (t == NULL) {
-        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
-                    "this node has reached its limit of %d connections between VMs", TUNNELS_MAX);
+        refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OVERLOADED, true, NULL, LIMIT_TEXT,
+                    TUNNELS_MAX);
         refusal_turn_away(call, &r);
         return;
     }
@@ -459,13 +248,13 @@ static void turn(void *tunnel)
     struct tunnel *t = tunnel;
 
     if (t->pump != NULL) {
-        move(t);
+        tunnel_move(t);
     } else if (t->call != NULL && rpc_call_cancelled(t->call)) {
-        fail_with(t, FLY_CANCELLED, "the caller disconnected");
+        tunnel_fail_with(t, FLY_CANCELLED, "the caller disconnected");
     } else if (t->call != NULL && !t->asked) {
         hear_call(t);
     } else if (t->there.changed != NULL) {
-        hear_away(t);
+        tunnel_hear_away(t);
     }
 }
 
@@ -475,6 +264,7 @@ static void free_ended(struct tunnels *all)
         struct tunnel *t = FLY_CONTAINER(at, struct tunnel, link);
         next = at->next;
         free(t->pump);
+        free(t->bridge);
         ends_leave(&t->ends);
     }
     fly_list_init(&all->ended);
@@ -490,8 +280,8 @@ void tunnels_stop(struct tunnels *all)
 {
     all->stopped = true;
     while (!fly_list_empty(&all->live)) {
-        fail_with(FLY_CONTAINER(all->live.next, struct tunnel, link), FLY_UNAVAILABLE,
-                  "the node is stopping");
+        tunnel_fail_with(FLY_CONTAINER(all->live.next, struct tunnel, link), FLY_UNAVAILABLE,
+                         "the node is stopping");
     }
     free_ended(all);
 }

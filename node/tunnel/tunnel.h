@@ -1,6 +1,6 @@
 /*
- * tunnel - connections between VMs: what the keepers here ask for (node/keeper/net/links.h), and
- * what other nodes do for theirs.
+ * tunnel - connections between VMs: what the keepers here ask for (node/keeper/net/link_wire.h),
+ * what other nodes ask for theirs, and the clients of published ports.
  *
  * The keeper of the VM that is meant makes the connection, in that VM's network. If both VMs are on
  * this host, the keeper that asked gets it, and lives on without the node. Otherwise the two nodes
@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "fly/v1/apps.pb-c.h"
 #include "node/host/host.h"
 #include "node/links/links.h"
 #include "node/names/registry.h"
@@ -37,6 +38,8 @@ struct tunnels_config {
     void (*ring)(void *user);
     /* Has a connection to the VM's keeper opened: tunnels_opened. False: too many are. */
     bool (*open)(void *user, uint64_t vm, uint64_t ticket);
+    /* NULL: this node has no record of the app. */
+    const Fly__V1__App *(*app)(void *user, const char *owner, const char *name);
     void *user;
 };
 

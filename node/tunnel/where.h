@@ -5,6 +5,9 @@
 #ifndef FLY_NODE_TUNNEL_WHERE_H
 #define FLY_NODE_TUNNEL_WHERE_H
 
+#include <jansson.h>
+
+#include "node/tunnel/choose.h"
 #include "node/tunnel/tunnel.h"
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
@@ -15,10 +18,19 @@ struct tunnel_target {
     char subject[FLY_SUBJECT_SIZE];    /* whose VM asks */
 };
 
-/* Where `name` leads the VM `from`, which is here. Other than FLY_OK: nowhere, in words;
- * UNAVAILABLE: not now. */
-enum fly_status where_leads(const struct tunnels_config *node, uint64_t from, const char *name,
-                            struct tunnel_target *out, struct fly_error *error);
+/* Where a name leads the VM `from`, which is here. The wish's subject and own app are not read.
+ * Other than FLY_OK: nowhere, in words; UNAVAILABLE: not now. */
+enum fly_status where_leads(const struct tunnels_config *node, uint64_t from,
+                            const struct tunnel_wish *wish, struct tunnel_target *out,
+                            struct fly_error *error);
+/* The same, but only whether the VM may use the name. */
+enum fly_status where_knows(const struct tunnels_config *node, uint64_t from,
+                            const struct tunnel_wish *wish, struct fly_error *error);
+/* Sets target->owner from target->vm. */
+enum fly_status where_runs(const struct tunnels_config *node, struct tunnel_target *target,
+                           struct fly_error *error);
+/* What the VM's keeper tells its neighbors (node/keeper/net/neighbors.h). NULL: see `error`. */
+json_t *where_identity(const struct tunnels_config *node, uint64_t vm, struct fly_error *error);
 /* Whether the VM is here; `stranger`: it is not the subject's. */
 enum fly_status where_is(const struct tunnels_config *node, uint64_t vm, const char *subject,
                          bool *stranger, struct fly_error *error);

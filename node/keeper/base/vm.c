@@ -65,7 +65,7 @@ static bool ports_ok(const json_t *links)
 {
     for (size_t i = 0; i < json_array_size(links); i++) {
         json_int_t port = json_integer_value(json_object_get(json_array_get(links, i), "port"));
-        if (port < 1 || port > UINT16_MAX) {
+        if (port < 0 || port > UINT16_MAX) {
             return false;
         }
     }
@@ -133,7 +133,7 @@ static const char *find_fault(struct vm *vm, const struct numbers *n, const char
         {all_have(vm->volumes, "source", "/") && all_have(vm->volumes, "path", "/"),
          "volumes must have source and path, both absolute"},
         {all_have(vm->links, "name", "") && ports_ok(vm->links),
-         "links must have name and port, and at most 16 entries"},
+         "links must have a name and a valid port, and at most 1024 entries"},
         {vm->env_file == NULL || vm->env_file[0] == '/', "env_file must be an absolute path"},
         {n->disk == 0 || within(n->disk, VM_DISK_MIN, VM_DISK_MAX),
          "disk_bytes must be 10 MB to 10 TB"},

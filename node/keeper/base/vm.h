@@ -32,7 +32,7 @@ enum {
     VM_CORES_MAX = 1024,        /* DESIGN 11 */
     VM_PROCESSES = 4096,        /* if nothing is said */
     VM_STOP_TIMEOUT_MS = 10000, /* the default */
-    VM_LINKS_MAX = 16,
+    VM_LINKS_MAX = 1024,
     VM_FILE_SIZE = 1 << 20, /* of vm.json */
 };
 

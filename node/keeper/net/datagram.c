@@ -8,6 +8,15 @@
 
 enum { PORT_AT = 2, ADDRESS_AT = 4, MAPPED_AT = 14, V4_AT = 16 };
 
+void datagram_prepare(int fd)
+{
+    const int room = 1 << 20; /* the kernel charges even a small frame about 1 KB */
+
+    if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room) != 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
+    }
+}
+
 static size_t payload_size(const struct datagram_stream *stream)
 {
     return (size_t)stream->header[0] << 8 | stream->header[1];

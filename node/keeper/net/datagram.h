@@ -14,7 +14,11 @@
 
 #include "node/keeper/net/source.h"
 
-enum { DATAGRAM_HEADER_SIZE = 20, DATAGRAM_MAX = 65535 };
+enum {
+    DATAGRAM_HEADER_SIZE = 20,
+    DATAGRAM_MAX = 65535,
+    DATAGRAM_IDLE_MS = 120000, /* a silent peer is forgotten then; RFC 4787's minimum for a NAT */
+};
 
 struct datagram {
     union ip_address peer; /* AF_INET or AF_INET6. A received peer is never IPv4-mapped. */
@@ -33,6 +37,8 @@ struct datagram_stream {
 
 enum datagram_result { DATAGRAM_RECEIVED, DATAGRAM_NONE, DATAGRAM_CLOSED };
 
+/* Enlarges the socket's buffer for bursts, as far as the process may. */
+void datagram_prepare(int fd);
 /* `out` is valid until the next call. */
 enum datagram_result datagram_receive(struct datagram_stream *stream, int fd, struct datagram *out);
 /* False: the datagram was dropped, because the socket is full or closed. */

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/netlink.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/keeper/net/routes.h"
 #include "proto/base/check.h"
 
 bool inside_init(struct inside *inside)
@@ -21,7 +23,7 @@ bool inside_init(struct inside *inside)
     return inside->home >= 0;
 }
 
-static int open_socket(const struct inside *inside, int family, int type)
+int inside_socket(const struct inside *inside, int family, int type, int protocol)
 {
     if (inside->vm < 0) {
         errno = ECONNREFUSED;
@@ -30,27 +32,27 @@ static int open_socket(const struct inside *inside, int family, int type)
     if (setns(inside->vm, CLONE_NEWNET) != 0) {
         return -1;
     }
-    int fd = socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
     int error = errno;
     FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
     errno = error;
     return fd;
 }
 
-int inside_socket(const struct inside *inside, int type)
+int inside_netlink(const struct inside *inside)
 {
-    return open_socket(inside, AF_INET, type);
+    return inside_socket(inside, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
 }
 
 static bool route_replies(struct inside *inside)
 {
-    const int netlink = open_socket(inside, AF_NETLINK, SOCK_RAW); /* NETLINK_ROUTE is 0 */
+    const int netlink = inside_netlink(inside);
 
     if (netlink < 0) {
         return false;
     }
-    inside->ipv6 = source_route_replies(netlink, AF_INET6);
-    const bool routed = source_route_replies(netlink, AF_INET);
+    inside->ipv6 = routes_keep_replies(netlink, AF_INET6);
+    const bool routed = routes_keep_replies(netlink, AF_INET);
     (void)close(netlink);
     return routed;
 }
@@ -62,7 +64,7 @@ bool inside_enter(struct inside *inside, pid_t pid)
 
     (void)snprintf(path, sizeof path, "/proc/%d/ns/net", pid);
     inside->vm = open(path, O_RDONLY | O_CLOEXEC);
-    int fd = inside->vm >= 0 ? inside_socket(inside, SOCK_DGRAM) : -1;
+    int fd = inside->vm >= 0 ? inside_socket(inside, AF_INET, SOCK_DGRAM, 0) : -1;
     if (fd < 0) {
         return false;
     }
@@ -130,20 +132,14 @@ static void end(struct dial *dial, int error)
 /* Returns 0 or errno. */
 static int start_connect(struct dial *dial, int family)
 {
-    union ip_address to = {.v6 = {.sin6_family = AF_INET6,
-                                  .sin6_port = htons(dial->port),
-                                  .sin6_addr = IN6ADDR_LOOPBACK_INIT}};
-    const int fd = open_socket(dial->inside, family, SOCK_STREAM);
+    const union ip_address to = source_loopback(family, dial->port);
+    const union ip_address from = source_in_family(family, &dial->source);
+    const int fd = inside_socket(dial->inside, family, SOCK_STREAM, 0);
 
     if (fd < 0) {
         return errno;
     }
-    if (family == AF_INET) {
-        to.v4 = (struct sockaddr_in){.sin_family = AF_INET,
-                                     .sin_port = htons(dial->port),
-                                     .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    }
-    if ((dial->outside && !source_bind(fd, family, &dial->source)) ||
+    if ((dial->outside && !source_bind(fd, &from)) ||
         (connect(fd, &to.any, sizeof to) != 0 && errno != EINPROGRESS)) {
         const int error = errno;
         (void)close(fd);
@@ -193,52 +189,67 @@ static void on_late(struct loop_timer *timer)
     end(FLY_CONTAINER(timer, struct dial, timer), ETIMEDOUT);
 }
 
-void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port)
+static void prepare(struct dial *dial, struct loop *loop, const struct inside *inside,
+                    uint16_t port)
 {
     dial->loop = loop;
     dial->inside = inside;
     dial->port = port;
     dial->watch = (struct loop_watch){.fd = -1, .ready = on_ready};
     dial->timer.due = on_late;
-    loop_set(loop, &dial->timer,
-             dial->limit_ms != 0 ? dial->limit_ms
-             : dial->outside     ? DIAL_CALLER_LIMIT_MS
-                                 : DIAL_LIMIT_MS);
+}
+
+static void begin(struct dial *dial, int default_limit_ms)
+{
+    if (dial->port == 0 && dial->inside->gate != NULL) {
+        dial->port = dial->inside->gate->port;
+    }
+    loop_set(dial->loop, &dial->timer, dial->limit_ms != 0 ? dial->limit_ms : default_limit_ms);
     try_next_family(dial);
 }
 
-static void on_released(struct gate_wait *wait, bool ready)
+void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port)
+{
+    prepare(dial, loop, inside, port);
+    begin(dial, DIAL_LIMIT_MS);
+}
+
+static void on_gate(struct gate_wait *wait, bool ready)
 {
     struct dial *dial = FLY_CONTAINER(wait, struct dial, wait);
 
     if (ready) {
-        dial_start(dial, dial->loop, dial->inside,
-                   dial->port != 0 ? dial->port : dial->inside->gate->port);
+        begin(dial, DIAL_CALLER_LIMIT_MS);
     } else {
-        dial->done(dial, -1, ECONNREFUSED);
+        end(dial, ECONNREFUSED);
+    }
+}
+
+void dial_from(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port,
+               const union ip_address *source)
+{
+    prepare(dial, loop, inside, port);
+    dial->outside = true;
+    dial->source = *source;
+    dial->wait.done = on_gate;
+    if (gate_enter(inside->gate, &dial->wait)) {
+        begin(dial, DIAL_CALLER_LIMIT_MS);
     }
 }
 
 void dial_for_caller(struct dial *dial, struct loop *loop, const struct inside *inside,
                      uint16_t port, int caller)
 {
-    dial->outside = true;
-    dial->source = source_of(caller);
-    dial->loop = loop;
-    dial->inside = inside;
-    dial->port = port;
-    dial->watch.fd = -1;
-    dial->wait.done = on_released;
-    if (gate_enter(inside->gate, &dial->wait)) {
-        on_released(&dial->wait, true);
-    }
+    const union ip_address source = source_of(caller);
+
+    dial_from(dial, loop, inside, port, &source);
 }
 
 void dial_drop(struct dial *dial)
 {
-    gate_leave(&dial->wait);
     if (dial->loop != NULL) {
         loop_close(dial->loop, &dial->watch);
         loop_unset(&dial->timer);
+        gate_leave(&dial->wait);
     }
 }

@@ -21,8 +21,8 @@ enum {
 struct inside {
     int home;          /* the keeper's namespace */
     int vm;            /* -1: the VM has none now */
-    bool ipv6;         /* replies from ::1 are routed (source.h) */
-    struct gate *gate; /* callers pass it; may be NULL */
+    bool ipv6;         /* replies from ::1 are routed (routes.h) */
+    struct gate *gate; /* that callers pass; or NULL */
 };
 
 /* Without a VM yet. False: errno. */
@@ -31,13 +31,25 @@ bool inside_init(struct inside *inside);
 bool inside_enter(struct inside *inside, pid_t pid);
 void inside_forget(struct inside *inside);
 
-/* A TCP socket or another one of IPv4, which belongs to the VM's network for ever; it does not
- * wait. -1: errno. */
-int inside_socket(const struct inside *inside, int type);
+/* A non-blocking socket that belongs to the VM's present network for ever. -1: errno. */
+int inside_socket(const struct inside *inside, int family, int type, int protocol);
+/* The same for routes.h. */
+int inside_netlink(const struct inside *inside);
 
 /* The lowest port above `after` on which the VM's own programs listen for IPv4; 0: there is none.
  */
 uint16_t inside_next_port(const struct inside *inside, uint16_t after);
+
+/* link_ask.c's part of a dial. */
+struct dial_ask {
+    struct link_asker *asker;
+    int kind;
+    int index; /* of the name, for a connection */
+    const char *name;
+    int stream;  /* borrowed; -1: none */
+    bool direct; /* the request went to another keeper, not to the node */
+    int64_t since_ms;
+};
 
 /* One connection that is being made. */
 struct dial {
@@ -52,19 +64,19 @@ struct dial {
     uint16_t port;
     bool outside; /* it connects from `source` */
     union ip_address source;
-    struct gate_wait wait;
     int attempts; /* one for each address family */
-    /* links.c's: */
-    void *user;
-    int which;        /* of the VM's links */
-    int64_t until_ms; /* then it gives up */
+    struct gate_wait wait;
+    struct dial_ask ask;
 };
 
 /* To a port on the VM's loopback, from localhost: only for the keeper's own health checks. `dial`
  * is all zero but for `done`, which may be called at once. */
 void dial_start(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port);
-/* The same from the address of the peer of the socket `caller`; -1: from the gateway address. It
- * first waits at the gate. Port 0 means the port on which the program serves. */
+/* The same for a caller, from its address (source.h), as soon as the gate lets it in. Port 0 means
+ * the gate's port. */
+void dial_from(struct dial *dial, struct loop *loop, const struct inside *inside, uint16_t port,
+               const union ip_address *source);
+/* From the peer of the socket `caller`; -1: from the gateway address. */
 void dial_for_caller(struct dial *dial, struct loop *loop, const struct inside *inside,
                      uint16_t port, int caller);
 /* Forgets it; `done` is not called. One that has ended is fine. */

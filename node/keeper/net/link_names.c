@@ -1,52 +1,116 @@
 #include "node/keeper/net/link_names.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/check.h"
 
-static const char *name_at(const struct vm *vm, size_t i)
+void link_names_init(struct link_names *names, const struct vm *vm)
 {
-    return json_string_value(json_object_get(json_array_get(vm->links, i), "name"));
-}
-
-/* The first link with this name: further ports of one VM share its address. */
-static size_t first_of(const struct vm *vm, const char *name)
-{
-    size_t i = 0;
-
-    while (i < json_array_size(vm->links) && strcmp(name_at(vm, i), name) != 0) {
-        i++;
-    }
-    return i;
-}
-
-/* Programs listen on localhost or on $HOSTNAME, and the keeper dials 127.0.0.1. */
-void link_hosts(const struct vm *vm, char out[static LINK_HOSTS_SIZE])
-{
-    size_t count = json_array_size(vm->links);
-    int size = snprintf(out, LINK_HOSTS_SIZE, "127.0.0.1 localhost\n::1 ip6-localhost\n");
-
-    if (first_of(vm, vm->name) == count) {
-        size += snprintf(out + size, LINK_HOSTS_SIZE - (size_t)size, "127.0.0.1 %s\n", vm->name);
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (first_of(vm, name_at(vm, i)) == i) {
-            size += snprintf(out + size, LINK_HOSTS_SIZE - (size_t)size, "127.0.2.%zu %s\n", i + 1,
-                             name_at(vm, i));
-        }
-    }
-    FLY_CHECK(size < LINK_HOSTS_SIZE);
-}
-
-int link_find(const struct vm *vm, uint32_t address, uint16_t port)
-{
+    *names = (struct link_names){.count = 0};
     for (size_t i = 0; i < json_array_size(vm->links); i++) {
-        const json_t *link = json_array_get(vm->links, i);
-        if (LINK_NETWORK + first_of(vm, name_at(vm, i)) + 1 == address &&
-            json_integer_value(json_object_get(link, "port")) == port) {
-            return (int)i;
+        const json_t *name = json_object_get(json_array_get(vm->links, i), "name");
+        const int index = link_names_add(names, json_string_value(name));
+        FLY_CHECK(index >= 0);
+        names->list[index].linked = true;
+    }
+}
+
+void link_names_fini(struct link_names *names)
+{
+    for (int i = 0; i < names->count; i++) {
+        free(names->list[i].text);
+    }
+    free(names->list);
+    *names = (struct link_names){.count = 0};
+}
+
+int link_names_find(const struct link_names *names, const char *text)
+{
+    for (int i = 0; i < names->count; i++) {
+        if (strcmp(names->list[i].text, text) == 0) {
+            return i;
         }
     }
     return -1;
+}
+
+int link_names_add(struct link_names *names, const char *text)
+{
+    const int known = link_names_find(names, text);
+
+    if (known >= 0 || names->count == LINK_NAMES_MAX) {
+        return known;
+    }
+    struct link_name *list = reallocarray(names->list, (size_t)names->count + 1, sizeof *list);
+    FLY_CHECK(list != NULL);
+    names->list = list;
+    list[names->count] = (struct link_name){.text = strdup(text)};
+    FLY_CHECK(list[names->count].text != NULL);
+    return names->count++;
+}
+
+int link_names_at(const struct link_names *names, uint32_t address)
+{
+    const uint32_t index = address - LINK_FIRST_ADDRESS;
+
+    return index < (uint32_t)names->count ? (int)index : -1;
+}
+
+bool link_names_linked(const struct link_names *names, const char *app)
+{
+    const int index = link_names_find(names, app);
+
+    return index >= 0 && names->list[index].linked;
+}
+
+/* Returns what follows the label; NULL: there is none. */
+static const char *take_label(const char *text, char out[static FLY_NAME_SIZE])
+{
+    const size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-_");
+
+    if (size == 0 || size >= FLY_NAME_SIZE) {
+        return NULL;
+    }
+    memcpy(out, text, size);
+    out[size] = '\0';
+    return text + size;
+}
+
+bool link_target_parse(const char *text, struct link_target *out)
+{
+    static const char infix[] = ".process.";
+    const char *rest = take_label(text, out->app);
+
+    out->process[0] = '\0';
+    if (rest != NULL && strncmp(rest, infix, sizeof infix - 1) == 0) {
+        memcpy(out->process, out->app, sizeof out->process);
+        rest = take_label(rest + sizeof infix - 1, out->app);
+    }
+    return rest != NULL && *rest == '\0';
+}
+
+/* Programs listen on localhost or on $HOSTNAME, and the keeper dials 127.0.0.1. */
+char *link_hosts(const struct vm *vm)
+{
+    struct link_names names;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *file = open_memstream(&text, &size);
+
+    FLY_CHECK(file != NULL);
+    link_names_init(&names, vm);
+    (void)fputs("127.0.0.1 localhost\n::1 ip6-localhost\n", file);
+    if (link_names_find(&names, vm->name) < 0) {
+        (void)fprintf(file, "127.0.0.1 %s\n", vm->name);
+    }
+    for (int i = 0; i < names.count; i++) {
+        const uint32_t address = LINK_FIRST_ADDRESS + (uint32_t)i;
+        (void)fprintf(file, "127.0.%u.%u %s\n", address >> 8 & 0xff, address & 0xff,
+                      names.list[i].text);
+    }
+    link_names_fini(&names);
+    FLY_CHECK(fclose(file) == 0);
+    return text;
 }

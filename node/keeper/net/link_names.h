@@ -1,21 +1,55 @@
 /*
- * link_names - how the names of a VM's links look inside it: each has an address of 127.0.2.0/24 of
- * its own, which /etc/hosts tells. Pure.
+ * link_names - the names of a VM's private network, and their addresses inside the VM.
+ *
+ * A name is NAME or PROCESS.process.APP. Each name keeps its own loopback address while the keeper
+ * runs. The VM's links come first and are in /etc/hosts; DNS queries add the other names.
  */
 #ifndef FLY_KEEPER_LINK_NAMES_H
 #define FLY_KEEPER_LINK_NAMES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/keeper/base/vm.h"
+#include "proto/base/id.h"
 
-#define LINK_NETWORK UINT32_C(0x7f000200) /* as ntohl has it */
+/* In host byte order. The name server has the address of Docker's, which configurations name. */
+#define LINK_FIRST_ADDRESS UINT32_C(0x7f000201)
+#define LINK_NAME_SERVER UINT32_C(0x7f00000b)
+#define LINK_NAME_SERVER_TEXT "127.0.0.11"
 
-enum { LINK_HOSTS_SIZE = 128 + (VM_LINKS_MAX + 1) * 80 };
+enum { LINK_NAMES_MAX = 8192, LINK_NAME_SIZE = 2 * FLY_NAME_SIZE + 16, LINK_VM_ID_SIZE = 16 };
 
-/* The text of /etc/hosts. A link to the VM's own name has it. */
-void link_hosts(const struct vm *vm, char out[static LINK_HOSTS_SIZE]);
-/* Which link a connection to `address` (as ntohl has it) and this port means; -1: none. */
-int link_find(const struct vm *vm, uint32_t address, uint16_t port);
+struct link_name {
+    char *text;
+    bool linked;                   /* the VM has a link with this name */
+    uint32_t logged;               /* hash of the last failure in the log; 0: it has worked since */
+    char last_vm[LINK_VM_ID_SIZE]; /* on this host, that the node chose last */
+};
+
+struct link_names {
+    struct link_name *list;
+    int count;
+};
+
+struct link_target {
+    char app[FLY_NAME_SIZE];     /* or VM; without `process` it may be a process of the own app */
+    char process[FLY_NAME_SIZE]; /* "": none was named */
+};
+
+void link_names_init(struct link_names *names, const struct vm *vm);
+void link_names_fini(struct link_names *names);
+/* These return an index; the name's address is LINK_FIRST_ADDRESS plus the index. -1: none. */
+int link_names_find(const struct link_names *names, const char *text);
+int link_names_add(struct link_names *names, const char *text);
+int link_names_at(const struct link_names *names, uint32_t address);
+/* Whether the VM has a link to the app or VM. */
+bool link_names_linked(const struct link_names *names, const char *app);
+
+/* False: the text is not a name of a private network. */
+bool link_target_parse(const char *text, struct link_target *out);
+
+/* The text of /etc/hosts, which the caller frees. */
+char *link_hosts(const struct vm *vm);
 
 #endif

@@ -1,44 +1,46 @@
 /*
- * links - the ways from a VM to others by their names: whatever connects to `db:5432` in it gets a
- * connection to port 5432 of the VM named db, on whichever host that runs.
+ * links - a VM's private network: whatever connects to `db:5432` in the VM reaches port 5432 of the
+ * app, process or VM named db, on whichever host that runs. UDP works in the same way.
  *
- * Inside, each name is an address of its own (link_names.h), and one listener takes what is for
- * them. For each connection the keeper asks its node, at the socket LINKS_SOCKET, with one packet,
- * and gets one:
- *
- *   {"vm":"krvnwd50h8q9","name":"db","port":5432}
- *   {"ok":true}     with a socket that leads there
- *   {"error":"…"}   there is no way, in words; or {"again":"…"}: not at this moment
- *
- * A node that is down is waited for a little. Connections that stand need none. Shell.
+ * Inside, each name has a loopback address (link_names.h), which the VM's name server tells
+ * (dns.h). Two sockets take all that is sent to these addresses (steer.h), and the node finds the
+ * way from there (link_ask.h). inbound.h is the other end. Shell.
  */
 #ifndef FLY_KEEPER_LINKS_H
 #define FLY_KEEPER_LINKS_H
 
-#include "node/keeper/base/vm.h"
-#include "node/keeper/log/output.h"
-#include "node/keeper/net/inside.h"
+#include "node/keeper/net/dns.h"
+#include "node/keeper/net/inbound.h"
+#include "node/keeper/net/link_ask.h"
 #include "node/keeper/net/relay.h"
-
-/* From a keeper's folder; its agent listens there (node/agent). */
-#define LINKS_SOCKET "../../links"
-
-enum { LINKS_PACKET_MAX = 1024, LINKS_SAID_SIZE = 320 };
+#include "node/keeper/net/udp_out.h"
 
 struct links {
     const struct vm *vm;
     const struct inside *inside;
     struct output *output;
-    struct relay relay;
-    int steered;                              /* steer.h's; -1: the VM has no links now */
-    char said[VM_LINKS_MAX][LINKS_SAID_SIZE]; /* why each did not work, as the log has it */
+    const struct life *life;
+    struct relay *incoming; /* the relay of the VM's host port */
+
+    struct link_asker asker;
+    struct relay relay; /* of the VM's own connections */
+    struct udp_out udp;
+    struct dns dns;
+    struct inbound inbound;
+    struct loop_watch datagrams;
+    int raw;     /* -1 while the VM has no network, like the next */
+    int steered; /* from steer_begin() */
+    struct dial identify;
+    struct loop_timer identify_again;
+    bool identified;
 };
 
-/* The pointers are set. `files`: how many descriptors they may have. */
+/* The members before `asker` are set, and the others are zero. `files`: how many descriptors the
+ * relay may have. */
 void links_init(struct links *links, struct loop *loop, uint32_t files);
 /* The VM has a network, and its program has not begun. */
 void links_open(struct links *links);
-/* The VM has ended. What it had written still arrives. */
+/* The VM has ended. What it had written to its connections still arrives. */
 void links_shut(struct links *links);
 
 #endif

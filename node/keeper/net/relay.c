@@ -224,24 +224,73 @@ static void on_resume(struct loop_timer *timer)
     set_dialling(FLY_CONTAINER(timer, struct relay, resume), 0);
 }
 
-static void on_dialled(struct dial *dial, int fd, int error)
+/* `fd` leads on. */
+static void link_join(struct link *l, int fd)
 {
-    struct link *l = FLY_CONTAINER(dial, struct link, dial);
-    uint32_t events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
+    const uint32_t events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 
-    if (l->relay->dialling > 0) {
-        set_dialling(l->relay, l->relay->dialling - 1);
-    }
-    if (error != 0) {
-        link_break(l);
-        return;
-    }
     relay_prepare(fd);
     if (!loop_watch(l->relay->loop, &l->sides[1], fd, events)) {
         link_end(l);
         return;
     }
     loop_change(l->relay->loop, &l->sides[0], events);
+}
+
+static void on_dialled(struct dial *dial, int fd, int error)
+{
+    struct link *l = FLY_CONTAINER(dial, struct link, dial);
+
+    if (l->relay->dialling > 0) {
+        set_dialling(l->relay, l->relay->dialling - 1);
+    }
+    if (error != 0) {
+        link_break(l);
+    } else {
+        link_join(l, fd);
+    }
+}
+
+/* Takes the caller's socket over. NULL: no memory. */
+static struct link *link_create(struct relay *relay, int fd)
+{
+    struct link *l = calloc(1, sizeof *l);
+
+    if (l == NULL) {
+        (void)close(fd);
+        return NULL;
+    }
+    l->relay = relay;
+    l->dial.done = on_dialled;
+    l->sides[1] = (struct loop_watch){.fd = -1, .ready = on_vm};
+    l->sides[0].ready = on_caller;
+    fly_list_append(&relay->links, &l->link);
+    relay->count++;
+    relay_prepare(fd);
+    if (!loop_watch(relay->loop, &l->sides[0], fd, 0)) {
+        link_end(l);
+        return NULL;
+    }
+    return l;
+}
+
+static bool open_pipe(struct relay *relay)
+{
+    return relay->pipe[0] >= 0 || pipe2(relay->pipe, O_CLOEXEC | O_NONBLOCK) == 0;
+}
+
+void relay_join(struct relay *relay, int caller, int callee)
+{
+    struct link *l = link_create(relay, caller);
+
+    if (l != NULL && open_pipe(relay)) {
+        link_join(l, callee);
+        return;
+    }
+    (void)close(callee);
+    if (l != NULL) {
+        link_break(l);
+    }
 }
 
 static void refuse(struct relay *relay, int fd)
@@ -283,24 +332,11 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
         refuse(relay, fd);
         return;
     }
-    struct link *l = calloc(1, sizeof *l);
-    if (l == NULL) {
-        (void)close(fd);
-        return;
+    struct link *l = link_create(relay, fd);
+    if (l != NULL) {
+        set_dialling(relay, relay->dialling + 1);
+        relay->dial(relay, &l->dial, fd);
     }
-    l->relay = relay;
-    l->dial.done = on_dialled;
-    l->sides[1] = (struct loop_watch){.fd = -1, .ready = on_vm};
-    l->sides[0].ready = on_caller;
-    fly_list_append(&relay->links, &l->link);
-    relay->count++;
-    relay_prepare(fd);
-    if (!loop_watch(relay->loop, &l->sides[0], fd, 0)) {
-        link_end(l);
-        return;
-    }
-    set_dialling(relay, relay->dialling + 1);
-    relay->dial(relay, &l->dial, fd);
 }
 
 void relay_init(struct relay *relay, uint32_t files)
@@ -317,7 +353,7 @@ void relay_init(struct relay *relay, uint32_t files)
 
 bool relay_serve(struct relay *relay, int fd)
 {
-    if (relay->pipe[0] < 0 && pipe2(relay->pipe, O_CLOEXEC | O_NONBLOCK) != 0) {
+    if (!open_pipe(relay)) {
         (void)close(fd);
         return false;
     }

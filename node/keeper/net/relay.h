@@ -44,6 +44,8 @@ struct relay {
 void relay_init(struct relay *relay, uint32_t files);
 /* Takes over a socket that listens. False: no memory. */
 bool relay_serve(struct relay *relay, int fd);
+/* Takes over two sockets that are connected already, and moves the bytes between them. */
+void relay_join(struct relay *relay, int caller, int callee);
 /* No new connections; those that are there go on. */
 void relay_shut(struct relay *relay);
 /* UNAVAILABLE: the port is taken, in words. One that listens already goes on. */

@@ -1,57 +1,24 @@
 #include "node/keeper/net/slirp.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <sched.h>
+#include <net/if.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/stat.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/keeper/net/routes.h"
+#include "node/keeper/net/subnet.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-#define RESOLV_CONF "/etc/resolv.conf"
-#define RESOLVER_DIRECTORY "/etc/resolver"
+#define DEVICE "tap0"
 
 enum { BACKOFF_MIN_MS = 100, BACKOFF_MAX_MS = 10000 };
-
-/* The sandbox contains only /etc and /run. If resolv.conf is a symbolic link that may pass through
- * another directory, the child gets a private /etc with the directory of the link's target. */
-static bool expose_resolv_conf(void)
-{
-    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-    char link[PATH_MAX] = "";
-    char target[PATH_MAX];
-
-    if (readlink(RESOLV_CONF, link, sizeof link - 1) < 0 || realpath(RESOLV_CONF, target) == NULL) {
-        return true;
-    }
-    if ((strncmp(target, "/run/", 5) == 0 || strncmp(target, "/etc/", 5) == 0) &&
-        strcmp(link + strspn(link, "."), target) == 0) {
-        return true;
-    }
-    char *name = strrchr(target, '/') + 1;
-    (void)snprintf(link, sizeof link, RESOLVER_DIRECTORY "/%.*s", NAME_MAX, name);
-    *name = '\0';
-    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0) {
-        return false;
-    }
-    const int tree =
-        open_tree(AT_FDCWD, target, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-    return tree >= 0 &&
-           mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &read_only, sizeof read_only) ==
-               0 &&
-           mount("tmpfs", "/etc", "tmpfs", 0, "mode=755") == 0 &&
-           mkdir(RESOLVER_DIRECTORY, 0755) == 0 &&
-           move_mount(tree, "", AT_FDCWD, RESOLVER_DIRECTORY, MOVE_MOUNT_F_EMPTY_PATH) == 0 &&
-           symlink(link, RESOLV_CONF) == 0;
-}
 
 /* Releases the pipes and, unless the VM has ended, schedules a restart. */
 static void handle_exit(struct slirp *slirp, const char *why)
@@ -90,6 +57,24 @@ static void on_ended(struct child *child, int status)
     slirp->changed(slirp);
 }
 
+/* slirp4netns leaves this to router advertisements, which come after the program has started. */
+static void configure_ipv6(const struct inside *inside)
+{
+    const union ip_address address = source_parse(SUBNET_ADDRESS_V6);
+    const union ip_address gateway = source_parse(SUBNET_GATEWAY_V6);
+    const int netlink = inside_netlink(inside);
+    struct ifreq device = {.ifr_name = DEVICE};
+
+    if (netlink < 0) {
+        return;
+    }
+    if (ioctl(netlink, SIOCGIFINDEX, &device) == 0) {
+        (void)routes_add_ipv6(netlink, (uint32_t)device.ifr_ifindex, &address.v6.sin6_addr,
+                              &gateway.v6.sin6_addr);
+    }
+    (void)close(netlink);
+}
+
 static void on_ready(struct loop_watch *watch, uint32_t events)
 {
     struct slirp *slirp = FLY_CONTAINER(watch, struct slirp, ready);
@@ -97,6 +82,9 @@ static void on_ready(struct loop_watch *watch, uint32_t events)
     loop_close(slirp->loop, watch);
     if ((events & EPOLLIN) == 0) {
         return; /* on_ended() follows */
+    }
+    if (slirp->ipv6) {
+        configure_ipv6(slirp->inside);
     }
     if (slirp->down) {
         output_say(slirp->output, "slirp4netns was restarted: outgoing connections work again");
@@ -113,27 +101,34 @@ static void spawn(struct loop_timer *timer)
     char pid[32];
     int ready[2] = {-1, -1};
     int end[2] = {-1, -1};
+    char cidr[32];
+
+    slirp->ipv6 = slirp->inside->ipv6 && subnet_host_has_ipv6();
+    const uint32_t subnet = subnet_choose("/proc/net/route");
     const char *const argv[] = {"slirp4netns",
                                 "--configure",
                                 "--mtu=65520",
                                 "--disable-host-loopback",
+                                "--disable-dns",
                                 "--enable-sandbox",
                                 "--enable-seccomp",
                                 "--ready-fd=3",
                                 "--exit-fd=4",
+                                cidr,
                                 userns,
                                 pid,
-                                "tap0",
+                                DEVICE,
+                                slirp->ipv6 ? "--enable-ipv6" : NULL,
                                 NULL};
-
+    (void)snprintf(cidr, sizeof cidr, "--cidr=%u.%u.%u.0/24", subnet >> 24, subnet >> 16 & 0xff,
+                   subnet >> 8 & 0xff);
     (void)snprintf(userns, sizeof userns, "--userns-path=/proc/%d/ns/user", slirp->vm);
     (void)snprintf(pid, sizeof pid, "%d", slirp->vm);
     slirp->started_ms = fly_clock_boot_ms();
     const bool piped = pipe2(ready, O_CLOEXEC) == 0 &&
                        loop_watch(slirp->loop, &slirp->ready, ready[0], EPOLLIN) &&
                        pipe2(end, O_CLOEXEC) == 0;
-    const struct child_way way = {
-        .argv = argv, .fds = {0, 0, 0, ready[1], end[0]}, .prepare = expose_resolv_conf};
+    const struct child_way way = {.argv = argv, .fds = {0, 0, 0, ready[1], end[0]}};
     slirp->exit_fd = end[1];
     slirp->starting = piped && child_start(slirp->children, &slirp->process, &way);
     if (!slirp->starting) {

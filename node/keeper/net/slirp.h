@@ -8,17 +8,20 @@
 #include "node/keeper/base/child.h"
 #include "node/keeper/base/loop.h"
 #include "node/keeper/log/output.h"
+#include "node/keeper/net/inside.h"
 
 struct slirp {
     struct loop *loop;
     struct fly_list *children;
     struct output *output;
+    const struct inside *inside;
     void (*changed)(struct slirp *slirp); /* the process is ready, or has exited */
 
     struct child process;
     pid_t vm;      /* the VM's process 1; 0: stopped */
     bool starting; /* the process is not ready yet */
     bool down;     /* the log says that the VM has no network */
+    bool ipv6;     /* the host had an IPv6 address when the process started */
     struct loop_watch ready;
     int exit_fd; /* slirp4netns exits when this is closed */
     struct loop_timer restart;

@@ -1,26 +1,16 @@
 #include "node/keeper/net/source.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
-#include <linux/fib_rules.h>
-#include <linux/rtnetlink.h>
-#include <stdint.h>
 #include <string.h>
 
-enum {
-    REPLY_TABLE = 100,
-    LOOPBACK_INDEX = 1,
-    VM_ADDRESS = 0x0a000264, /* 10.0.2.100, which slirp4netns gives to every VM */
-    VM_BROADCAST = 0x0a0002ff,
-    CREATE = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE,
-};
+#include "node/keeper/net/subnet.h"
 
 static bool is_foreign(const union ip_address *at)
 {
     if (at->any.sa_family == AF_INET) {
         const uint32_t address = ntohl(at->v4.sin_addr.s_addr);
         return address != INADDR_ANY && address >> IN_CLASSA_NSHIFT != IN_LOOPBACKNET &&
-               address != VM_ADDRESS && address != VM_BROADCAST;
+               !subnet_is_local(address);
     }
     return at->any.sa_family == AF_INET6 && !IN6_IS_ADDR_UNSPECIFIED(&at->v6.sin6_addr) &&
            !IN6_IS_ADDR_LOOPBACK(&at->v6.sin6_addr) && !IN6_IS_ADDR_LINKLOCAL(&at->v6.sin6_addr);
@@ -37,104 +27,74 @@ void source_unmap(union ip_address *address)
     }
 }
 
-union ip_address source_of(int caller)
+bool source_same_host(const union ip_address *a, const union ip_address *b)
 {
-    const union ip_address none = {.v6 = {.sin6_family = AF_UNSPEC}};
-    union ip_address peer = none;
-    socklen_t size = sizeof peer;
-
-    if (caller < 0 || getpeername(caller, &peer.any, &size) != 0) {
-        return none;
-    }
-    source_unmap(&peer);
-    return is_foreign(&peer) ? peer : none;
+    return a->any.sa_family == b->any.sa_family &&
+           (a->any.sa_family == AF_INET
+                ? a->v4.sin_addr.s_addr == b->v4.sin_addr.s_addr
+                : memcmp(&a->v6.sin6_addr, &b->v6.sin6_addr, sizeof a->v6.sin6_addr) == 0);
 }
 
-bool source_bind(int fd, int family, const union ip_address *source)
+union ip_address source_loopback(int family, uint16_t port)
 {
-    union ip_address at = {.v6 = {.sin6_family = (sa_family_t)family}};
+    union ip_address at = {.v6 = {.sin6_family = (sa_family_t)family, .sin6_port = htons(port)}};
+
+    if (family == AF_INET) {
+        at.v4.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    } else {
+        at.v6.sin6_addr = in6addr_loopback;
+    }
+    return at;
+}
+
+union ip_address source_shown(const union ip_address *peer)
+{
+    union ip_address shown = *peer;
+
+    source_unmap(&shown);
+    return is_foreign(&shown) ? shown : (union ip_address){.v6.sin6_family = AF_UNSPEC};
+}
+
+union ip_address source_of(int caller)
+{
+    union ip_address peer = {.v6.sin6_family = AF_UNSPEC};
+    socklen_t size = sizeof peer;
+
+    if (caller >= 0) {
+        (void)getpeername(caller, &peer.any, &size);
+    }
+    return source_shown(&peer);
+}
+
+union ip_address source_parse(const char *text)
+{
+    union ip_address at = {.v6.sin6_family = AF_UNSPEC};
+
+    if (inet_pton(AF_INET, text, &at.v4.sin_addr) == 1) {
+        at.any.sa_family = AF_INET;
+    } else if (inet_pton(AF_INET6, text, &at.v6.sin6_addr) == 1) {
+        at.any.sa_family = AF_INET6;
+    }
+    return source_shown(&at);
+}
+
+union ip_address source_in_family(int family, const union ip_address *source)
+{
+    union ip_address at =
+        source->any.sa_family == family
+            ? *source
+            : source_parse(family == AF_INET ? SOURCE_GATEWAY_V4 : SOURCE_GATEWAY_V6);
+
+    at.v4.sin_port = 0; /* at the same offset in both families */
+    return at;
+}
+
+bool source_bind(int fd, const union ip_address *source)
+{
     const int on = 1;
 
-    if (source->any.sa_family == family) {
-        at = *source;
-        at.v4.sin_port = 0; /* at the same offset in both families */
-    } else if (family == AF_INET) {
-        (void)inet_pton(family, SOURCE_GATEWAY_V4, &at.v4.sin_addr);
-    } else {
-        (void)inet_pton(family, SOURCE_GATEWAY_V6, &at.v6.sin6_addr);
-    }
     /* Both options also apply to IPv6 sockets. */
     return setsockopt(fd, IPPROTO_IP, IP_TRANSPARENT, &on, sizeof on) == 0 &&
            setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on) == 0 &&
-           bind(fd, &at.any, sizeof at) == 0;
-}
-
-/* The kernel replies during send(), so this never waits. */
-static bool request(int netlink, const void *message, size_t size)
-{
-    struct {
-        struct nlmsghdr head;
-        struct nlmsgerr body;
-    } reply;
-
-    if (send(netlink, message, size, 0) < 0 ||
-        recv(netlink, &reply, sizeof reply, 0) != (ssize_t)sizeof reply) {
-        return false;
-    }
-    errno = -reply.body.error;
-    return reply.body.error == 0;
-}
-
-/* ip route add local default dev lo table 100 */
-static bool add_route(int netlink, uint8_t family)
-{
-    const struct {
-        struct nlmsghdr head;
-        struct rtmsg body;
-        struct rtattr attribute;
-        uint32_t device;
-    } route = {{.nlmsg_len = sizeof route, .nlmsg_type = RTM_NEWROUTE, .nlmsg_flags = CREATE},
-               {.rtm_family = family,
-                .rtm_table = REPLY_TABLE,
-                .rtm_protocol = RTPROT_STATIC,
-                .rtm_scope = RT_SCOPE_HOST,
-                .rtm_type = RTN_LOCAL},
-               {.rta_len = RTA_LENGTH(sizeof route.device), .rta_type = RTA_OIF},
-               LOOPBACK_INDEX};
-
-    return request(netlink, &route, sizeof route);
-}
-
-/* ip rule add from ADDRESS table 100 */
-static bool add_rule(int netlink, uint8_t family, const void *address, uint8_t size)
-{
-    struct {
-        struct nlmsghdr head;
-        struct fib_rule_hdr body;
-        struct rtattr attribute;
-        uint8_t address[sizeof(struct in6_addr)];
-    } rule = {{.nlmsg_len = (uint32_t)(sizeof rule - sizeof rule.address + size),
-               .nlmsg_type = RTM_NEWRULE,
-               .nlmsg_flags = CREATE},
-              {.family = family,
-               .src_len = (uint8_t)(size * 8),
-               .table = REPLY_TABLE,
-               .action = FR_ACT_TO_TBL},
-              {.rta_len = (uint16_t)RTA_LENGTH(size), .rta_type = FRA_SRC},
-              {0}};
-
-    memcpy(rule.address, address, size);
-    return request(netlink, &rule, rule.head.nlmsg_len);
-}
-
-bool source_route_replies(int netlink, int family)
-{
-    const in_addr_t loopback = htonl(INADDR_LOOPBACK);
-
-    if (family == AF_INET) {
-        return add_rule(netlink, AF_INET, &loopback, sizeof loopback) &&
-               add_route(netlink, AF_INET);
-    }
-    return add_rule(netlink, AF_INET6, &in6addr_loopback, sizeof in6addr_loopback) &&
-           add_route(netlink, AF_INET6);
+           bind(fd, &source->any, sizeof *source) == 0;
 }

@@ -7,6 +7,7 @@
 
 #include <netinet/in.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/socket.h>
 
 /* For callers whose own address cannot be shown. Private, and outside the VM's own subnet. */
@@ -21,13 +22,19 @@ union ip_address {
 
 /* Turns an IPv4-mapped address into an IPv4 address. */
 void source_unmap(union ip_address *address);
-/* The peer of the socket `caller`. AF_UNSPEC: there is none, or it would look local in a VM. */
+/* Ports are not compared. */
+bool source_same_host(const union ip_address *a, const union ip_address *b);
+union ip_address source_loopback(int family, uint16_t port);
+
+/* These three return AF_UNSPEC if there is no address, or if it would look local in a VM. */
+union ip_address source_shown(const union ip_address *peer);
+/* The peer of the socket `caller`. */
 union ip_address source_of(int caller);
-/* Binds `fd` to `source`, or to the gateway address if `source` has another family. False: errno.
- */
-bool source_bind(int fd, int family, const union ip_address *source);
-/* Keeps all packets from the loopback address in the network namespace of the NETLINK_ROUTE socket,
- * so that replies reach the sockets of source_bind(). False: errno. */
-bool source_route_replies(int netlink, int family);
+union ip_address source_parse(const char *text);
+
+/* `source` without its port, or the gateway address if `source` has another family. */
+union ip_address source_in_family(int family, const union ip_address *source);
+/* Binds `fd` to a result of source_in_family(). False: errno. */
+bool source_bind(int fd, const union ip_address *source);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/app_share.h"
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/net/name_files.h"
 #include "node/keeper/oci/bundle.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -41,23 +41,18 @@ static bool put_file(const char *path, const char *text)
 
 static bool put_etc(const struct vm *vm)
 {
-    char hosts[LINK_HOSTS_SIZE];
     char name[128];
 
-    link_hosts(vm, hosts);
     (void)snprintf(name, sizeof name, "%s\n", vm->name);
     const struct {
         const char *path;
         const char *text;
     } files[] = {
-        {"bundle/root/etc/hosts", hosts},
         {"bundle/root/etc/hostname", name},
         {"bundle/root/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"},
         {"bundle/root/etc/passwd", "root:x:0:0:root:/data:/bin/sh\n"
                                    "nobody:x:65534:65534:nobody:/nonexistent:/usr/sbin/nologin\n"},
         {"bundle/root/etc/group", "root:x:0:\nnogroup:x:65534:\n"},
-        /* slirp4netns answers there, from what the host knows */
-        {"bundle/root/etc/resolv.conf", vm->out ? "nameserver 10.0.2.3\n" : ""},
     };
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
@@ -65,7 +60,7 @@ static bool put_etc(const struct vm *vm)
             return false;
         }
     }
-    return true;
+    return name_files_write(vm);
 }
 
 /* The root: empty folders for the mounts, and links as Debian has them. */

@@ -378,6 +378,7 @@ bool run_init(struct run *run)
     run->slirp = (struct slirp){.loop = run->loop,
                                 .children = run->children,
                                 .output = run->output,
+                                .inside = &run->inside,
                                 .changed = on_slirp_changed};
     run->told = (struct loop_watch){.fd = -1, .ready = on_told_closed};
     run->let_go = -1;
