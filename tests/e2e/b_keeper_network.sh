@@ -76,23 +76,19 @@ s.bind(("192.0.2.7", 53))
 while True:
     s.sendto(*s.recvfrom(512))' &
 echo $! >"$tmp/server"
-reaches_name_server() {
-    in_vm timeout 5 bash -c 'exec 3<>/dev/udp/10.0.2.3/53; echo query >&3; head -c 6 <&3'
+reaches_server() {
+    in_vm timeout 5 bash -c 'exec 3<>/dev/udp/192.0.2.7/53; echo query >&3; head -c 6 <&3'
     grep -q query "$out"
 }
-for target in /run/resolv.conf "$tmp/resolv.conf"; do
-    step "slirp4netns is confined and restarted, with resolv.conf linked to $target"
-    serve 127.0.0.1 unshare --mount sh -ec 'mount -t tmpfs none /run; mkdir /run/etc
-        echo nameserver 192.0.2.7 >"$0"; ln -s "$0" /run/etc/resolv.conf
-        mount -t overlay -o lowerdir=/run/etc:/etc none /etc; exec "$@"' "$target"
-    slirp=$(pgrep -P "$(cat "$vm/lock")" -x slirp4netns)
-    grep -q '^Seccomp:.2' "/proc/$slirp/status" || fail "slirp4netns has no seccomp filter"
-    [ ! -e "/proc/$slirp/root/usr" ] || fail "slirp4netns sees the host's files"
-    kill -KILL "$slirp"
-    expect_log "slirp4netns was restarted"
-    wait_for 30 "the name server" reaches_name_server
-    seen_as 192.0.2.7 192.0.2.7
-    in_vm curl -sS "http://192.0.2.7:$port/" # the caller's address is still reachable from inside
-    expect_equal "$(cat "$out")" 192.0.2.7
-    end_keeper
-done
+step "slirp4netns is confined and restarted"
+serve 127.0.0.1
+slirp=$(pgrep -P "$(cat "$vm/lock")" -x slirp4netns)
+grep -q '^Seccomp:.2' "/proc/$slirp/status" || fail "slirp4netns has no seccomp filter"
+[ ! -e "/proc/$slirp/root/usr" ] || fail "slirp4netns sees the host's files"
+kill -KILL "$slirp"
+expect_log "slirp4netns was restarted"
+wait_for 30 "the UDP server" reaches_server
+seen_as 192.0.2.7 192.0.2.7
+in_vm curl -sS "http://192.0.2.7:$port/" # the caller's address is still reachable from inside
+expect_equal "$(cat "$out")" 192.0.2.7
+end_keeper

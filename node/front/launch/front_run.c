@@ -35,9 +35,14 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
         for (size_t i = 0; i < workload->n_volumes; i++) {
             modes = modes || workload->volumes[i]->read_only || workload->volumes[i]->shared;
         }
+        bool links = workload->n_links > WORKLOAD_OLD_LINKS_MAX;
+        for (size_t i = 0; i < workload->n_links; i++) {
+            links = links || workload->links[i]->port == 0;
+        }
         bool stops = workload->stop_timeout_ms != 0 || workload->stop_signal != 0;
         needs->software = workload->sleep_ms != 0            ? SOFTWARE_SLEEP
                           : workload->check != NULL          ? SOFTWARE_HEALTH_SETTINGS
+                          : links                            ? SOFTWARE_PRIVATE_NETWORK
                           : stops                            ? SOFTWARE_GRACEFUL_STOP
                           : modes                            ? SOFTWARE_VOLUME_MODES
                           : workload->release != NULL        ? SOFTWARE_RELEASES

@@ -66,11 +66,11 @@ bool link_names_linked(const struct link_names *names, const char *app)
 }
 
 /* Returns what follows the label; NULL: there is none. */
-static const char *take_label(const char *text, char out[static FLY_NAME_SIZE])
+static const char *take_label(const char *text, char out[static LINK_LABEL_SIZE])
 {
     const size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-_");
 
-    if (size == 0 || size >= FLY_NAME_SIZE) {
+    if (size == 0 || size >= LINK_LABEL_SIZE) {
         return NULL;
     }
     memcpy(out, text, size);

@@ -11,14 +11,18 @@
 #include <stdint.h>
 
 #include "node/keeper/base/vm.h"
-#include "proto/base/id.h"
 
 /* In host byte order. The name server has the address of Docker's, which configurations name. */
 #define LINK_FIRST_ADDRESS UINT32_C(0x7f000201)
 #define LINK_NAME_SERVER UINT32_C(0x7f00000b)
 #define LINK_NAME_SERVER_TEXT "127.0.0.11"
 
-enum { LINK_NAMES_MAX = 8192, LINK_NAME_SIZE = 2 * FLY_NAME_SIZE + 16, LINK_VM_ID_SIZE = 16 };
+enum {
+    LINK_NAMES_MAX = 8192,
+    LINK_LABEL_SIZE = 64,
+    LINK_NAME_SIZE = 2 * LINK_LABEL_SIZE + 16,
+    LINK_VM_ID_SIZE = 16,
+};
 
 struct link_name {
     char *text;
@@ -33,8 +37,8 @@ struct link_names {
 };
 
 struct link_target {
-    char app[FLY_NAME_SIZE];     /* or VM; without `process` it may be a process of the own app */
-    char process[FLY_NAME_SIZE]; /* "": none was named */
+    char app[LINK_LABEL_SIZE];     /* or VM; without `process` it may be a process of the own app */
+    char process[LINK_LABEL_SIZE]; /* "": none was named */
 };
 
 void link_names_init(struct link_names *names, const struct vm *vm);

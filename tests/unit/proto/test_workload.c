@@ -231,7 +231,9 @@ static void test_volumes_and_links(void **state)
     expect("twice", &w, "is given twice");
     w.n_links = 1;
     link.port = 0;
-    expect("without a port", &w, "db:5432");
+    expect("without a port", &w, NULL);
+    link.port = 65536;
+    expect("with an invalid port", &w, "invalid link");
     link.port = 1;
     link.name = "localhost";
     expect("the VM's own localhost", &w, "db:5432");

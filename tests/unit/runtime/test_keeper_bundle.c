@@ -289,7 +289,6 @@ static void test_missing_limits(void **state)
 /* What /etc/hosts says of a link leads back to it, and to no other. */
 static void test_links(void **state)
 {
-    char hosts[LINK_HOSTS_SIZE];
     struct fly_error error;
     struct vm vm;
 
@@ -298,26 +297,29 @@ static void test_links(void **state)
                            "\"port\":80},{\"name\":\"db\",\"port\":80}]",
                            &vm, &error),
                      FLY_OK);
-    link_hosts(&vm, hosts);
+    char *hosts = link_hosts(&vm);
     assert_string_equal(hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n127.0.0.1 a1\n"
                                "127.0.2.1 db\n127.0.2.2 api\n");
-    assert_int_equal(link_find(&vm, 0x7f000201, 5432), 0);
-    assert_int_equal(link_find(&vm, 0x7f000202, 80), 1);
-    assert_int_equal(link_find(&vm, 0x7f000201, 80), 2);
-    assert_int_equal(link_find(&vm, 0x7f000202, 5432), -1);
-    assert_int_equal(link_find(&vm, 0x7f000203, 80), -1);
+    free(hosts);
+    struct link_names names;
+    link_names_init(&names, &vm);
+    assert_int_equal(link_names_at(&names, 0x7f000201), link_names_find(&names, "db"));
+    assert_int_equal(link_names_at(&names, 0x7f000202), link_names_find(&names, "api"));
+    assert_int_equal(link_names_at(&names, 0x7f000203), -1);
+    assert_int_equal(link_names_at(&names, 0x7f000200), -1);
+    link_names_fini(&names);
     vm_free(&vm);
 
     assert_int_equal(parse(",\"links\":[{\"name\":\"a1\",\"port\":1}]", &vm, &error), FLY_OK);
-    link_hosts(&vm, hosts);
+    hosts = link_hosts(&vm);
     assert_string_equal(hosts, "127.0.0.1 localhost\n::1 ip6-localhost\n127.0.2.1 a1\n");
+    free(hosts);
     vm_free(&vm);
 }
 
 /* The longest names fit, and one link too many is refused. */
 static void test_most_links(void **state)
 {
-    char hosts[LINK_HOSTS_SIZE];
     struct fly_error error;
     struct vm vm;
 
@@ -336,8 +338,9 @@ static void test_most_links(void **state)
         enum fly_status status = vm_parse(text, &vm, &error);
         assert_int_equal(status, count > VM_LINKS_MAX ? FLY_INVALID_ARGUMENT : FLY_OK);
         if (status == FLY_OK) {
-            link_hosts(&vm, hosts);
-            assert_non_null(strstr(hosts, "127.0.2.16 0"));
+            char *hosts = link_hosts(&vm);
+            assert_non_null(strstr(hosts, "127.0.6.0 0"));
+            free(hosts);
             vm_free(&vm);
         }
         free(text);
