@@ -10,7 +10,7 @@ hash /usr/sbin/dnsmasq dig musl-gcc node ||
 # replicas APP PROCESS - prints the ids of its VMs
 replicas() {
     fly rpc call --json fly.v1.Apps/Get "{\"name\":\"$1\"}" </dev/null |
-        jq -r --arg process "$2" '.status.replicas[] | select(.process == $process) | .vm'
+        jq -r --arg process "$2" '.status.replicas[] | select(.process == $process) | .vm.id'
 }
 # prints VM TEXT COMMAND... - the command's output in the VM starts with TEXT
 prints() {

@@ -390,7 +390,7 @@ static void test_refused(void **state)
         {LAUNCH "--link :80 -- app", "such as db or db:5432"},
         {LAUNCH "--link DB:80 -- app", "such as db or db:5432"},
         {LAUNCH "--link db:80 --link db:80 -- app", "is given twice"},
-        {LAUNCH "$(seq -f --link=a:%g 17) -- app", "at most 16 links"},
+        {LAUNCH "$(seq -f --link=a:%g 1025) -- app", "at most 1024 links"},
         {LAUNCH "--link db:80", "give it after --"},
         {"flyrpc logs 0123 --since yesterday", "not a time"},
         {"flyrpc logs 0123 --since 2026-11", "not a time"},

@@ -236,7 +236,7 @@ static void test_volumes_and_links(void **state)
     expect("with an invalid port", &w, "invalid link");
     link.port = 1;
     link.name = "localhost";
-    expect("the VM's own localhost", &w, "db:5432");
+    expect("the VM's own localhost", &w, "invalid link");
 }
 
 static void test_env(void **state)

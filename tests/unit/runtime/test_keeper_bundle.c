@@ -58,7 +58,7 @@ static void test_vm(void **state)
         {",\"restart\":\"sometimes\"", "restart must be"},
         {",\"folder\":\"app\"", "folder must be"},
         {",\"links\":[{\"name\":\"db\",\"port\":5432}],\"open\":true", NULL},
-        {",\"links\":[{\"name\":\"db\",\"port\":0}]", "links must"},
+        {",\"links\":[{\"name\":\"db\",\"port\":-1}]", "links must"},
         {",\"links\":[{\"port\":5432}]", "links must"},
         {",\"disk_bytes\":10000000", NULL},
         {",\"disk_bytes\":9999999", "disk_bytes must be"},
