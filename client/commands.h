@@ -44,6 +44,8 @@ HEADING("Capacity:")
 COMMAND("regions", command_regions, "List regions with their machines and free capacity", NULL)
 COMMAND("region", command_region_change, "Add a custom region", NULL)
 COMMAND("machines", command_machines, "List machines and their free capacity", "--region SIN")
+COMMAND("candidates", command_candidates, "List machines that probably have capacity for a VM",
+        "--region SIN --memory 6 --cores 4")
 COMMAND("place", command_place_vm, "Preview where a launch would go, and how many VMs fit",
         "--region SIN --memory 6 --cores 4")
 COMMAND("why", command_why, "Explain why machines cannot take a VM",

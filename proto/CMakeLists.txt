@@ -31,7 +31,7 @@ fly_library(fly_plugin GLOB plugin/*.c EXCEPT plugin/main.c LINK fly_proto fly_b
 target_sources(fly_plugin PRIVATE ${plugin_messages})
 
 include(package/forwarding_headers.cmake)
-fly_library(fly_wire GLOB wire/*.c auth/*.c events/*.c model/*.c
+fly_library(fly_wire GLOB wire/*.c auth/*.c events/*.c model/*.c model/*/*.c
     LINK fly_base fly_proto PkgConfig::SODIUM PkgConfig::MSGPACK PkgConfig::JANSSON)
 fly_library(fly_feed GLOB feed/*.c LINK fly_wire fly_log ${NNG_LIBRARY} Threads::Threads)
 fly_library(fly_rpc GLOB rpc/*.c LINK fly_wire fly_log PkgConfig::SSL Threads::Threads)

@@ -203,6 +203,8 @@ static enum fly_status try_once(struct run *run)
     Fly__V1__LaunchRequest request = FLY__V1__LAUNCH_REQUEST__INIT;
     Fly__V1__RunRequest run_request = FLY__V1__RUN_REQUEST__INIT;
     const struct fly_bytes *workload = &run->spec->workload;
+    const struct launching_candidates *named = run->spec->candidates;
+    char *names[REGION_LIST_MAX];
 
     if (!result->has_key) {
         enum fly_status status = mint_first(run);
@@ -226,6 +228,10 @@ static enum fly_status try_once(struct run *run)
     }
     if (run->spec->not_with != NULL) {
         request.not_with = (char *)(uintptr_t)run->spec->not_with;
+    }
+    request.candidates = names;
+    for (; named != NULL && request.n_candidates < named->count; request.n_candidates++) {
+        names[request.n_candidates] = (char *)(uintptr_t)named->names[request.n_candidates];
     }
     /* protobuf-c's structs know no const; packing only reads */
     request.region = (char *)(uintptr_t)run->spec->region;

@@ -13,6 +13,13 @@
 #include "client/lib/session/session.h"
 #include "proto/model/key.h"
 #include "proto/model/placement.h"
+#include "proto/model/region_list.h"
+
+/* Machines that a launch tries in this order. None: the cluster chooses. */
+struct launching_candidates {
+    char names[REGION_LIST_MAX][FLY_NAME_SIZE];
+    size_t count;
+};
 
 struct launching_spec {
     const char *region; /* codes as the server writes them, in the order of wish: "SIN,NRT,any" */
@@ -26,13 +33,14 @@ struct launching_spec {
     uint32_t ttl_s;   /* of an allocation: destroyed after so long; 0: never */
     const char *arch; /* of its host; NULL: any */
     enum vm_packing packing;
-    const char *labels;   /* NULL: none, and so is the next one */
-    const char *not_with; /* on no machine with a VM of these labels */
-    uint32_t count;       /* VMs; 0 and 1: one */
-    bool partial;         /* of several take fewer, if there is no room for all */
-    unsigned minor;       /* edges before 0.MINOR cannot do it, and may not say so; 0: all can */
-    bool key_given;       /* by a person; else `key` is not looked at, … */
-    bool key_kept; /* … unless an earlier try left it without a VM: this one begins with it */
+    const struct launching_candidates *candidates; /* may be NULL */
+    const char *labels;                            /* NULL: none, and so is the next one */
+    const char *not_with;                          /* on no machine with a VM of these labels */
+    uint32_t count;                                /* VMs; 0 and 1: one */
+    bool partial;   /* of several take fewer, if there is no room for all */
+    unsigned minor; /* edges before 0.MINOR cannot do it, and may not say so; 0: all can */
+    bool key_given; /* by a person; else `key` is not looked at, … */
+    bool key_kept;  /* … unless an earlier try left it without a VM: this one begins with it */
     struct fly_key key;
     int64_t timeout_ms;
 };

@@ -25,6 +25,7 @@ enum {
     KEY_PARTIAL,
     KEY_LABEL,
     KEY_NOT_WITH,
+    KEY_CANDIDATES,
     LIKE_MB = 128, /* from here on a number without a unit may have been meant in MB */
 };
 
@@ -40,6 +41,8 @@ const struct argp_option launch_options[] = {
     {"spread", KEY_SPREAD, NULL, 0, "Prefer the machine with the most free cores in the region", 0},
     {"binpack", KEY_BINPACK, NULL, 0,
      "Fill machines that are in use, so that others stay empty for large VMs", 0},
+    {"candidates", KEY_CANDIDATES, "MACHINE,...", 0,
+     "Try only these machines, in this order (at most 8); --region is then optional", 0},
     {"count", KEY_COUNT, "N", 0, "Number of VMs, all or none (at most 1000)", 0},
     {"partial", KEY_PARTIAL, NULL, 0, "With --count, launch as many VMs as fit", 0},
     {"label", KEY_LABEL, "WORD", 0,
@@ -146,6 +149,22 @@ static void take_label(const char *option, const char *value, char labels[static
     }
 }
 
+static void take_candidates(struct launch_input *input, const char *value)
+{
+    struct launching_candidates *list = &input->candidates;
+    char name[WORD_LIST_WORD_SIZE];
+
+    for (const char *at = value; word_list_next(&at, name);) {
+        if (name[0] == '\0' || list->count == REGION_LIST_MAX) {
+            command_usage("--candidates: expected 1 to 8 machine names, separated by commas");
+        }
+        (void)fly_copy_string(list->names[list->count++], FLY_NAME_SIZE, name);
+    }
+    if (input->region[0] == '\0') {
+        (void)fly_copy_string(input->region, sizeof input->region, "any");
+    }
+}
+
 void launch_options_take(const char *const *names, size_t count, struct argp_option *out)
 {
     size_t found = 0;
@@ -203,6 +222,9 @@ void launch_take(int key, const char *value, void *user)
     case KEY_NOT_WITH:
         take_label("--not-with", value, input->not_with);
         break;
+    case KEY_CANDIDATES:
+        take_candidates(input, value);
+        break;
     case KEY_PARTIAL:
         input->partial = true;
         break;
@@ -253,6 +275,9 @@ static unsigned needed_minor(const struct launch_input *input)
     if (reservation_is_partial(VM_SIZE_RESERVATION(input))) {
         return SOFTWARE_RESERVATIONS >> 8;
     }
+    if (input->candidates.count > 0) {
+        return SOFTWARE_CANDIDATES >> 8;
+    }
     if (w->check != NULL) {
         return SOFTWARE_HEALTH_SETTINGS >> 8;
     }
@@ -283,6 +308,7 @@ struct launching_spec launch_spec(const struct launch_input *input, const struct
         .ttl_s = workload.size == 0 ? input->program.workload.ttl_s : 0,
         .arch = input->program.arch,
         .packing = input->packing,
+        .candidates = &input->candidates,
         .labels = input->labels,
         .not_with = input->not_with,
         .count = input->count,

@@ -8,6 +8,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/lib/input/keytext.h"
+#include "client/lib/launching.h"
 #include "client/spec/program.h"
 #include "client/spec/vm_size.h"
 
@@ -24,6 +25,7 @@ struct launch_input {
     enum vm_packing packing;
     char labels[FLY_LABELS_SIZE];
     char not_with[FLY_LABELS_SIZE];
+    struct launching_candidates candidates;
     uint32_t count;
     bool partial;
     bool key_given;

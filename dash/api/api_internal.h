@@ -107,6 +107,7 @@ bool api_region_find(struct api *api, struct http_call *call, const char *code, 
 /* --- the routes; `rest` is what stands for {id}, or "" --- */
 void api_get_regions(struct api *api, struct http_call *call, const char *rest);
 void api_get_machines(struct api *api, struct http_call *call, const char *rest);
+void api_get_candidates(struct api *api, struct http_call *call, const char *rest);
 void api_get_members(struct api *api, struct http_call *call, const char *rest);
 void api_get_limits(struct api *api, struct http_call *call, const char *rest);
 void api_list_vms(struct api *api, struct http_call *call, const char *rest);

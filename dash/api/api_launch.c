@@ -23,6 +23,7 @@ struct order {
     struct api_need need;
     char name[EVENT_NAME_SIZE];
     enum vm_packing packing;
+    struct launching_candidates candidates;
     bool key_given;
     struct keytext key;
 };
@@ -80,6 +81,24 @@ static bool take_name(struct http_call *call, const json_t *value, char out[stat
     return true;
 }
 
+static bool take_candidates(struct http_call *call, const json_t *value,
+                            struct launching_candidates *out)
+{
+    out->count = json_array_size(value);
+    if (out->count == 0 || out->count > REGION_LIST_MAX) {
+        api_refuse_input(call, "list machines with GET /v1/candidates",
+                         "candidates must be an array of 1 to 8 machine names");
+        return false;
+    }
+    for (size_t i = 0; i < out->count; i++) {
+        if (!take_text(call, "a candidate", json_array_get(value, i), out->names[i],
+                       FLY_NAME_SIZE)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool take_field(struct http_call *call, const char *name, const json_t *value,
                        struct order *order)
 {
@@ -112,6 +131,9 @@ static bool take_field(struct http_call *call, const char *name, const json_t *v
     if (strcmp(name, "name") == 0) {
         return take_name(call, value, order->name);
     }
+    if (strcmp(name, "candidates") == 0) {
+        return take_candidates(call, value, &order->candidates);
+    }
     if (strcmp(name, "packing") == 0) {
         const char *text = json_string_value(value);
         bool spread = text != NULL && strcmp(text, "spread") == 0;
@@ -122,9 +144,10 @@ static bool take_field(struct http_call *call, const char *name, const json_t *v
         }
         return true;
     }
-    api_refuse_input(
-        call, "valid fields: region, cores, memory, name, packing, useless, latitude, longitude",
-        "unknown field '%.64s' in the launch request", name);
+    api_refuse_input(call,
+                     "valid fields: region, cores, memory, name, packing, useless, latitude, "
+                     "longitude, candidates",
+                     "unknown field '%.64s' in the launch request", name);
     return false;
 }
 
@@ -151,8 +174,12 @@ static bool check_order(struct http_call *call, const json_t *object, struct ord
     static const char *const needed[] = {"region", "cores", "memory"};
     bool latitude = json_object_get(object, "latitude") != NULL;
     bool longitude = json_object_get(object, "longitude") != NULL;
+    const bool anywhere = order->candidates.count > 0 && json_object_get(object, "region") == NULL;
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(needed); i++) {
+    if (anywhere) {
+        (void)fly_copy_string(order->region, sizeof order->region, "any");
+    }
+    for (size_t i = anywhere ? 1 : 0; i < FLY_ARRAY_COUNT(needed); i++) {
         if (json_object_get(object, needed[i]) == NULL) {
             api_refuse_input(call, "{\"region\": \"SIN\", \"cores\": 4, \"memory\": 6000000000}",
                              "%s is missing", needed[i]);
@@ -336,6 +363,7 @@ void api_launch_vm(struct api *api, struct http_call *call, const char *rest)
     task->cores = order.need.cores;
     task->memory_bytes = order.need.memory_bytes;
     task->packing = order.packing;
+    task->candidates = order.candidates;
     task->useless = order.need.runs;
     task->key_given = order.key_given;
     task->key = order.key.key;

@@ -87,6 +87,7 @@ static void restart_vm(struct api *api, struct http_call *call, const char *id)
 const struct api_route api_routes[] = {
     {HTTP_GET, "/v1/regions", TOKEN_SCOPE_REGIONS, "listRegions", api_get_regions},
     {HTTP_GET, "/v1/machines", TOKEN_SCOPE_READ, "listMachines", api_get_machines},
+    {HTTP_GET, "/v1/candidates", TOKEN_SCOPE_READ, "listCandidates", api_get_candidates},
     {HTTP_GET, "/v1/vms", TOKEN_SCOPE_READ, "listVms", api_list_vms},
     {HTTP_POST, "/v1/vms", TOKEN_SCOPE_LAUNCH, "launchVm", api_launch_vm},
     {HTTP_GET, "/v1/vms/{id}", TOKEN_SCOPE_READ, "getVm", get_vm},

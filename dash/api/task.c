@@ -32,6 +32,8 @@ static void run_launch(struct task *task, struct session *session)
         .memory_bytes = task->memory_bytes,
         .name = task->name,
         .packing = task->packing,
+        .candidates = &task->candidates,
+        .minor = task->candidates.count > 0 ? SOFTWARE_CANDIDATES >> 8 : 0,
         .workload = task->useless ? pack_useless(workload) : (struct fly_bytes){0},
         .key_given = task->key_given,
         .key = task->key,

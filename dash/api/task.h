@@ -37,6 +37,7 @@ struct task {
     uint32_t cores;
     uint64_t memory_bytes;
     enum vm_packing packing;
+    struct launching_candidates candidates;
     bool useless;
     bool key_given;
     struct fly_key key;

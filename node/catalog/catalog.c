@@ -348,6 +348,18 @@ static uint32_t place_after(const struct catalog *c, const struct slice *s, uint
     return shard != CATALOG_NONE ? c->shards[shard].machines : CATALOG_NONE;
 }
 
+static void read_machine(const struct catalog *c, const struct machine *m,
+                         struct catalog_machine *out)
+{
+    *out = (struct catalog_machine){.cores = m->cores,
+                                    .cores_free = m->cores_free,
+                                    .memory_bytes = m->memory_bytes,
+                                    .memory_free_bytes = m->memory_free_bytes,
+                                    .cordoned = m->cordoned};
+    memcpy(out->name, m->name, sizeof out->name);
+    memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
+}
+
 bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cursor,
                           struct catalog_machine *out)
 {
@@ -363,14 +375,7 @@ bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cur
         *cursor = UINT64_MAX;
         return false;
     }
-    const struct machine *m = &c->machines[place];
-    *out = (struct catalog_machine){.cores = m->cores,
-                                    .cores_free = m->cores_free,
-                                    .memory_bytes = m->memory_bytes,
-                                    .memory_free_bytes = m->memory_free_bytes,
-                                    .cordoned = m->cordoned};
-    memcpy(out->name, m->name, sizeof out->name);
-    memcpy(out->region, c->regions[c->shards[m->shard].region].code, sizeof out->region);
+    read_machine(c, &c->machines[place], out);
     *cursor = (uint64_t)place + 1;
     return true;
 }
@@ -392,6 +397,22 @@ uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint3
         }
     }
     return found;
+}
+
+uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
+                                struct catalog_machine *out)
+{
+    struct index_cursor at = index_search(&c->by_name, catalog_hash_name(c, name));
+    uint32_t slice = 0;
+
+    for (uint32_t place; (place = index_next(&c->by_name, &at)) != UINT32_MAX;) {
+        const struct machine *m = &c->machines[place];
+        if (strcmp(m->name, name) == 0 && (slice == 0 || out->cordoned)) {
+            slice = c->slices[c->shards[m->shard].slice].tag;
+            read_machine(c, m, out);
+        }
+    }
+    return slice;
 }
 
 uint64_t catalog_version(const struct catalog *c)

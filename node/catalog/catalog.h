@@ -156,6 +156,10 @@ bool catalog_machine_next(const struct catalog *c, uint32_t slice, uint64_t *cur
 /* Slices, at most `max`, that have a machine of this name. */
 uint32_t catalog_machine_slices(const struct catalog *c, const char *name, uint32_t *out,
                                 uint32_t max);
+/* The slice of the machine with this name; 0: there is none. Of duplicates, one that is not
+ * cordoned is preferred. O(1). */
+uint32_t catalog_machine_lookup(const struct catalog *c, const char *name,
+                                struct catalog_machine *out);
 /* Moves on whenever a machine comes, goes, is cordoned or uncordoned, or a slice goes, or tells
  * another time of founding. */
 uint64_t catalog_version(const struct catalog *c);

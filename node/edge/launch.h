@@ -84,7 +84,8 @@ struct launch_result {
 
 struct launch_region {
     char code[FLY_REGION_SIZE];
-    /* Not empty: only this machine of the slice candidates[0]. A region may then occur again. */
+    /* Not empty: only this machine of the slice candidates[0], and the region may occur again.
+     * Without a candidate the machine is unknown, and home is asked only about the key. */
     char machine[FLY_NAME_SIZE];
     /* Slices to try after home, in order, by the catalog; home itself is skipped. */
     uint32_t candidates[LAUNCH_CANDIDATES_MAX];
@@ -99,8 +100,6 @@ struct launch_spec {
     struct launch_region regions[REGION_LIST_MAX]; /* in the order of wish */
     uint32_t region_count;
     bool any; /* they are the likeliest of all: for people's words */
-    /* A candidate that the edge does not know, so that `only` is LAUNCH_NOWHERE; "": none. */
-    char unknown_machine[FLY_NAME_SIZE];
     uint32_t cores;
     uint64_t memory_bytes;
     struct reservation reservation;
@@ -134,6 +133,12 @@ static inline uint32_t launch_cores(const struct launch_spec *spec)
 static inline uint64_t launch_memory(const struct launch_spec *spec)
 {
     return RESERVED(spec).memory_bytes;
+}
+
+/* Whether the launch names its machines. */
+static inline bool launch_named(const struct launch_spec *spec)
+{
+    return spec->regions[0].machine[0] != '\0';
 }
 
 /* What tells one launch from another with the same key. */

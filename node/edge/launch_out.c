@@ -36,6 +36,7 @@ static void fill_key(const struct launch *l, struct owner_call *c)
 static void fill_spec(const struct launch *l, struct owner_call *c)
 {
     memcpy(c->region, launch_region(l)->code, sizeof c->region);
+    memcpy(c->machine, launch_region(l)->machine, sizeof c->machine);
     memcpy(c->name, l->spec.name, sizeof c->name);
     memcpy(c->arch, l->spec.arch, sizeof c->arch);
     memcpy(c->labels, l->spec.labels, sizeof c->labels);
@@ -79,7 +80,8 @@ void launch_make_call(struct launch *l, int64_t now_ms)
     struct owner_call *c = &enqueue(l, to, kind)->call;
     fill_spec(l, c);
     if ((l->at == LAUNCH_AT_OPEN && launch_passes_home(l)) ||
-        (l->spec.only != 0 && to != l->spec.only)) {
+        (l->spec.only != 0 && to != l->spec.only) ||
+        (launch_named(&l->spec) && to != launch_region(l)->candidates[0])) {
         c->cores = PLACEMENT_KEY_ONLY;
         c->reservation = (struct reservation){0, 0};
     }

@@ -79,6 +79,7 @@ void slice_call_fill(struct slice_call_message *m, uint32_t slice, const struct 
     m->pb.succeeds = call->succeeds;
     m->pb.labels = (char *)call->labels;
     m->pb.not_with = (char *)call->not_with;
+    m->pb.machine = (char *)call->machine;
     m->pb.want = (Fly__V1__VmWant)call->want;
     if (token_hash != NULL) {
         m->pb.token_hash =
@@ -157,6 +158,7 @@ enum fly_status slice_call_read(const Fly__V1__SliceCallRequest *pb, struct owne
     }
     if (!fly_copy_string(c.subject, sizeof c.subject, pb->subject) ||
         !fly_copy_string(c.name, sizeof c.name, pb->name) ||
+        !fly_copy_string(c.machine, sizeof c.machine, pb->machine) ||
         !fly_copy_string(c.region, sizeof c.region, pb->region) ||
         !fly_copy_string(c.arch, sizeof c.arch, pb->arch)) {
         return bad(error, "text");

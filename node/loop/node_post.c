@@ -53,8 +53,9 @@ static void on_hello(void *user, struct rpc_hello *hello)
 static void on_cancel(void *user, struct rpc_call *call)
 {
     struct node *n = user;
+    const struct front_method *row = node_find_method(rpc_call_method(call));
 
-    if ((rpc_call_method(call)->flags & RPC_STREAM) != 0) { /* a launch goes on to its end */
+    if (row != NULL && row->cancel != NULL) { /* a launch goes on to its end */
         rpc_call_hold(call);
         (void)mailbox_post(&n->mailbox, MAIL_CONTROL, MAIL_CANCEL, call);
     }

@@ -59,6 +59,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
+    [Edge/Candidates]=read [Edge/Events]=watch
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin

@@ -84,6 +84,10 @@ static void put_again(const struct command *command, const struct launch_input *
     if (input->count > 1) {
         (void)fprintf(stderr, " --count %u%s", input->count, input->partial ? " --partial" : "");
     }
+    for (size_t i = 0; i < input->candidates.count; i++) {
+        (void)fputs(i == 0 ? " --candidates " : ",", stderr);
+        text_put_shell_word(stderr, input->candidates.names[i]);
+    }
     put_labels(" --label ", input->labels);
     put_labels(" --not-with ", input->not_with);
     program_put_options(&input->program);

@@ -11,12 +11,12 @@
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
-#include "client/lib/output/placing.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "client/spec/launch_options.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/candidates/placing.h"
 #include "proto/model/software.h"
 
 enum {
@@ -202,6 +202,9 @@ static void take_spec(struct ask *ask)
     if (input.not_with[0] != '\0') {
         command_usage(
             "--not-with cannot be previewed: only a launch checks the labels of other VMs");
+    }
+    if (input.candidates.count > 0) {
+        command_usage("--candidates cannot be previewed: 'flyrpc candidates' lists the machines");
     }
     ask->spec = (struct placing_spec){
         .cores = input.cores,

@@ -23,6 +23,28 @@ static void append(json_t **array, json_t *value)
     }
 }
 
+json_t *shape_candidates(const ProtobufCMessage *message)
+{
+    const Fly__V1__CandidatesReply *reply = (const Fly__V1__CandidatesReply *)message;
+    json_t *candidates = json_array();
+    json_t *unheard = json_array();
+
+    for (size_t i = 0; i < reply->n_candidates; i++) {
+        const Fly__V1__Candidate *c = reply->candidates[i];
+        append(&candidates,
+               json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "machine", shape_text(c->machine),
+                         "region", shape_text(c->region), "slice", shape_text(c->slice),
+                         "cores_free", number(c->cores_free), "memory_free_bytes",
+                         number(c->memory_free_bytes), "fits", number(c->fits), "age_ms",
+                         number(c->age_ms)));
+    }
+    for (size_t i = 0; i < reply->n_unheard; i++) {
+        append(&unheard, shape_text(reply->unheard[i]));
+    }
+    return json_pack("{s:o,s:o,s:o,s:o}", "candidates", candidates, "machines",
+                     number(reply->machines), "fits", number(reply->fits), "unheard", unheard);
+}
+
 json_t *shape_deleted_log(const ProtobufCMessage *message)
 {
     return json_pack("{s:o}", "next", number(((const Fly__V1__LogsReply *)message)->next));

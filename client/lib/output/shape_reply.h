@@ -11,6 +11,7 @@
 /* The caller owns the result. NULL: out of memory, or the reply is incomplete. */
 typedef json_t *shape_reply(const ProtobufCMessage *message);
 
+shape_reply shape_candidates;  /* CandidatesReply */
 shape_reply shape_deleted_log; /* LogsReply */
 shape_reply shape_history;     /* HistoryReply */
 shape_reply shape_stats;       /* StatsReply, without its samples */

@@ -96,7 +96,7 @@ static void choose(struct front *f, const struct launch_spec *spec, const char *
 
 void front_hosts_choose(struct front *f, struct launch_spec *spec, const char *program)
 {
-    for (uint32_t i = 0; i < spec->region_count; i++) {
+    for (uint32_t i = 0; i < spec->region_count && !launch_named(spec); i++) {
         choose(f, spec, program, &spec->regions[i]);
     }
 }

@@ -9,6 +9,7 @@
 #include "node/edge/together.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/steps.h"
+#include "node/front/launch/front_named.h"
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/front_size.h"
 #include "node/front/launch/launch.h"
@@ -272,7 +273,7 @@ static bool take_key(struct rpc_call *call, ProtobufCBinaryData key, struct laun
         }
     }
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_KEY_INVALID, false,
-                 "pass the key exactly as printed, or use any text as a key",
+                 "to create a key, send a zero byte followed by 15 random bytes",
                  "invalid key: must be a well-formed key of %d bytes", FLY_KEY_SIZE);
     return false;
 }
@@ -338,7 +339,7 @@ bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__La
         spec->packing = PACKING_SPREAD; /* copies are for the day when a host dies */
     }
     (void)fly_copy_string(spec->name, sizeof spec->name, q->name);
-    return take_key(call, q->key, spec) && front_launch_regions(f, call, q->region, spec);
+    return take_key(call, q->key, spec) && front_launch_places(f, call, q, spec);
 }
 
 /* By chance, so that no slice gets everything, or those that the packing prefers. */
@@ -364,7 +365,7 @@ void front_launch_choose(struct front *f, struct launch_spec *spec)
 {
     uint32_t left = LAUNCH_CANDIDATES_MAX;
 
-    for (uint32_t i = 0; i < spec->region_count; i++) {
+    for (uint32_t i = 0; i < spec->region_count && !launch_named(spec); i++) {
         struct launch_region *r = &spec->regions[i];
         choose_slices(f, spec, r);
         const uint32_t likely = r->candidate_count;

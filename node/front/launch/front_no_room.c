@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/front/core/front_parts.h"
+#include "node/front/launch/front_named.h"
 #include "node/front/launch/launch.h"
 #include "node/slice/base/limits.h"
 #include "proto/base/check.h"
@@ -259,6 +260,10 @@ static void say_regions(const struct front *f, const struct launch *l, struct re
 
 void front_no_room_say(const struct front *f, const struct launch *l, struct refusal *r)
 {
+    if (launch_named(&l->spec) && l->result.room.folder_missing == 0) {
+        front_named_explain(f, l, r);
+        return;
+    }
     if (l->result.room.apart && l->result.room.folder_missing == 0) {
         refusal_set(r, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL, true,
                     "launch without --not-with, or add another machine",

@@ -77,7 +77,7 @@ static bool place_by_volumes(struct launch_spec *spec, const Fly__V1__Workload *
         if (volumes_place(workload, code, told, &spec->only, i == 0 ? error : &later) != FLY_OK) {
             continue;
         }
-        if (spec->only != 0) {
+        if (spec->only != 0 && !launch_named(spec)) {
             struct launch_region region = {.candidates = {spec->only}, .candidate_count = 1};
             (void)fly_copy_string(region.code, sizeof region.code, code);
             spec->regions[0] = region;

@@ -37,6 +37,7 @@ struct front_needs {
     const Fly__V1__Workload *workload;
 };
 
+front_handler front_candidates;
 front_handler front_launch;
 /* What a Run has in common with it: region, size, name and key. False: refused here. */
 bool front_launch_read(struct front *f, struct rpc_call *call, const Fly__V1__LaunchRequest *q,

@@ -3,6 +3,8 @@
 #include "node/front/launch/launch.h"
 
 const struct front_method launch_methods[] = {
+    {&rpc_edge_candidates, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE,
+     .handle = front_candidates},
     {&rpc_edge_launch, .scope = TOKEN_SCOPE_LAUNCH, .route = ROUTE_EDGE, .handle = front_launch},
     {&rpc_edge_run, .scope = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
      .handle = front_run},

@@ -19,6 +19,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "node/front/watch/watch.h"
+#include "node/front/watch/watch_poll.h"
 #include "node/links/slice_wire.h"
 #include "proto/base/check.h"
 
@@ -32,7 +33,7 @@ static void watcher_free(struct front *f, struct watcher *w)
 {
     fly_list_drop(&w->link);
     f->watcher_count--;
-    rpc_call_set_user(w->call, NULL);
+    watch_poll_destroy(w->poll);
     free(w->slices);
     free(w);
 }
@@ -41,6 +42,7 @@ static void watch_end(struct front *f, struct watcher *w, enum fly_status status
 {
     struct rpc_call *call = w->call;
 
+    rpc_call_set_user(call, NULL);
     watcher_free(f, w);
     rpc_call_fail(call, status, text, (struct fly_bytes){.size = 0});
 }
@@ -124,30 +126,25 @@ static bool read_filter(struct rpc_call *call, const Fly__V1__WatchRequest *q,
     return false;
 }
 
-static bool read_since(struct rpc_call *call, const char *text, struct cursors *out)
+static void refuse_cursor(struct rpc_call *call, const char *text)
 {
-    out->count = 0;
-    if (text[0] == '\0' || cursors_parse(text, out)) {
-        return true;
-    }
     front_refuse(call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_CURSOR_INVALID, false,
                  "pass the cursor exactly as `flyrpc watch` printed it", "'%.64s' %s", text,
                  cursors_fault(text));
-    return false;
 }
 
-static void watcher_begin(struct front *f, struct rpc_call *call, const struct watch_filter *filter,
-                          const struct cursors *since, struct owner_now now)
+static struct watcher *watcher_create(struct front *f, const struct front_request *in,
+                                      const struct watch_filter *filter,
+                                      const struct cursors *since)
 {
-    const Fly__V1__WatchRequest *q = (const Fly__V1__WatchRequest *)rpc_call_request(call);
     struct watcher *w = calloc(1, sizeof *w);
 
     FLY_CHECK(w != NULL);
-    w->call = call;
+    w->call = in->call;
     w->id = ++f->watcher_next_id;
     w->filter = *filter;
-    w->pace_ms = filter->latest && q->pace_ms > WATCH_PACE_MS ? q->pace_ms : WATCH_PACE_MS;
-    w->began_ms = now.wall_ms;
+    w->pace_ms = WATCH_PACE_MS;
+    w->began_ms = in->now.wall_ms;
     w->behind = true;
     w->slices = calloc(CURSORS_MAX, sizeof *w->slices);
     FLY_CHECK(w->slices != NULL);
@@ -159,31 +156,82 @@ static void watcher_begin(struct front *f, struct rpc_call *call, const struct w
     w->from_now = since->count == 0;
     fly_list_append(&f->watchers, &w->link);
     f->watcher_count++;
-    rpc_call_set_user(call, w);
+    rpc_call_set_user(in->call, w);
+    return w;
+}
+
+/* False: refused here. */
+static bool watcher_admit(struct front *f, struct rpc_call *call, const Fly__V1__WatchRequest *q,
+                          struct watch_filter *filter)
+{
+    const struct catalog_region *region = NULL;
+
+    /* Who resumes was told elsewhere that there is such a region; this edge may yet hear of it. */
+    bool resumes = q->since[0] != '\0' && strlen(q->region) < FLY_REGION_SIZE;
+    if (q->region[0] != '\0' && !resumes && (region = front_region(f, call, q->region)) == NULL) {
+        return false;
+    }
+    if (q->region[0] != '\0' && region == NULL) {
+        region = catalog_region_find(f->config.catalog, q->region);
+    }
+    (void)fly_copy_string(filter->region, sizeof filter->region,
+                          region != NULL ? region->code : q->region);
+    if (f->watcher_count == FRONT_WATCHERS_MAX) {
+        front_refuse(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true, NULL,
+                     "the limit of %d watchers is reached", FRONT_WATCHERS_MAX);
+        return false;
+    }
+    return read_filter(call, q, filter);
 }
 
 static void front_watch(struct front *f, const struct front_request *in)
 {
     const Fly__V1__WatchRequest *q = in->message;
     struct watch_filter filter = {.types = 0};
-    const struct catalog_region *region = NULL;
-    struct cursors since;
+    struct cursors since = {.count = 0};
 
-    /* Who resumes was told elsewhere that there is such a region; this edge may yet hear of it. */
-    bool resumes = q->since[0] != '\0' && strlen(q->region) < FLY_REGION_SIZE;
-    if (q->region[0] != '\0' && !resumes &&
-        (region = front_region(f, in->call, q->region)) == NULL) {
+    if (!watcher_admit(f, in->call, q, &filter)) {
         return;
     }
-    (void)fly_copy_string(filter.region, sizeof filter.region,
-                          region != NULL ? region->code : q->region);
-    if (f->watcher_count == FRONT_WATCHERS_MAX) {
-        front_refuse(in->call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_OVERLOADED, true,
-                     NULL, "the limit of %d watchers is reached", FRONT_WATCHERS_MAX);
+    if (q->since[0] != '\0' && !cursors_parse(q->since, &since)) {
+        refuse_cursor(in->call, q->since);
         return;
     }
-    if (read_filter(in->call, q, &filter) && read_since(in->call, q->since, &since)) {
-        watcher_begin(f, in->call, &filter, &since, in->now);
+    struct watcher *w = watcher_create(f, in, &filter, &since);
+    if (filter.latest && q->pace_ms > WATCH_PACE_MS) {
+        w->pace_ms = q->pace_ms;
+    }
+}
+
+static void front_events(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__EventsRequest *q = in->message;
+    Fly__V1__WatchRequest watch = FLY__V1__WATCH_REQUEST__INIT;
+    struct watch_filter filter = {.types = 0};
+    struct poll_cursor since;
+
+    watch.since = q->since;
+    watch.region = q->region;
+    watch.types = q->types;
+    watch.n_types = q->n_types;
+    watch.policy = q->policy;
+    if (!watcher_admit(f, in->call, &watch, &filter)) {
+        return;
+    }
+    if (!poll_cursor_parse(q->since, &since)) {
+        refuse_cursor(in->call, q->since);
+        return;
+    }
+    struct watcher *w = watcher_create(f, in, &filter, &since.places);
+    w->poll = watch_poll_create(in->call, in->now.boot_ms);
+    w->turn = (uint32_t)fly_rng_below(&f->rng, STREAMS_MAX); /* no slice always comes first */
+    if (since.after != 0) {
+        struct watch_slice *ws = slice_of(w, since.snapshot.slice);
+        watch_start_reset(ws, "the snapshot continues");
+        ws->reset_incarnation = since.snapshot.incarnation;
+        ws->reset_next = since.snapshot.seq + 1;
+        ws->reset_after = since.after;
+        w->poll->resumed = ws->tag;
     }
 }
 
@@ -207,6 +255,13 @@ static bool note_sent(struct watcher *w, enum fly_status status, bool cursor)
 static bool send_message(struct watcher *w, Fly__V1__WatchReply *reply)
 {
     return note_sent(w, rpc_call_send(w->call, &reply->base), reply->cursor[0] != '\0');
+}
+
+/* The same for a poll, which added the message to its reply or not. */
+static bool note_collected(struct watcher *w, bool added)
+{
+    w->blocked = !added || w->poll->full;
+    return added;
 }
 
 /* Where the watcher stands in all slices, with `ws` at `next` of `incarnation`. */
@@ -235,6 +290,12 @@ bool watch_send_batch(struct watcher *w, struct watch_slice *ws, struct watch_ba
         w->untold += batch->next - ws->next;
         ws->next = batch->next;
         return true;
+    }
+    if (w->poll != NULL) {
+        const struct fly_bytes events = {.data = batch->bytes, .size = batch->size};
+        const bool added = note_collected(w, watch_poll_add_events(w->poll, events));
+        ws->next = added ? batch->next : ws->next;
+        return added;
     }
     /* the cursor is the watcher's own: it goes behind what all are told */
     size_t size = cursor_of(w, ws, ws->incarnation, batch->next, cursor);
@@ -299,7 +360,9 @@ void watch_send_reset(struct watcher *w, struct watch_slice *ws, uint64_t incarn
         (void)cursor_of(w, ws, ws->reset_incarnation, ws->reset_next, cursor);
         reply.cursor = cursor;
     }
-    if (!send_message(w, &reply)) {
+    if (w->poll != NULL
+            ? !note_collected(w, watch_poll_add_snapshot(w->poll, &reply, last ? NULL : ws))
+            : !send_message(w, &reply)) {
         if (ws->reset_after == 0) {
             ws->reset_next = 0; /* nothing was told: what lives then counts, not what lives now */
         }
@@ -444,14 +507,21 @@ static void send_live(struct front *f, struct watcher *w, struct watch_slice *ws
     w->behind = w->behind || ws->next <= last;
 }
 
+/* A local slice without a leader, or in quarantine, may be an old copy. */
+static bool readable(const struct front *f, const struct stream *st)
+{
+    const struct owner *owner = st->local ? router_owner(f->config.router, st->tag) : NULL;
+
+    return !st->local || (owner != NULL && owner_quarantined(owner) == NULL);
+}
+
 /* `gated`: it was told events in this period of its pace already. */
 static void feed_slice(struct front *f, struct watcher *w, struct watch_slice *ws,
                        const struct stream *st, bool gated, int64_t now_ms)
 {
     struct owner *owner = st->local ? router_owner(f->config.router, st->tag) : NULL;
 
-    if (ws->asking || (st->local && (owner == NULL ||
-                                     owner_quarantined(owner) != NULL))) { /* an old copy's word */
+    if (ws->asking || !readable(f, st)) {
         w->behind = true;
         return;
     }
@@ -459,6 +529,9 @@ static void feed_slice(struct front *f, struct watcher *w, struct watch_slice *w
         watch_place(w, ws, st);
     }
     while (ws->mode == WATCH_RESET && owner != NULL && !w->blocked) {
+        if (ws->reset_next != 0 && ws->reset_incarnation != st->incarnation) {
+            watch_start_reset(ws, "the slice was recreated");
+        }
         reset_here(w, ws, owner);
     }
     if (ws->mode == WATCH_WAIT) {
@@ -481,12 +554,33 @@ static void feed_slice(struct front *f, struct watcher *w, struct watch_slice *w
     }
 }
 
+/* The slice that a poll serves alone, until its owner fails to answer once; NULL: none. A poll ends
+ * with its first events, so live slices would otherwise starve a slice that needs its owner. */
+static const struct watch_slice *lagging_slice(struct front *f, struct watcher *w)
+{
+    const struct watch_slice *found = NULL;
+
+    for (uint32_t i = 0; i < streams_count(f->config.streams); i++) {
+        const struct stream *st = streams_at(f->config.streams, i);
+        struct watch_slice *ws = st->forgotten || !readable(f, st) ? NULL : slice_of(w, st->tag);
+        if (ws != NULL && ws->mode == WATCH_WAIT) {
+            watch_place(w, ws, st);
+        }
+        if (ws != NULL && (ws->mode == WATCH_CATCHUP || ws->mode == WATCH_RESET) &&
+            ws->ask_ms == 0 && (found == NULL || ws->tag == w->poll->resumed)) {
+            found = ws;
+        }
+    }
+    return found;
+}
+
 /* Begins behind the slice that filled the reader's window: a busy one must not starve the others.
  */
 static void feed_slices(struct front *f, struct watcher *w, bool gated, int64_t now_ms)
 {
     uint32_t count = streams_count(f->config.streams);
     uint32_t begin = w->turn;
+    const struct watch_slice *only = w->poll != NULL ? lagging_slice(f, w) : NULL;
 
     for (uint32_t i = 0; i < count && !w->blocked; i++) {
         struct stream *st = streams_at(f->config.streams, (begin + i) % count);
@@ -498,8 +592,14 @@ static void feed_slices(struct front *f, struct watcher *w, bool gated, int64_t 
             w->refused = "too many slices to fit in a cursor";
             return;
         }
-        feed_slice(f, w, ws, st, gated, now_ms);
+        if (only == NULL || only == ws) {
+            feed_slice(f, w, ws, st, gated, now_ms);
+        }
         w->turn = w->blocked ? (begin + i + 1) % count : w->turn;
+    }
+    if (only != NULL && !only->asking) { /* the other slices are next */
+        w->behind = true;
+        due_at(f, now_ms);
     }
 }
 
@@ -519,7 +619,7 @@ static void feed_watcher(struct front *f, struct watcher *w, uint64_t heard, int
     w->behind = false;
     w->heard = heard;
     feed_slices(f, w, gated, now_ms);
-    if (!w->blocked && (w->tell || w->untold >= WATCH_UNTOLD_MAX)) {
+    if (w->poll == NULL && !w->blocked && (w->tell || w->untold >= WATCH_UNTOLD_MAX)) {
         send_cursor(w);
     }
     w->behind = w->behind || w->blocked || w->tell;
@@ -565,6 +665,12 @@ void front_watch_turn(struct front *f, struct owner_now now)
         feed_watcher(f, w, heard, now.boot_ms);
         if (w->refused != NULL) {
             watch_end(f, w, FLY_RESOURCE_EXHAUSTED, w->refused);
+        } else if (w->poll != NULL && watch_poll_ready(w, now.boot_ms)) {
+            rpc_call_set_user(w->call, NULL);
+            watch_poll_reply(w);
+            watcher_free(f, w);
+        } else if (w->poll != NULL) {
+            due_at(f, w->poll->until_ms);
         }
     }
     f->tokens_checked = known;
@@ -573,5 +679,7 @@ void front_watch_turn(struct front *f, struct owner_now now)
 const struct front_method watch_methods[] = {
     {&rpc_edge_watch, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE, .cancel = front_watch_cancel,
      .writable = front_watch_writable, .handle = front_watch},
+    {&rpc_edge_events, .scope = TOKEN_SCOPE_WATCH, .route = ROUTE_EDGE,
+     .cancel = front_watch_cancel, .handle = front_events},
     {.method = NULL},
 };

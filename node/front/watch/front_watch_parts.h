@@ -47,6 +47,7 @@ struct watch_slice {
 
 struct watcher {
     struct rpc_call *call;
+    struct watch_poll *poll; /* NULL: the call is a stream */
     uint64_t id;
     struct watch_filter filter;
     uint32_t pace_ms;           /* a slice's events go out once in this time */

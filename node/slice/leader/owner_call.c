@@ -108,7 +108,7 @@ static uint32_t choose(struct owner *o, const struct owner_call *c)
     uint32_t host = slice_machine_find(o->state, o->host);
     uint32_t other = SLICE_NONE;
 
-    if (c->not_with[0] != '\0') {
+    if (c->not_with[0] != '\0' || c->machine[0] != '\0') {
         return owner_choose_apart(o, c);
     }
     if (!workload_given(&c->workload)) {

@@ -45,18 +45,21 @@ void owner_labels_applied(struct owner *o)
 }
 
 /* O(machines): no order of them knows their labels. An allocation leaves the host free for programs
- * where it can. */
+ * where it can. A call that names a machine gets that machine or none. */
 uint32_t owner_choose_apart(const struct owner *o, const struct owner_call *c)
 {
     const uint32_t host = slice_machine_find(o->state, o->host);
     const bool least = c->packing == PACKING_BINPACK;
     uint32_t best = SLICE_NONE;
     uint32_t best_free = 0;
+    const bool named = c->machine[0] != '\0';
+    const uint32_t first = named ? slice_machine_find(o->state, c->machine) : 0;
+    const uint32_t end = named && first != SLICE_NONE ? first + 1 : slice_machine_slots(o->state);
 
-    for (uint32_t slot = 0; slot < slice_machine_slots(o->state); slot++) {
+    for (uint32_t slot = first; slot < end; slot++) {
         if ((slot != host && workload_given(&c->workload)) ||
             !book_fits(&o->book, o->state, slot, c->region, RESERVED(c)) ||
-            labels_on(&o->book.labels, c->subject, c->not_with, slot)) {
+            (c->not_with[0] != '\0' && labels_on(&o->book.labels, c->subject, c->not_with, slot))) {
             continue;
         }
         uint32_t free = book_millicores_free(&o->book, o->state, slot);

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "client/lib/output/placing.h"
 #include "proto/base/check.h"
+#include "proto/model/candidates/placing.h"
 
 #define GB UINT64_C(1000000000)
 

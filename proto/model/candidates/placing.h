@@ -3,8 +3,8 @@
  *
  * By what the edge tells of its machines; the owner decides when a launch comes (DESIGN 3.1). Pure.
  */
-#ifndef FLY_CLIENT_PLACING_H
-#define FLY_CLIENT_PLACING_H
+#ifndef FLY_PROTO_MODEL_CANDIDATES_PLACING_H
+#define FLY_PROTO_MODEL_CANDIDATES_PLACING_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -37,6 +37,9 @@ enum placing_lack {
 uint32_t placing_lacks(const Fly__V1__Machine *machine, const struct placing_spec *spec);
 /* So many of these VMs fit on the machine now; 0: it lacks something. */
 uint64_t placing_fits(const Fly__V1__Machine *machine, const struct placing_spec *spec);
+
+/* A slice's owner prefers the machine with the highest rank; 0: the machine lacks something. */
+uint64_t placing_rank(const Fly__V1__Machine *machine, const struct placing_spec *spec);
 
 /* "cores_free": for programs. */
 const char *placing_code(enum placing_lack lack);

@@ -1,4 +1,4 @@
-#include "client/lib/output/placing.h"
+#include "proto/model/candidates/placing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -70,8 +70,7 @@ void placing_words(uint32_t lacks, char out[static PLACING_WORDS_SIZE])
     }
 }
 
-/* 0: it takes none. */
-static uint64_t rank(const Fly__V1__Machine *m, const struct placing_spec *spec)
+uint64_t placing_rank(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const uint64_t spare = spec->runs || !m->programs; /* a host is for programs */
     const bool least = spec->packing == PACKING_BINPACK;
@@ -100,7 +99,7 @@ size_t placing_next(const Fly__V1__Machine **machines, size_t count,
         uint32_t most = 0;
         for (; end < count && strcmp(machines[end]->slice, machines[i]->slice) == 0; end++) {
             const Fly__V1__Machine *m = machines[end];
-            uint64_t its = rank(m, spec);
+            uint64_t its = placing_rank(m, spec);
             best = its > best ? its : best;
             most = its > 0 && m->cores_free > most ? m->cores_free : most;
         }
@@ -111,7 +110,7 @@ size_t placing_next(const Fly__V1__Machine **machines, size_t count,
         kept = better > 0 ? 0 : kept;
         kept_most = most;
         for (size_t k = i; k < end; k++) {
-            if (rank(machines[k], spec) == best) {
+            if (placing_rank(machines[k], spec) == best) {
                 machines[kept++] = machines[k];
             }
         }

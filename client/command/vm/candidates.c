@@ -1,0 +1,121 @@
+/*
+ * flyrpc candidates - machines that probably have capacity for a VM.
+ */
+#include <stdio.h>
+
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/lib/output/shape_reply.h"
+#include "client/lib/output/text.h"
+#include "client/spec/launch_options.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+#include "proto/model/software.h"
+
+enum { KEY_COUNT = 900, KEY_PROGRAM, COUNT_MAX = 1000 };
+
+struct query {
+    struct launch_input input;
+    uint32_t count;
+    bool program;
+};
+
+static void take(int key, const char *value, void *user)
+{
+    struct query *query = user;
+
+    if (key == KEY_PROGRAM) {
+        query->program = true;
+    } else if (key == KEY_COUNT) {
+        query->count = command_number(command_plain(value), 4);
+        if (query->count == 0 || query->count > COUNT_MAX) {
+            command_usage("--count: '%.40s' is not a number from 1 to %d", value, COUNT_MAX);
+        }
+    } else {
+        launch_take(key, value, &query->input);
+    }
+}
+
+static void put_table(const Fly__V1__CandidatesReply *reply)
+{
+    static const struct table_column columns[] = {{"MACHINE", false},   {"REGION", false},
+                                                  {"CORES FREE", true}, {"MEMORY FREE", true},
+                                                  {"FITS", true},       {"AGE", true}};
+    struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
+
+    for (size_t i = 0; i < reply->n_candidates; i++) {
+        const Fly__V1__Candidate *c = reply->candidates[i];
+        char cores[24];
+        char memory[FLY_TIME_TEXT_SIZE];
+        char fits[24];
+        char age[32];
+        (void)snprintf(cores, sizeof cores, "%u", c->cores_free);
+        fly_size_format(c->memory_free_bytes, memory);
+        (void)snprintf(fits, sizeof fits, "%llu", (unsigned long long)c->fits);
+        (void)snprintf(age, sizeof age, "%llu ms", (unsigned long long)c->age_ms);
+        FLY_CHECK(table_add(
+            table, (const char *const[]){c->machine, c->region, cores, memory, fits, age}));
+    }
+    table_finish(table, stdout);
+}
+
+static int put_reply(const struct command *command, const Fly__V1__CandidatesReply *reply)
+{
+    if (command->json) {
+        command_put_json(shape_candidates(&reply->base));
+    } else if (reply->n_candidates > 0) {
+        put_table(reply);
+    }
+    const int code = command_say_unheard(command, reply->unheard, reply->n_unheard);
+    if (reply->n_candidates > 0) {
+        return code;
+    }
+    command_say(command, "no machine has capacity for this VM; 'flyrpc why' shows the reasons");
+    return code == EXIT_DONE ? EXIT_NO_PLACEMENT : code;
+}
+
+COMMAND_MAIN(command_candidates)
+{
+    static const char *const shared[] = {"region", "memory", "cores", "arch", "binpack"};
+    static struct query query = {.input = {.region = "any"}};
+    struct argp_option options[FLY_ARRAY_COUNT(shared) + 3] = {
+        {"count", KEY_COUNT, "N", 0, "Number of machines to list (default 8, at most 1000)", 0},
+        {"program", KEY_PROGRAM, NULL, 0, "List only hosts that run programs", 0},
+    };
+    const struct command_spec spec = {
+        .name = "flyrpc candidates",
+        .doc = "Lists machines that probably have capacity for a VM, the best first.\v"
+               "The edge answers from its cache and reserves nothing. FITS is the number of such "
+               "VMs that fit on the machine. AGE is the time since the edge heard from the "
+               "machine's owner. 'flyrpc launch --candidates' tries machines in turn. Exits 2 if "
+               "no machine has capacity.",
+        .options = options,
+        .take = take,
+        .user = &query,
+    };
+    Fly__V1__CandidatesRequest request = FLY__V1__CANDIDATES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct command command;
+    int code = EXIT_DONE;
+
+    launch_options_take(shared, FLY_ARRAY_COUNT(shared), options + 2);
+    command_begin(&command, &spec, argc, argv);
+    launch_check(&query.input);
+    request.region = query.input.region;
+    request.cores = query.input.cores;
+    request.memory_bytes = query.input.memory_bytes;
+    request.packing = (Fly__V1__Packing)query.input.packing;
+    request.count = query.count;
+    request.program = query.program;
+    if (query.input.arch != NULL) {
+        request.arch = (char *)query.input.arch;
+    }
+    if (command_need(&command, SOFTWARE_CANDIDATES >> 8, &code) &&
+        command_call(&command, &rpc_edge_candidates, &request.base, false, &reply, &code) ==
+            FLY_OK) {
+        code = put_reply(&command, (const Fly__V1__CandidatesReply *)reply.message);
+    }
+    rpc_reply_fini(&reply);
+    return command_end(&command, code);
+}
