@@ -13,6 +13,7 @@
 
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
+#include "proto/model/published.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */
@@ -53,6 +54,10 @@ struct app {
     char health[APP_WORD_SIZE]; /* "/path" */
     struct app_check check;
     uint32_t port;
+    struct published published;
+    bool raw_port; /* `port` belongs to a published service without the handler http */
+    bool unpublished;
+    bool http2;
     uint32_t cores;
     uint32_t millicores; /* that it reserves; 0: it shares the CPU */
     uint64_t memory_bytes;

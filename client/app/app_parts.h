@@ -66,6 +66,13 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file);
 /* Takes the path, times and headers of a check. The first HTTP check is used, or else a TCP check.
  */
 void fly_toml_take_check(const struct app_file *file, json_t *check);
+/* Takes the keys publish, private and http2. */
+enum fly_status fly_toml_take_publishing(const struct app_file *file);
+/* Publishes the ports of a service, and takes its h2_backend. */
+enum fly_status fly_toml_take_ports(const struct app_file *file, json_t *service);
+bool fly_toml_is_udp(const json_t *service);
+/* Whether the service has ports, and none of them has the handler http. */
+bool fly_toml_is_raw(const json_t *service);
 /* shipwreck.toml of Kraken. `lang`: python3, node, static, or what is not known. */
 enum fly_status shipwreck_toml_read(struct app_file *file, char lang[static APP_WORD_SIZE]);
 /* `web: COMMAND`, and other processes. Without web, the first one is the main process. */

@@ -152,8 +152,9 @@ static void take_port(const struct app_file *file, json_t *table)
         app_note(file, line, "invalid internal_port is ignored: must be 1 to %d", PORT_MAX);
     } else if (file->app->port == 0) {
         file->app->port = port;
-    } else if (port != 0 && port != file->app->port) {
-        app_note(file, line, "only port %u of [http_service] is exposed", file->app->port);
+        file->app->raw_port = fly_toml_is_raw(table);
+    } else if (port != 0 && port != file->app->port && !fly_toml_is_raw(table)) {
+        app_note(file, line, "only port %u is served by the app's name", file->app->port);
     }
 }
 
@@ -188,33 +189,58 @@ static void take_named_checks(const struct app_file *file, const char *process)
     }
 }
 
-static void take_service(const struct app_file *file, const char *key)
+/* The first TCP service gives the port, the health check and the count. */
+static void take_service(const struct app_file *file, json_t *service, bool is_first)
+{
+    static const char *const checks[] = {"checks", "http_checks", "tcp_checks"};
+    json_t *ports = json_object_get(service, "ports");
+
+    if (!fly_toml_is_udp(service)) {
+        take_port(file, service);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(checks); i++) {
+        if (is_first) {
+            take_checks(file, service, checks[i]);
+        } else if (json_object_get(service, checks[i]) != NULL) {
+            app_note(file, toml_line(&file->toml, service, checks[i]),
+                     "only the checks of the first TCP service are used");
+            (void)json_object_del(service, checks[i]);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        note_rest(file, json_array_get(ports, i));
+    }
+    (void)json_object_del(service, "ports");
+    (void)json_object_del(service, "internal_port");
+    const uint32_t count = app_take_number(service, "min_machines_running", COUNT_MAX);
+    file->app->count = file->app->count != 0 ? file->app->count : count;
+    note_rest(file, service);
+}
+
+static enum fly_status take_services(const struct app_file *file, const char *key,
+                                     const char *process)
 {
     json_t *services = app_take(file->toml.root, key);
     json_t *service = first(services);
+    enum fly_status status = FLY_OK;
+    bool has_tcp = false;
 
-    if (json_array_size(services) > 1) {
-        app_note(file, toml_line(&file->toml, file->toml.root, key),
-                 "only the first of %zu services is exposed", json_array_size(services));
-    }
-    if (json_is_object(service)) {
-        take_port(file, service);
-        take_checks(file, service, "checks");
-        take_checks(file, service, "http_checks");
-        take_checks(file, service, "tcp_checks");
-        json_t *ports = app_take(service, "ports");
-        json_t *port = NULL;
-        size_t i = 0;
-        json_array_foreach(ports, i, port)
-        {
-            note_rest(file, port);
+    for (size_t i = 1; status == FLY_OK && json_is_object(service);
+         service = json_array_get(services, i++)) {
+        const bool named = json_array_size(json_object_get(service, "processes")) > 0;
+        if (applies(file->app, service, process) && (named || file->app->wanted == NULL)) {
+            const bool tcp = !fly_toml_is_udp(service);
+            status = fly_toml_take_ports(file, service);
+            take_service(file, service, tcp && !has_tcp);
+            has_tcp = has_tcp || tcp;
         }
-        json_decref(ports);
-        const uint32_t count = app_take_number(service, "min_machines_running", COUNT_MAX);
-        file->app->count = file->app->count != 0 ? file->app->count : count;
-        note_rest(file, service);
     }
+    /* a program with only UDP services has no port to check */
+    file->app->worker =
+        file->app->worker || (file->app->port == 0 && !has_tcp && file->app->published.count > 0 &&
+                              services != NULL && strcmp(file->name, "fly.toml") == 0);
     json_decref(services);
+    return status;
 }
 
 static void take_vm(const struct app_file *file, const char *process)
@@ -398,8 +424,9 @@ enum fly_status fly_toml_read(struct app_file *file)
     status = status == FLY_OK ? fly_toml_take_sleep(file) : status;
     take_build(file);
     take_vm(file, process);
-    take_service(file, "http_service");
-    take_service(file, "services");
+    status = status == FLY_OK ? fly_toml_take_publishing(file) : status;
+    status = status == FLY_OK ? take_services(file, "http_service", process) : status;
+    status = status == FLY_OK ? take_services(file, "services", process) : status;
     take_named_checks(file, process);
     take_checks(file, root, "checks");
     take_mounts(file, process);

@@ -183,25 +183,3 @@ void app_list_fini(struct app_list *list)
     app_groups_fini(&list->groups);
     *list = (struct app_list){0};
 }
-
-void app_address(struct command *command, const Fly__V1__AppStatus *status,
-                 char out[static APP_ADDRESS_SIZE])
-{
-    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
-    const Fly__V1__Vm *vm = shape_app_web_replica(status);
-    struct rpc_reply reply = {0};
-    char url[RUNNING_URL_SIZE] = "";
-
-    if (vm != NULL && vm->url[0] == '\0') {
-        request.vm = vm->id;
-        const bool told =
-            command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK;
-        vm = told ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
-    }
-    const char *place = vm != NULL ? command_place(command, vm) : NULL;
-    if (vm != NULL && place == NULL) {
-        (void)running_url(vm, url);
-    }
-    (void)snprintf(out, APP_ADDRESS_SIZE, "%s", place != NULL ? place : url);
-    rpc_reply_fini(&reply);
-}

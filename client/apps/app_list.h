@@ -27,8 +27,4 @@ enum fly_status app_list_named(struct command *command, const char *name, struct
                                struct failure *failure);
 void app_list_fini(struct app_list *list);
 
-/* Where a browser on this machine finds the app, by name if it can. "": nowhere. */
-void app_address(struct command *command, const Fly__V1__AppStatus *status,
-                 char out[static APP_ADDRESS_SIZE]);
-
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_address.h"
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
@@ -246,6 +247,13 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     app_address(command, status, address);
     if (address[0] != '\0') {
         command_put_line("address", address);
+    } else if (shape_app_release(app) != NULL &&
+               shape_app_release(app)->processes[0]->unpublished) {
+        command_put_line("address", "none: the app is private");
+    }
+    app_put_addresses(command, status, address);
+    for (size_t i = 0; status->address != NULL && i < status->address->n_warnings; i++) {
+        command_put_line("warning", status->address->warnings[i]);
     }
     put_settings(app);
     for (size_t i = 0; i < app->n_superseded; i++) {

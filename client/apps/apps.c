@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_address.h"
 #include "client/apps/app_commands.h"
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"

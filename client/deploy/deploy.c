@@ -15,6 +15,7 @@
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -277,6 +278,30 @@ static void reset_plan(struct deploy *d, const struct initial *initial)
     d->target.secrets_change = d->target.is_worker = false;
 }
 
+/* The program did not listen on $PORT, so its port is a published one, or it is a worker. */
+static void correct_port(struct deploy *d, struct deploy_plan *initial)
+{
+    const Fly__V1__Workload *tried = &d->plan.input.program.workload;
+    const uint32_t target = publishing_first_target(tried);
+    char number[16];
+
+    if (target == 0 || target == tried->port) {
+        command_say(&d->command, "the program does not answer on a port, so it is deployed as a "
+                                 "worker; if it is a web app, deploy it again with --port");
+        record_set(initial->options, "worker", NULL);
+        return;
+    }
+    command_say(&d->command,
+                "the program does not answer on $PORT, so it is deployed with --port %u --health "
+                "tcp",
+                target);
+    (void)snprintf(number, sizeof number, "%u", target);
+    record_set(initial->options, "port", number);
+    record_set(initial->options, "health", "tcp");
+    initial->input.program.workload.port = target;
+    initial->input.program.workload.health = (char *)(uintptr_t) "tcp";
+}
+
 static int deploy(struct deploy *d)
 {
     static struct initial initial;
@@ -299,10 +324,7 @@ static int deploy(struct deploy *d)
         make_release(d, migrates);
         code = deploy_rollout_run(&d->target);
         if (d->target.is_worker && code != EXIT_INTERRUPTED) {
-            command_say(&d->command,
-                        "the program does not answer on a port, so it is deployed as a "
-                        "worker; if it is a web app, deploy it again with --port");
-            record_set(initial.plan.options, "worker", NULL);
+            correct_port(d, &initial.plan);
             migrates = false; /* the release command has run */
             code = DEPLOY_CONFLICT;
         }

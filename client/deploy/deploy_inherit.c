@@ -6,6 +6,7 @@
 #include "client/deploy/deploy_files.h"
 #include "client/redeploy/attached.h"
 #include "client/redeploy/persistent.h"
+#include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
 
@@ -156,6 +157,11 @@ static void keep_options(struct deploy_inherit *in, const json_t *record, json_t
 
     json_t *earlier =
         record == NULL ? infer_options(in, notes) : json_incref(json_object_get(record, "options"));
+    if (json_object_get(in->unset, "private") != NULL) {
+        (void)json_object_del(earlier, "private");
+    }
+    publishing_inherit(plan->options, earlier, json_object_get(in->unset, "publish") != NULL,
+                       plan->kept);
     remove_decided(in, earlier);
     record_describe(earlier, plan->kept);
     (void)json_object_update(plan->options, earlier); /* which now owns the values */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -21,6 +22,10 @@ enum {
     KEY_UNSET,
     KEY_UNMOUNT,
     KEY_UNLINK,
+    KEY_PUBLISH,
+    KEY_UNPUBLISH,
+    KEY_PRIVATE,
+    KEY_HTTP2,
     KEY_SINGLE_HOST,
 };
 
@@ -102,6 +107,10 @@ static void take(int key, const char *value, void *user)
         d->inherit.only_plan = true;
     } else if (key == KEY_WORKER) {
         record_set(d->plan.options, "worker", NULL);
+    } else if (key == KEY_PUBLISH || key == KEY_UNPUBLISH) {
+        publishing_take(d->plan.options, key == KEY_PUBLISH ? "publish" : "unpublish", value);
+    } else if (key == KEY_PRIVATE || key == KEY_HTTP2) {
+        record_set(d->plan.options, key == KEY_PRIVATE ? "private" : "http2", NULL);
     } else if (key == KEY_UNSET) {
         take_unset(d, value);
     } else if (key == KEY_UNMOUNT || key == KEY_UNLINK) {
@@ -142,6 +151,13 @@ static const struct argp_option *options(void)
          "Reset a setting kept from an earlier deploy: " RECORD_OPTIONS, 0},
         {"unmount", KEY_UNMOUNT, "VOLUME", 0, "Remove a volume from the app; its data stays", 0},
         {"unlink", KEY_UNLINK, "NAME[:PORT]", 0, "Remove a link from the app", 0},
+        {"publish", KEY_PUBLISH, "PORT[:TARGET][/udp]", 0,
+         "Accept clients at this port on every edge; repeatable", 0},
+        {"unpublish", KEY_UNPUBLISH, "PORT[/udp]", 0, "Remove a published port from the app", 0},
+        {"private", KEY_PRIVATE, NULL, 0, "Publish no name and no port; only links reach the app",
+         0},
+        {"http2", KEY_HTTP2, NULL, 0, "The program expects HTTP/2 without TLS, as gRPC servers do",
+         0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
         {"failover", KEY_FAILOVER, "TIME|off|default", 0,
@@ -168,6 +184,8 @@ static void refuse_conflicts(const struct deploy *d)
     const char *name = NULL;
     json_t *value = NULL;
 
+    publishing_check(given);
+    once = once || json_object_get(given, "unpublish") != NULL;
     if (d->follows && d->command.word_count != 1) {
         command_usage("--follow requires a git repository: flyrpc deploy --follow main https://…");
     }
@@ -175,8 +193,8 @@ static void refuse_conflicts(const struct deploy *d)
         once = once || variables_reads_stdin(d->secrets[i]);
     }
     if (d->follows && once) {
-        command_usage("--follow repeats the deploy, but --unmount, --unlink and --secret NAME=- "
-                      "work only once: deploy with them first");
+        command_usage("--follow repeats the deploy, but --unmount, --unlink, --unpublish and "
+                      "--secret NAME=- work only once: deploy with them first");
     }
     if (json_object_get(given, "worker") != NULL &&
         (json_object_get(given, "port") != NULL || json_object_get(given, "health") != NULL)) {
@@ -184,7 +202,7 @@ static void refuse_conflicts(const struct deploy *d)
     }
     json_object_foreach(d->inherit.unset, name, value)
     {
-        if (json_object_get(given, name) != NULL) {
+        if (json_object_get(given, name) != NULL && strcmp(name, "publish") != 0) {
             command_usage("--unset %s: this command line also sets it", name);
         }
     }
@@ -196,7 +214,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
         .name = "flyrpc deploy",
         .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
-        .usual = " plan name memory count port secret ",
+        .usual = " plan name memory count port publish secret ",
         .words_max = 1,
         .options = options(),
         .take = take,

@@ -12,6 +12,7 @@
 #include "client/deploy/deploy_target.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/scratch.h"
+#include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "client/spec/vm_sleep.h"
 #include "client/spec/vm_stop.h"
@@ -83,6 +84,20 @@ static void guess_worker(struct deploy_plan *plan)
     }
 }
 
+/* A program with published ports need not listen on $PORT as well. The rollout finds that out. */
+static void guess_port(struct deploy_plan *plan, bool image)
+{
+    const Fly__V1__Workload *workload = &plan->input.program.workload;
+
+    if (workload->n_publish > 0 && workload->port == 0 && plan->app.port == 0 &&
+        workload->health[0] == '\0' && plan->app.health[0] == '\0' && !plan->app.worker &&
+        (plan->app.kind != APP_SITE || plan->app.command != NULL) &&
+        json_object_get(plan->options, "worker") == NULL &&
+        (!image || publishing_first_target(workload) == 0)) {
+        plan->worker_after_ms = image ? DEPLOY_START_MS : LIKELY_WORKER_MS;
+    }
+}
+
 /* What nobody said, by what the files say, and else by what most apps want. */
 static void fill(struct deploy_plan *plan)
 {
@@ -104,7 +119,12 @@ static void fill(struct deploy_plan *plan)
                          : app->port != 0    ? app->port
                          : image             ? 0 /* it may say so itself */
                                              : APP_PORT;
-        plan->input.program.port_else = APP_PORT;
+        const uint32_t target = publishing_first_target(workload);
+        plan->input.program.port_else = target != 0 ? target : APP_PORT;
+    }
+    if (workload->health[0] == '\0' && app->health[0] != '/' && app->raw_port &&
+        app->port == workload->port && !app->worker) {
+        workload->health = (char *)(uintptr_t) "tcp";
     }
     if (workload->health[0] == '\0' && !app->worker) {
         /* where nobody said where it listens, that is found */
@@ -161,7 +181,7 @@ static void put_plan_json(const struct deploy_plan *plan)
     }
     json_t *all = json_pack(
         "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o,s:"
-        "O,s:i}",
+        "O,s:i,s:o,s:b}",
         "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
         "site", app->kind == APP_SITE ? app->site : NULL, "image",
         app->kind == APP_IMAGE ? app->image : NULL, "build",
@@ -173,7 +193,9 @@ static void put_plan_json(const struct deploy_plan *plan)
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
         "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
         "links", describe_links(&input->program.links), "processes", plan->processes, "sleep_ms",
-        (int)input->program.workload.sleep_ms);
+        (int)input->program.workload.sleep_ms, "publish",
+        publishing_list_of(&input->program.workload), "private",
+        input->program.workload.unpublished);
     (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
     command_put_json(all);
 }
@@ -263,6 +285,10 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
         command_put_line("volumes", "the old replica stops before the new replica starts");
     }
     put_lines("mounts", describe_mounts(&plan->input.program.volumes));
+    put_lines("publishes", publishing_list_of(&plan->input.program.workload));
+    if (plan->input.program.workload.unpublished) {
+        command_put_line("publishes", "nothing: the app is private");
+    }
     put_lines("links", describe_links(&plan->input.program.links));
     put_lines("keeps", json_incref(plan->kept));
     put_replicas(&plan->input);
@@ -444,8 +470,10 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     struct app *app = &plan->app;
     const bool image = app->kind == APP_IMAGE || app->kind == APP_BUILD;
 
+    publishing_apply(plan->options, app, &plan->input.program.workload);
     if (first) {
         guess_worker(plan);
+        guess_port(plan, image);
     }
     if (app->command != NULL && !image) { /* with an image it replaces the CMD */
         take_words(plan);

@@ -5,6 +5,7 @@
 
 #include "client/deploy/deploy_size.h"
 #include "client/lib/output/shape_size.h"
+#include "client/redeploy/publishing.h"
 #include "proto/base/check.h"
 
 enum { VOLUME_TEXT_SIZE = 2 * FLY_NAME_SIZE + APP_TEXT_SIZE };
@@ -79,6 +80,7 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
         "image", string_of(declared, "image"), "count", (int)p->count, "cores", (int)p->cores,
         "memory_bytes", (json_int_t)p->memory_bytes, "mounts", tables.mounts);
     FLY_CHECK(shape_reservation(complete, VM_SIZE_RESERVATION(p)));
+    FLY_CHECK(json_object_set_new(complete, "publish", publishing_list(&tables.published)) == 0);
     FLY_CHECK(json_array_append_new(plan->processes, complete) == 0);
     app_fini(&tables);
     if (live == NULL && t->live != NULL) {
@@ -124,6 +126,8 @@ static struct program *derive(const struct program *from)
     w->check = NULL;
     w->sleep_ms = 0;
     w->n_volumes = 0;
+    w->n_publish = 0;
+    w->http2 = false;
     w->command = (char **)deploy_allocate(sizeof(char *) * 2 * (WORKLOAD_WORDS_MAX + 1));
     w->n_command = 0;
     return program;
@@ -275,6 +279,10 @@ void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
         if (main_program->workload.image != NULL) {
             set_image_command(&p->program->workload, main_program, string_of(declared, "start"));
         }
+    }
+    for (size_t i = 1; i < t->process_count && !main_program->workload.unpublished; i++) {
+        publishing_set(&t->processes[i].program->workload,
+                       json_object_get(json_array_get(plan->processes, i - 1), "publish"));
     }
     write_scripts(t, plan, true);
 }

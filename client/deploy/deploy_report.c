@@ -4,15 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_address.h"
 #include "client/cli/print.h"
 #include "client/command/vm/launch_wait.h"
-#include "client/lib/output/running.h"
+#include "client/lib/output/shape_address.h"
+#include "client/lib/output/shape_app.h"
 #include "proto/base/clock.h"
 
 enum {
     ROUTE_MS = 5000, /* for the edge to hear that replicas have started or ended */
     PAUSE_MS = 5,
-    ADDRESS_SIZE = 256,
+    MDNS_PAUSE_MS = 100,
 };
 
 /* --- replicas --- */
@@ -69,13 +71,11 @@ static bool was_started(const struct deploy_target *t, const Fly__V1__Vm *vm)
 
 /* --- success --- */
 
-/* Waits until the edge routes to the replica. The first one also gives the app's address. */
-static void wait_for_route(struct command *command, const char *id, int64_t until_ms,
-                           char address[static ADDRESS_SIZE])
+/* Waits until the edge routes to the replica. */
+static void wait_for_route(struct command *command, const char *id, int64_t until_ms)
 {
     struct rpc_reply reply = {0};
     const Fly__V1__Vm *vm = deploy_status(command, id, &reply);
-    char url[RUNNING_URL_SIZE] = "";
 
     while (vm != NULL && vm->url_waits && fly_clock_boot_ms() < until_ms &&
            session_pause(PAUSE_MS)) {
@@ -85,12 +85,24 @@ static void wait_for_route(struct command *command, const char *id, int64_t unti
     if (vm != NULL && vm->url_waits) {
         command_say(command, "the edge does not route requests to replica %s yet", id);
     }
-    if (vm != NULL && address[0] == '\0') {
-        const char *place = command_place(command, vm);
-        (void)running_url(vm, url);
-        (void)snprintf(address, ADDRESS_SIZE, "%s", place != NULL ? place : url);
-    }
     rpc_reply_fini(&reply);
+}
+
+/* Reads the app again until the edge answers for NAME.local. The result may point into `view`. */
+static const Fly__V1__AppStatus *wait_for_name(struct command *command,
+                                               const Fly__V1__AppStatus *now, struct app_view *view)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
+
+    while (app_address_waits(command, now) && fly_clock_boot_ms() < until_ms &&
+           session_pause(MDNS_PAUSE_MS)) {
+        struct failure failure = {0};
+        if (app_try_get(command, now->app->owner, now->app->name, view, &failure) == FLY_OK) {
+            now = view->status;
+        }
+        failure_fini(&failure);
+    }
+    return now;
 }
 
 /* Waits until the edge no longer routes to a replica that has ended. */
@@ -137,14 +149,18 @@ static size_t count_ended(const struct deploy_target *t, const Fly__V1__AppStatu
     return ended;
 }
 
-static void put_json(const struct deploy_target *t, uint32_t number, const char *address,
-                     size_t started, size_t ended)
+/* `now` may be NULL. */
+static void put_json(const struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number,
+                     const char *address, size_t started, size_t ended)
 {
     json_t *result =
         json_pack("{s:s,s:i,s:s?,s:i,s:i,s:I}", "name", t->name, "release", (int)number, "url",
                   address[0] != '\0' ? address : NULL, "started", (int)started, "ended", (int)ended,
                   "elapsed_ms", (json_int_t)(fly_clock_boot_ms() - t->since_ms));
 
+    if (now != NULL) {
+        (void)json_object_update_new(result, shape_address(now, shape_app_release(now->app)));
+    }
     if (t->detaches) {
         (void)json_object_set_new(result, "detached", json_true());
     }
@@ -168,16 +184,19 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number)
 {
     const int64_t until_ms = fly_clock_boot_ms() + ROUTE_MS;
-    char address[ADDRESS_SIZE] = "";
-    char text[64];
+    struct app_view later = {0};
+    char address[APP_ADDRESS_SIZE];
+    char text[128];
+    bool routed = false;
     size_t started = 0;
 
     for (size_t i = 0; i < now->n_replicas; i++) {
         const Fly__V1__AppReplica *replica = now->replicas[i];
         if (replica->release == number && is_healthy(replica->vm)) {
             started += was_started(t, replica->vm);
-            if (replica->vm->port != 0 && (address[0] == '\0' || was_started(t, replica->vm))) {
-                wait_for_route(t->command, replica->vm->id, until_ms, address);
+            if (replica->vm->port != 0 && (!routed || was_started(t, replica->vm))) {
+                wait_for_route(t->command, replica->vm->id, until_ms);
+                routed = true;
             }
         }
     }
@@ -192,8 +211,12 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     t->name);
     }
     t->detaches = false; /* the change has ended */
+    const Fly__V1__AppStatus *named = wait_for_name(t->command, now, &later);
+    app_address(t->command, named, address);
+    app_say_address_warnings(t->command, named);
     if (t->command->json) {
-        put_json(t, number, address, started, ended);
+        put_json(t, named, number, address, started, ended);
+        app_view_fini(&later);
         return;
     }
     const bool changed = started + ended > 0 || t->live == NULL || t->live->number != number;
@@ -201,8 +224,11 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                    changed ? "live" : "unchanged", (long long)(fly_clock_boot_ms() - t->since_ms));
     command_put_line("name", t->name);
     command_put_line("release", number != 0 ? text : "none: nothing was deployed");
-    command_put_line("address", address[0] != '\0' ? address : "none: the app serves no requests");
+    (void)snprintf(text, sizeof text, "none: %s", app_address_lack(named));
+    command_put_line("address", address[0] != '\0' ? address : text);
+    app_put_addresses(t->command, named, address);
     put_replicas(t, now);
+    app_view_fini(&later);
 }
 
 void deploy_report_detached(const struct deploy_target *t, uint32_t number)
@@ -210,7 +236,7 @@ void deploy_report_detached(const struct deploy_target *t, uint32_t number)
     char text[64];
 
     if (t->command->json) {
-        put_json(t, number, "", 0, 0);
+        put_json(t, NULL, number, "", 0, 0);
         return;
     }
     (void)snprintf(text, sizeof text, "%u, accepted: the cluster continues the change", number);

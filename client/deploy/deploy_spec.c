@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -199,6 +200,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
         out->links[out->n_links++] = w->links[i]->name;
     }
     describe_checks(out, w);
+    publishing_describe(w, out);
     if (out->probe && out->probe_host[0] == '\0') {
         out->probe_host = find_host_name(t);
     }

@@ -299,7 +299,9 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     }
     *volumes = workload->n_volumes > 0;
     status = volumes_take(a, &step->vm, workload, error);
-    status = status == FLY_OK && workload->port != 0 ? choose_port(l, error) : status;
+    status = status == FLY_OK && workload->port != 0 && !workload->unpublished
+                 ? choose_port(l, error)
+                 : status;
     if (status != FLY_OK) {
         return status;
     }

@@ -427,4 +427,6 @@ void node_agent_fini(struct node *n)
     facts_close(&n->facts);
     execs_destroy(n->execs);
     tunnels_destroy(n->tunnels);
+    ports_destroy(n->ports);
+    n->ports = NULL;
 }

@@ -111,6 +111,7 @@ static void arm_timer(struct node *n, struct owner_now now, bool soon)
     due_ms = earlier(due_ms, node_evacuate_deadline(n));
     due_ms = earlier(due_ms, registry_deadline(n->registry));
     due_ms = earlier(due_ms, ingress_deadline(n->ingress));
+    due_ms = earlier(due_ms, ports_deadline(n->ports));
     due_ms = earlier(due_ms, lan_deadline(n->lan));
     if (n->host != NULL) {
         due_ms = earlier(due_ms, host_deadline(n->host));
@@ -188,6 +189,8 @@ static void turn(struct node *n)
     node_cluster_turn(n, now);
     registry_tick(n->registry, now.boot_ms);
     ingress_tick(n->ingress, now.boot_ms);
+    lan_tick(n->lan, ingress_lan_port(n->ingress), now.boot_ms);
+    ports_tick(n->ports, now.boot_ms);
     node_dash_turn(n, now);
     front_turn(n->front, now);
     node_evacuate_turn(n, now.boot_ms);

@@ -214,6 +214,8 @@ void node_make_ingress(struct node *n)
                                     .directory = &n->directory,
                                     .hosts = n->hosts,
                                     .node = n->name,
+                                    .apps = node_app_source(n),
+                                    .lan = n->lan,
                                     .haproxy = {.dir = n->config->state,
                                                 .domain_cert = n->config->domain_cert,
                                                 .tls = &n->identity.tls,
@@ -231,11 +233,15 @@ void node_make_ingress(struct node *n)
     config.haproxy.vm_port_max = agent.port_max;
     (void)fly_copy_string(config.haproxy.vm_host, sizeof config.haproxy.vm_host,
                           directory_vm_host(host));
+    if (n->run != NULL && !n->run->rpc.loopback) {
+        (void)fly_copy_string(config.haproxy.lan_host, sizeof config.haproxy.lan_host, host);
+    }
     if ((names->on || names->hosts) && ingress_create(&n->ingress, &config, &error) != FLY_OK) {
         fly_log_warn(
             "names.refused", F_STR("error", error.text),
             F_STR("effect", "VMs are reachable by address, but not by name through this node"));
     }
+    node_make_ports(n, names);
 }
 
 void node_make_front(struct node *n, front_lead *lead)
@@ -267,6 +273,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .logs = n->agent.logs,
                                   .execs = n->execs,
                                   .cron_runs = &n->cron_runs,
+                                  .ports = n->ports,
                                   .names = registry_names(n->registry),
                                   .upload = n->agent.logs != NULL ? node_agent_upload : NULL,
                                   .env_key = node_agent_env_key,

@@ -40,6 +40,7 @@
 #include "node/loop/node_dash.h"
 #include "node/loop/node_forget.h"
 #include "node/names/ingress.h"
+#include "node/ports/ports.h"
 #include "node/slice/leader/standing.h"
 #include "node/tunnel/tunnel.h"
 #include "proto/base/check.h"
@@ -216,6 +217,7 @@ struct node {
     struct registry *registry; /* of the cluster's VMs by name */
     struct lan *lan;           /* NULL: no mDNS and no floating address */
     struct ingress *ingress;   /* NULL: they are not reached by name here */
+    struct ports *ports;       /* NULL: this node is not an edge */
     struct feed_publisher *publisher;
     struct feed_subscriber *subscriber;
     struct seen *seen;
@@ -292,6 +294,10 @@ void node_make_hosts(struct node *n);
 enum fly_status node_open_lan(struct node *n, struct fly_error *error);
 void node_make_ingress(struct node *n);
 void node_make_front(struct node *n, front_lead *lead);
+
+/* node_ports.c */
+struct app_source node_app_source(const struct node *n);
+void node_make_ports(struct node *n, const struct config_names *names);
 
 /* node_cluster.c. The feed's sockets are made before any thread of the node's own, gossip last. */
 void node_make_streams(struct node *n);

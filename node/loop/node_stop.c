@@ -26,6 +26,7 @@ void node_begin_drain(struct node *n)
         rpc_server_drain(n->server);
     }
     front_stop(n->front);
+    ports_stop(n->ports);
     tunnels_stop(n->tunnels);
     node_turn_in(n, 0);
 }

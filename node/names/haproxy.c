@@ -26,6 +26,8 @@ enum {
     SILENT_MAX = 5,   /* commands in a row that it did not do: likewise */
     GOOD_MS = 60000,  /* pauses begin anew */
     COUNT_EVERY_MS = 10000,
+    BACKENDS_MIN = 1024, /* then four times as many with each reload */
+    RETIRED_MAX = 8,
 };
 
 struct haproxy {
@@ -36,6 +38,9 @@ struct haproxy {
     pthread_t thread;
     atomic_int state;
     atomic_ushort hosts_port;
+    atomic_ushort lan_port;
+    atomic_int http_error;
+    atomic_bool full;
 
     pthread_mutex_t mutex;            /* for the next six */
     uint64_t served[PLAN_COPIES_MAX]; /* VMs that it asks */
@@ -48,17 +53,19 @@ struct haproxy {
     /* the thread's */
     struct plan *plan;
     struct haproxy_process process;
+    struct haproxy_process retired[RETIRED_MAX]; /* they finish their connections after a reload */
+    struct haproxy_layout layout;
     struct silent_hosts silent;
     bool begun; /* something was wanted */
     bool ready;
-    char socket[HAPROXY_SOCKET_SIZE]; /* until it is ready */
-    int64_t since_ms;                 /* it was started */
-    int64_t start_ms;                 /* not before */
+    int64_t since_ms; /* it was started */
+    int64_t start_ms; /* not before */
     int64_t pause_ms;
-    bool full;        /* that was told */
     int64_t count_ms; /* when refused connections are counted next */
     uint64_t refused; /* the last count */
 };
+
+_Static_assert(PLAN_NAMES_MAX == BACKENDS_MIN * 4 * 4, "the backends grow to exactly the limit");
 
 /* --- the thread --- */
 
@@ -79,15 +86,27 @@ static bool take_wanted(struct haproxy *h)
     if (news) {
         plan_want(h->plan, wanted, count);
         h->begun = true;
-        if (h->plan->lost > 0 && !h->full) {
+        if (!atomic_exchange(&h->full, h->plan->lost > 0) && h->plan->lost > 0) {
             fly_log_warn("names.full", F_U64("names", PLAN_NAMES_MAX),
                          F_U64("vms", PLAN_COPIES_MAX),
                          F_STR("effect", "additional VMs are reachable only by address"));
         }
-        h->full = h->plan->lost > 0;
         free(wanted);
     }
     return !ending;
+}
+
+static void publish_listeners(struct haproxy *h, bool serves)
+{
+    const struct haproxy_listeners *l = &h->layout.listeners;
+    const int error = serves ? l->http_error : 0;
+
+    atomic_store(&h->lan_port, serves ? l->lan_port : 0);
+    if (atomic_exchange(&h->http_error, error) != error && error != 0) {
+        fly_log_warn("names.port_80_refused", F_STR("error", strerror(error)),
+                     F_U64("port", h->config.names.address.port),
+                     F_STR("effect", "apps are served on this port instead of port 80"));
+    }
 }
 
 /* Every change of its state is one line in the log. */
@@ -101,6 +120,7 @@ static void enter(struct haproxy *h, enum haproxy_state state, const char *words
     atomic_store(&h->hosts_port, state == HAPROXY_SERVES && h->config.names.hosts
                                      ? h->config.names.hosts_address.port
                                      : 0);
+    publish_listeners(h, state == HAPROXY_SERVES);
     if ((int)state == atomic_exchange(&h->state, (int)state) || state == HAPROXY_STARTS) {
         return;
     }
@@ -158,8 +178,14 @@ static void start(struct haproxy *h, int64_t now_ms)
         return;
     }
     plan_begin(h->plan);
-    (void)snprintf(h->socket, sizeof h->socket, "%lld.sock", (long long)now_ms);
-    enum fly_status status = haproxy_write(&h->config, h->dir, h->plan, h->socket, &error);
+    (void)snprintf(h->layout.socket, sizeof h->layout.socket, "%lld.sock", (long long)now_ms);
+    while (h->layout.backends < h->plan->backend_count) {
+        h->layout.backends *= 4;
+    }
+    if (h->config.names.on) {
+        haproxy_choose_listeners(&h->config, h->dir, old != 0, &h->layout.listeners);
+    }
+    enum fly_status status = haproxy_write(&h->config, h->dir, h->plan, &h->layout, &error);
     if (status == FLY_OK) {
         status = haproxy_start(&h->process, h->dir, old, &error);
     }
@@ -181,13 +207,13 @@ static void look_after(struct haproxy *h, int64_t now_ms)
     char words[256];
 
     if (haproxy_ended(&h->process)) {
-        (void)unlinkat(h->dir, h->socket, 0);
+        (void)unlinkat(h->dir, h->layout.socket, 0);
         haproxy_first_alert(h->dir, words, sizeof words);
         if (!has_lost_race(h)) {
             enter(h, HAPROXY_FAILED, !h->ready && words[0] != '\0' ? words : "HAProxy exited");
         }
         pause_first(h, now_ms);
-    } else if (!h->ready && haproxy_is_ready(h->dir, h->socket)) {
+    } else if (!h->ready && haproxy_is_ready(h->dir, h->layout.socket)) {
         h->ready = true;
         enter(h, HAPROXY_SERVES, "");
     } else if (!h->ready && now_ms - h->since_ms > READY_MS) {
@@ -254,11 +280,34 @@ static void warn_at_connection_limit(struct haproxy *h, int64_t now_ms)
     h->refused = refused;
 }
 
+/* The next start takes over the sockets of the running process, so no request fails. */
+static void retire(struct haproxy *h)
+{
+    haproxy_end(&h->retired[RETIRED_MAX - 1]);
+    memmove(&h->retired[1], &h->retired[0], (RETIRED_MAX - 1) * sizeof h->retired[0]);
+    h->retired[0] = h->process;
+    h->process = (struct haproxy_process){.pid = 0};
+    h->start_ms = 0;
+}
+
+static bool needs_reload(const struct haproxy *h)
+{
+    return h->process.pid != 0 && h->ready && h->plan->backend_count > h->layout.backends;
+}
+
 /* What is due now, and when to go on; -1: after news. */
 static int64_t step(struct haproxy *h)
 {
     int64_t now_ms = fly_clock_boot_ms();
 
+    for (size_t i = 0; i < RETIRED_MAX; i++) {
+        if (h->retired[i].pid != 0) {
+            (void)haproxy_ended(&h->retired[i]);
+        }
+    }
+    if (needs_reload(h)) {
+        retire(h);
+    }
     if (h->process.pid == 0 && h->begun && now_ms >= h->start_ms) {
         start(h, now_ms);
     }
@@ -270,6 +319,9 @@ static int64_t step(struct haproxy *h)
     }
     if (!h->ready) {
         return now_ms + READY_LOOK_MS;
+    }
+    if (needs_reload(h)) { /* the plan grew while the process started */
+        return now_ms;
     }
     haproxy_trim_log(h->dir);
     int64_t due_ms = tell(h);
@@ -336,6 +388,21 @@ uint16_t haproxy_hosts_port(const struct haproxy *h)
     return atomic_load(&h->hosts_port);
 }
 
+uint16_t haproxy_lan_port(const struct haproxy *h)
+{
+    return atomic_load(&h->lan_port);
+}
+
+bool haproxy_is_full(const struct haproxy *h)
+{
+    return atomic_load(&h->full);
+}
+
+int haproxy_http_error(const struct haproxy *h)
+{
+    return atomic_load(&h->http_error);
+}
+
 static int open_folder(const char *dir)
 {
     int state = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -375,6 +442,7 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
     FLY_CHECK(h != NULL);
     h->config = *config;
     h->hosts = config->names.hosts;
+    h->layout.backends = BACKENDS_MIN;
     h->plan = calloc(1, sizeof *h->plan);
     FLY_CHECK(h->plan != NULL);
     h->pause_ms = PAUSE_MIN_MS;
@@ -404,10 +472,10 @@ void haproxy_destroy(struct haproxy *h, bool for_good)
     (void)pthread_mutex_unlock(&h->mutex);
     ring(h);
     (void)pthread_join(h->thread, NULL);
-    if (for_good) {
-        haproxy_end(&h->process);
-    } else {
-        haproxy_leave(&h->process);
+    void (*const release)(struct haproxy_process *) = for_good ? haproxy_end : haproxy_leave;
+    release(&h->process);
+    for (size_t i = 0; i < RETIRED_MAX; i++) {
+        release(&h->retired[i]);
     }
     drop(h);
 }

@@ -3,9 +3,9 @@
  * VMs of this one over TLS.
  *
  * A thread starts it, starts it again when it has ended, and tells it of changes through its
- * runtime socket, so that it never reloads (plan.h says what). It outlives the node: the next node
- * with this state folder takes its sockets over, and no request fails. All its files are in
- * DIR/names. Shell.
+ * runtime socket (plan.h says what). HAProxy reloads only when it needs more backends. It outlives
+ * the node: the next node with this state folder takes its sockets over, and no request fails. All
+ * its files are in DIR/names. Shell.
  */
 #ifndef FLY_NAMES_HAPROXY_H
 #define FLY_NAMES_HAPROXY_H
@@ -29,10 +29,11 @@ enum haproxy_state {
 struct haproxy_config {
     const char *dir; /* the state folder */
     struct config_names names;
-    const char *domain_cert;        /* a file; "": for names it shows the node's own too */
-    const struct identity_tls *tls; /* the node's own */
-    const char *cluster;            /* its id */
-    char vm_host[CONFIG_HOST_SIZE]; /* where VMs here have their ports */
+    const char *domain_cert;         /* a file; "": for names it shows the node's own too */
+    const struct identity_tls *tls;  /* the node's own */
+    const char *cluster;             /* its id */
+    char vm_host[CONFIG_HOST_SIZE];  /* where VMs here have their ports */
+    char lan_host[CONFIG_HOST_SIZE]; /* the advertised address; "": it is a loopback address */
     uint16_t vm_port_min;
     uint16_t vm_port_max;
 };
@@ -50,6 +51,12 @@ void haproxy_destroy(struct haproxy *h, bool for_good);
 void haproxy_want(struct haproxy *h, struct plan_copy *copies, uint32_t count);
 /* Any thread. */
 enum haproxy_state haproxy_state(const struct haproxy *h);
+/* The port on which it serves HTTP at `lan_host`; 0: none. */
+uint16_t haproxy_lan_port(const struct haproxy *h);
+/* Why it does not have port 80, as an errno; 0: it has the port, or does not want it. */
+int haproxy_http_error(const struct haproxy *h);
+/* Whether some names or VMs exceed the limits of plan.h. */
+bool haproxy_is_full(const struct haproxy *h);
 /* Whether it asks this VM. */
 bool haproxy_serves(struct haproxy *h, uint64_t vm);
 /* Where it passes on what other nodes ask of VMs here; 0: nowhere. */

@@ -55,18 +55,24 @@ int haproxy_dial(const char *host, uint16_t port)
     return fd;
 }
 
-bool haproxy_can_bind(const struct config_address *at)
+int haproxy_try_bind(const struct config_address *at)
 {
     const struct place p = place_of(at);
     const int on = 1;
-    int fd = socket(p.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = socket(p.address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    bool taken = bind(fd, (const struct sockaddr *)&p.address, p.size) != 0 && errno == EADDRINUSE;
-    if (fd >= 0) {
-        (void)close(fd);
+    if (fd < 0) {
+        return errno;
     }
-    return !taken;
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    const int error = bind(fd, (const struct sockaddr *)&p.address, p.size) != 0 ? errno : 0;
+    (void)close(fd);
+    return error;
+}
+
+bool haproxy_can_bind(const struct config_address *at)
+{
+    return haproxy_try_bind(at) != EADDRINUSE;
 }
 
 bool haproxy_is_ours(const struct config_address *at, const char *cluster)

@@ -37,8 +37,9 @@ static const char general[] =
     "  timeout tunnel 1h\n"
     "  timeout client-fin 10s\n"
     "  timeout server-fin 10s\n"
-    "  option abortonclose\n" /* a request ends when its visitor closes the connection */
-    "  option clitcpka\n"     /* or disappears */
+    "  option http-no-delay\n" /* or small parts of a stream wait 200 ms */
+    "  option abortonclose\n"  /* a request ends when its visitor closes the connection */
+    "  option clitcpka\n"      /* or disappears */
     "  clitcpka-idle 60s\n"
     "  clitcpka-intvl 15s\n"
     "  clitcpka-cnt 8\n"
@@ -59,6 +60,7 @@ static const char hosts[] =
     "  http-request reject unless { var(txn.port) -m int %u:%u }\n"
     "  http-request set-dst str(%s)\n"
     "  http-request set-dst-port var(txn.port)\n"
+    "  use_backend here_h2 if { req.hdr(x-flylight-copy) -m end -- -h }\n"
     "  use_backend here if { req.hdr(x-flylight-copy) -m end -- -r }\n"
     "  default_backend here_for_old_edges\n"
     "defaults vms from all\n"
@@ -70,6 +72,9 @@ static const char hosts[] =
     "backend here from vms\n"
     "  errorfile 503 undelivered.http\n"
     "  server vm 0.0.0.0:0\n"
+    "backend here_h2 from vms\n"
+    "  errorfile 503 undelivered.http\n"
+    "  server vm 0.0.0.0:0 proto h2\n"
     "backend here_for_old_edges from vms\n"
     "  errorfile 503 /dev/null\n"
     "  server vm 0.0.0.0:0\n";
@@ -83,9 +88,8 @@ static const char undelivered[] = "HTTP/1.1 425 Too Early\r\n"
 /* Behind "frontend names" and its addresses. Each rule here costs every request something: what is
  * for a name that nobody has stands in a backend of its own. */
 static const char names_rules[] =
-    "  compression algo gzip\n"
-    "  compression type text/html text/css text/plain text/javascript application/javascript "
-    "application/json image/svg+xml\n"
+    "  option idle-close-on-response\n" /* a reload fails no request on an idle connection */
+    "  timeout client 1h\n" /* a gRPC stream may be idle while its request is still open */
     "  http-response return status 503 content-type text/html file 503.html if "
     "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n"
     "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
@@ -96,13 +100,46 @@ static const char names_rules[] =
     "  option forwardfor\n"
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
     "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n"
-    "  use_backend %%[var(txn.host),field(1,.),map(names.map,nobody)] if "
+    "  http-request set-var(txn.pool) var(txn.host),field(1,.),map(names.map) if "
     "{ var(txn.host),field(2,.,0) -m str -f domains }\n"
+    "  use_backend gzip if { req.hdr(accept-encoding) -m beg gzip } { var(txn.pool) -m found } "
+    "!{ req.hdr(upgrade) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
+    "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n"
+    "  use_backend %%[var(txn.pool)] if { var(txn.pool) -m found }\n"
     "  default_backend nobody\n"
     "backend nobody from all\n"
     "  http-request return status 200 content-type text/plain string %s if "
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
-    "  http-request return status 404 content-type text/html lf-file 404.html\n"
+    "  http-request return status 404 content-type text/html lf-file 404.html\n";
+
+/* HAProxy 2.6 holds back the end of each part that it compresses, and decides to compress before
+ * any response rule runs. So these requests pass a second frontend, which marks responses of
+ * unknown length as already encoded. */
+static const char gzip[] =
+    "backend gzip from all\n"
+    "  timeout server 1h\n"
+    "  compression algo gzip\n"
+    "  compression type text/html text/css text/plain text/javascript application/javascript "
+    "application/json image/svg+xml\n"
+    "  http-request set-header x-flylight-pool %%[var(txn.pool)]\n"
+    "  http-response del-header content-encoding if { res.hdr(content-encoding) -m str streamed }\n"
+    "  http-error status 502 content-type text/html file 503.html\n"
+    "  http-error status 503 content-type text/html file 503.html\n"
+    "  http-error status 504 content-type text/html file 503.html\n"
+    "  server inner unix@gzip.sock pool-max-conn %u pool-purge-delay 1s\n"
+    "frontend gzip_inner from all\n"
+    "  bind unix@gzip.sock mode 600\n"
+    "  timeout client 1h\n"
+    "  timeout http-keep-alive 1h\n"
+    "  option idle-close-on-response\n"
+    "  http-request set-var(txn.pool) req.hdr(x-flylight-pool)\n"
+    "  http-request del-header x-flylight-pool\n"
+    "  http-response set-header content-encoding streamed unless "
+    "{ res.hdr(content-length) -m found } || { res.hdr(content-encoding) -m found }\n"
+    "  use_backend %%[var(txn.pool)]\n";
+
+/* Precedes the backends of the names. */
+static const char copies[] =
     "defaults copies from all\n"
     "  timeout connect %dms\n"
     "  timeout server 1h\n"         /* exports take their time, and streams of events rest */
@@ -165,7 +202,7 @@ static bool write_domains(const struct config_names *names, int dir)
     FILE *file = begin(dir, "domains");
 
     if (file != NULL) {
-        (void)fputs("localhost\n", file);
+        (void)fputs("localhost\nlocal\n", file);
         for (uint32_t i = 0; i < names->domain_count; i++) {
             (void)fprintf(file, "%s\n", names->domains[i]);
         }
@@ -177,7 +214,7 @@ static bool write_map(int dir, const struct plan *plan)
 {
     FILE *file = begin(dir, "names.map");
 
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX && file != NULL; i++) {
+    for (uint32_t i = 0; i < plan->backend_count && file != NULL; i++) {
         if (plan->backends[i].mapped) {
             (void)fprintf(file, "%s b%u\n", plan->backends[i].name, i);
         }
@@ -185,21 +222,38 @@ static bool write_map(int dir, const struct plan *plan)
     return end(file);
 }
 
-static void write_backends(FILE *file, const struct plan *plan)
+static void write_backend(FILE *file, uint32_t number, const struct plan_entry *entries,
+                          uint32_t count)
 {
+    char name[HAPROXY_SERVER_NAME_SIZE];
     char server[HAPROXY_SERVER_SIZE];
+
+    (void)fprintf(file, "backend b%u\n", number);
+    for (uint32_t i = 0; i < count && entries[i].backend == number; i++) {
+        if (entries[i].told == PLAN_SERVES) {
+            haproxy_server_name(entries[i].server, &entries[i].copy, name);
+            haproxy_server(&entries[i].copy, server);
+            (void)fprintf(file, "  server %s %s\n", name, server);
+        }
+    }
+}
+
+/* After plan_begin, the entries of one backend are adjacent, and exactly those backends are
+ * mapped. */
+static void write_backends(FILE *file, const struct plan *plan, uint32_t backends)
+{
     uint32_t count = 0;
     const struct plan_entry *entries = plan_entries(plan, &count);
 
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX; i++) {
-        (void)fprintf(file, "backend b%u\n", i);
-        for (uint32_t k = 0; k < count && plan->backends[i].mapped; k++) {
-            const struct plan_entry *e = &entries[k];
-            if (e->backend == i && e->told == PLAN_SERVES) {
-                haproxy_server(&e->copy, server);
-                (void)fprintf(file, "  server " HAPROXY_SERVER_NAME " %s\n", e->server,
-                              e->copy.port, server);
-            }
+    (void)fprintf(file, copies, HAPROXY_CONNECT_MS);
+    for (uint32_t i = 0; i < count; i++) {
+        if (i == 0 || entries[i].backend != entries[i - 1].backend) {
+            write_backend(file, entries[i].backend, entries + i, count - i);
+        }
+    }
+    for (uint32_t i = 0; i < backends; i++) {
+        if (!plan->backends[i].mapped) {
+            write_backend(file, i, NULL, 0);
         }
     }
 }
@@ -212,6 +266,27 @@ static void write_bind(FILE *file, const struct config_address *at, const char *
     (void)fprintf(file, "  bind %s%s\n", address, more);
 }
 
+bool haproxy_was_bound(int dir, const struct config_address *at)
+{
+    const int fd = openat(dir, "haproxy.cfg", O_RDONLY | O_CLOEXEC);
+    FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
+    char address[CONFIG_ADDRESS_TEXT_SIZE];
+    char line[512];
+    char word[CONFIG_ADDRESS_TEXT_SIZE + 64];
+    bool found = false;
+
+    config_address_format(at->host, at->port, address);
+    while (file != NULL && !found && fgets(line, sizeof line, file) != NULL) {
+        found = sscanf(line, " bind %63s", word) == 1 && strcmp(word, address) == 0;
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    } else if (fd >= 0) {
+        (void)close(fd);
+    }
+    return found;
+}
+
 /* Half of the processors: the others are for the programs that answer. */
 static unsigned thread_count(void)
 {
@@ -220,16 +295,26 @@ static unsigned thread_count(void)
     return count < 1 ? 1 : count > THREADS_MAX ? THREADS_MAX : (unsigned)count;
 }
 
+static uint32_t files_max(void)
+{
+    struct rlimit limit;
+
+    return getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max < FILES_MAX
+               ? (uint32_t)limit.rlim_max
+               : FILES_MAX;
+}
+
+/* Connections that visitors cannot use: HAProxy's own, and those to the frontend gzip_inner. */
+static uint32_t spare_connections(void)
+{
+    return files_max() < 4096 ? files_max() / 16 : 256;
+}
+
 /* A little below the maxconn that HAProxy derives from its limit of open files. At maxconn it would
  * leave visitors waiting without an answer. */
 uint32_t haproxy_connections_max(void)
 {
-    struct rlimit limit;
-    const uint32_t files = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max < FILES_MAX
-                               ? (uint32_t)limit.rlim_max
-                               : FILES_MAX;
-
-    return files / 2 - (files < 4096 ? files / 16 : 256);
+    return files_max() / 2 - spare_connections();
 }
 
 static void begin_frontend(FILE *file, const char *name)
@@ -240,7 +325,7 @@ static void begin_frontend(FILE *file, const char *name)
 }
 
 static bool write_configuration(const struct haproxy_config *c, int dir, const struct plan *plan,
-                                const char *socket)
+                                const struct haproxy_layout *layout)
 {
     FILE *file = begin(dir, "haproxy.cfg");
 
@@ -248,22 +333,25 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         return false;
     }
     (void)fprintf(file, "global\n  stats socket unix@%s mode 600 level admin expose-fd listeners\n",
-                  socket);
+                  layout->socket);
     (void)fprintf(file, general, FILES_MAX, thread_count());
     if (c->names.hosts) {
         begin_frontend(file, "hosts");
         write_bind(file, &c->names.hosts_address,
-                   " ssl crt node.pem ca-file ca.pem verify required alpn http/1.1");
+                   " ssl crt node.pem ca-file ca.pem verify required alpn h2,http/1.1");
         (void)fprintf(file, hosts, c->vm_port_min, c->vm_port_max, c->vm_host);
     }
     if (c->names.on) {
         begin_frontend(file, "names");
-        write_bind(file, &c->names.address, "");
+        for (size_t i = 0; i < layout->listeners.count; i++) {
+            write_bind(file, &layout->listeners.addresses[i], "");
+        }
         if (c->names.tls) {
             write_bind(file, &c->names.tls_address, " ssl crt names.pem alpn h2,http/1.1");
         }
-        (void)fprintf(file, names_rules, c->cluster, HAPROXY_CONNECT_MS);
-        write_backends(file, plan);
+        (void)fprintf(file, names_rules, spare_connections() / 2, c->cluster);
+        (void)fprintf(file, gzip, spare_connections() / 4);
+        write_backends(file, plan, layout->backends);
     }
     return end(file);
 }
@@ -292,14 +380,14 @@ static enum fly_status write_certificates(const struct haproxy_config *c, int di
 }
 
 enum fly_status haproxy_write(const struct haproxy_config *config, int dir, const struct plan *plan,
-                              const char *socket, struct fly_error *error)
+                              const struct haproxy_layout *layout, struct fly_error *error)
 {
     enum fly_status status = write_certificates(config, dir, error);
 
     if (status == FLY_OK &&
         !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
           write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
-          write_map(dir, plan) && write_configuration(config, dir, plan, socket))) {
+          write_map(dir, plan) && write_configuration(config, dir, plan, layout))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;

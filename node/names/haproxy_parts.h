@@ -1,7 +1,8 @@
 /*
  * haproxy_parts - the insides of haproxy: haproxy.c (the thread), haproxy_run.c (the process),
  * haproxy_address.c (who else listens), haproxy_silent.c (hosts that stop answering),
- * haproxy_file.c (what it begins with) and haproxy_tell.c (its runtime socket).
+ * haproxy_listen.c (its addresses), haproxy_file.c (what it begins with) and haproxy_tell.c (its
+ * runtime socket).
  */
 #ifndef FLY_NAMES_HAPROXY_PARTS_H
 #define FLY_NAMES_HAPROXY_PARTS_H
@@ -14,14 +15,19 @@
 /* Under this name every HAProxy of a cluster tells the cluster's id. */
 #define HAPROXY_OWN_NAME "flylight.localhost"
 
-/* A server's name, from its number and the VM's port. Edges before 0.13.0 have no third field. */
-#define HAPROXY_SERVER_NAME "c%u-%u-r"
+/* A server's name has its number, the VM's port, and "r" for HTTP/1.1 or "h" for HTTP/2. The host
+ * of the VM routes by this name. Edges before 0.13.0 have no third field. */
+enum { HAPROXY_SERVER_NAME_SIZE = 24 };
+void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
+                         char out[static HAPROXY_SERVER_NAME_SIZE]);
 
 /* Includes the TLS handshake. HAProxy then tries another replica, or the same one again. */
 enum { HAPROXY_CONNECT_MS = 1000 };
 
 /* Begins to connect to a host of the plan, without waiting. -1: errno. */
 int haproxy_dial(const char *host, uint16_t port);
+/* Returns 0, or the errno of bind(). */
+int haproxy_try_bind(const struct config_address *at);
 /* False: somebody listens there. */
 bool haproxy_can_bind(const struct config_address *at);
 /* It is the HAProxy of another node of this cluster. */
@@ -29,11 +35,30 @@ bool haproxy_is_ours(const struct config_address *at, const char *cluster);
 
 /* `dir` is DIR/names, open. */
 
-/* Writes all that a new HAProxy reads. Its runtime socket begins with a name that no other has had:
- * it would inherit that of the one that it takes over, which still listens there. */
+struct haproxy_listeners {
+    struct config_address addresses[3];
+    size_t count;
+    uint16_t lan_port; /* as haproxy_lan_port */
+    int http_error;    /* as haproxy_http_error */
+};
+/* `takes_over`: a running HAProxy will hand its sockets to the new one. */
+void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
+                              struct haproxy_listeners *out);
+/* Whether the last configuration that was written has this address. */
+bool haproxy_was_bound(int dir, const struct config_address *at);
+
+/* What differs between the processes that one node starts. */
 enum { HAPROXY_SOCKET_SIZE = 32 };
+struct haproxy_layout {
+    /* The runtime socket begins with a name that no other has had: it would inherit that of the
+     * HAProxy that it takes over, which still listens there. */
+    char socket[HAPROXY_SOCKET_SIZE];
+    uint32_t backends; /* HAProxy cannot add one while it runs */
+    struct haproxy_listeners listeners;
+};
+/* Writes all that a new HAProxy reads. */
 enum fly_status haproxy_write(const struct haproxy_config *config, int dir, const struct plan *plan,
-                              const char *socket, struct fly_error *error);
+                              const struct haproxy_layout *layout, struct fly_error *error);
 /* Whether it serves; from then on its socket is the one that the next two use. */
 bool haproxy_is_ready(int dir, const char *socket);
 

@@ -102,21 +102,30 @@ uint64_t haproxy_refused(int dir)
     return refused;
 }
 
-/* Connections are used again, and HAProxy looks whether the host is there: the host itself looks
- * after the program's health. "check port": without TLS. Idle connections close soon: a stopping VM
- * waits for them. */
+void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
+                         char out[static HAPROXY_SERVER_NAME_SIZE])
+{
+    (void)snprintf(out, HAPROXY_SERVER_NAME_SIZE, "c%u-%u-%c", number, copy->port,
+                   copy->http2 ? 'h' : 'r');
+}
+
+/* Connections are used again. Idle ones close soon, because a stopping VM waits for them. HAProxy
+ * checks only that another host is there ("check port": without TLS); the host itself looks after
+ * the program's health. */
 void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SIZE])
 {
-    uint16_t port = c->tls_port != 0 ? c->tls_port : c->port;
+    static const char tls[] =
+        " ssl crt node.pem ca-file ca.pem verify required verifyhost flylight";
+    const uint16_t port = c->tls_port != 0 ? c->tls_port : c->port;
+    const char *protocol = c->tls_port != 0 ? (c->http2 ? " alpn h2 proto h2" : " alpn http/1.1")
+                                            : (c->http2 ? " proto h2" : "");
+    char check[64] = "";
 
-    (void)snprintf(out, HAPROXY_SERVER_SIZE,
-                   "%s:%u %s pool-max-conn 100 pool-purge-delay 1s check port %u inter 2s fall 2 "
-                   "rise 1",
-                   c->host, port,
-                   c->tls_port != 0 ? "ssl crt node.pem ca-file ca.pem verify required verifyhost "
-                                      "flylight alpn http/1.1"
-                                    : "",
-                   port);
+    if (!c->local) {
+        (void)snprintf(check, sizeof check, " check port %u inter 2s fall 2 rise 1", port);
+    }
+    (void)snprintf(out, HAPROXY_SERVER_SIZE, "%s:%u%s%s pool-max-conn 100 pool-purge-delay 1s%s",
+                   c->host, port, c->tls_port != 0 ? tls : "", protocol, check);
 }
 
 bool haproxy_tell(int dir, const struct plan_step *s)
@@ -127,16 +136,16 @@ bool haproxy_tell(int dir, const struct plan_step *s)
     char server[HAPROXY_SERVER_SIZE];
     const char *expected = ""; /* in the answer; most commands answer nothing */
 
-    (void)snprintf(name, sizeof name, "b%u/" HAPROXY_SERVER_NAME, s->backend, s->server,
-                   s->copy.port);
+    haproxy_server_name(s->server, &s->copy, server);
+    (void)snprintf(name, sizeof name, "b%u/%.*s", s->backend, HAPROXY_SERVER_NAME_SIZE, server);
     switch (s->action) {
     case PLAN_ADD:
         expected = "New server registered";
         haproxy_server(&s->copy, server);
         (void)snprintf(command, sizeof command,
-                       "add server %s %s slowstart 5s; set server %s state ready; "
-                       "enable health %s\n",
-                       name, server, name, name);
+                       "add server %s %s slowstart 5s; set server %s state ready%s%s\n", name,
+                       server, name, s->copy.local ? "" : "; enable health ",
+                       s->copy.local ? "" : name);
         break;
     case PLAN_REMOVE:
         expected = "Server deleted";
@@ -164,9 +173,11 @@ bool haproxy_give_up(int dir, const struct plan_entry *entry, bool aborts)
 {
     char command[COMMAND_SIZE];
     char answer[ANSWER_SIZE];
+    char name[HAPROXY_SERVER_NAME_SIZE];
 
-    (void)snprintf(command, sizeof command, "%s server b%u/" HAPROXY_SERVER_NAME "%s\n",
-                   aborts ? "shutdown sessions" : "set", entry->backend, entry->server,
-                   entry->copy.port, aborts ? "" : " health down");
+    haproxy_server_name(entry->server, &entry->copy, name);
+    (void)snprintf(command, sizeof command, "%s server b%u/%s%s\n",
+                   aborts ? "shutdown sessions" : "set", entry->backend, name,
+                   aborts ? "" : " health down");
     return ask(dir, runtime, command, answer);
 }

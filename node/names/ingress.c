@@ -1,10 +1,14 @@
 #include "node/names/ingress.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/ports.h"
+#include "node/lan/lan.h"
 #include "node/names/plan.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
@@ -18,6 +22,9 @@ struct ingress {
     struct ingress_config config;
     struct haproxy *haproxy;
     uint64_t version; /* of the table, that HAProxy has */
+    uint64_t apps_version;
+    uint64_t *http2_vms; /* of the last collect() */
+    uint32_t http2_count;
     bool begun;
     int64_t since_ms;
     bool moved;      /* hosts may have */
@@ -44,6 +51,7 @@ void ingress_destroy(struct ingress *i, bool for_good)
 {
     if (i != NULL) {
         haproxy_destroy(i->haproxy, for_good);
+        free(i->http2_vms);
         free(i);
     }
 }
@@ -92,6 +100,7 @@ static bool fill(const struct directory *d, const struct named_vm *vm, struct pl
 
     *out = (struct plan_copy){
         .vm = vm->id, .port = vm->port, .healthy = vm->healthy && vm->state == VM_STARTED};
+    out->local = owner == NULL || owner->self;
     memcpy(out->name, vm->name, sizeof out->name);
     memcpy(out->subject, vm->subject, sizeof out->subject);
     if (owner != NULL && !owner->self) {
@@ -104,6 +113,34 @@ static bool fill(const struct directory *d, const struct named_vm *vm, struct pl
         return true;
     }
     return directory_vm_address(d, vmid_tag(vm->id), out->host, sizeof out->host);
+}
+
+/* A replica of the previous release may outlive its entry in the record. */
+static bool speaks_http2(const struct ingress *i, const struct named_vm *vm)
+{
+    const struct app_source *apps = &i->config.apps;
+    const Fly__V1__AppProcess *process =
+        app_process_by_key(apps->find(*apps->front, vm->subject, vm->name), vm->process);
+
+    for (uint32_t k = 0; process == NULL && k < i->http2_count; k++) {
+        if (i->http2_vms[k] == vm->id) {
+            return true;
+        }
+    }
+    return process != NULL && process->http2;
+}
+
+static void remember_http2(struct ingress *i, const struct plan_copy *copies, uint32_t count)
+{
+    free(i->http2_vms);
+    i->http2_vms = calloc((size_t)count + 1, sizeof *i->http2_vms);
+    FLY_CHECK(i->http2_vms != NULL);
+    i->http2_count = 0;
+    for (uint32_t k = 0; k < count; k++) {
+        if (copies[k].http2) {
+            i->http2_vms[i->http2_count++] = copies[k].vm;
+        }
+    }
 }
 
 /* All VMs with a port whose owner has their name, in the order of plan_compare. */
@@ -131,12 +168,36 @@ static struct plan_copy *collect(const struct ingress *i, uint32_t *count)
             holder = names_holder(names, vms[k].vm->name);
             reserved = find_reserved(i, vms[k].vm->name) != NULL;
         }
-        if (!reserved && strcmp(holder->subject, vms[k].vm->subject) == 0) {
-            *count += fill(i->config.directory, vms[k].vm, &copies[*count]);
+        if (!reserved && strcmp(holder->subject, vms[k].vm->subject) == 0 &&
+            fill(i->config.directory, vms[k].vm, &copies[*count])) {
+            copies[(*count)++].http2 = speaks_http2(i, vms[k].vm);
         }
     }
     free(vms);
     return copies;
+}
+
+static void publish_on_lan(const struct ingress *i, const struct plan_copy *copies, uint32_t count)
+{
+    struct mdns_name *names = calloc((size_t)count + 1, sizeof *names);
+    uint32_t found = 0;
+
+    FLY_CHECK(names != NULL);
+    for (uint32_t k = 0; k < count; k++) {
+        if (k == 0 || strcmp(copies[k].name, copies[k - 1].name) != 0) {
+            (void)fly_copy_string(names[found++].label, sizeof names->label, copies[k].name);
+        }
+    }
+    lan_publish(i->config.lan, names, found);
+    free(names);
+}
+
+static bool is_outdated(const struct ingress *i)
+{
+    const struct app_source *apps = &i->config.apps;
+
+    return i->moved || names_version(registry_names(i->config.registry)) != i->version ||
+           apps->version(*apps->front) != i->apps_version;
 }
 
 void ingress_tick(struct ingress *i, int64_t now_ms)
@@ -152,15 +213,17 @@ void ingress_tick(struct ingress *i, int64_t now_ms)
         now_ms - i->since_ms < PATIENCE_MS) {
         return; /* a HAProxy of before goes on with what it has */
     }
-    uint64_t version = names_version(registry_names(i->config.registry));
-    if (i->begun && version == i->version && !i->moved && now_ms < i->tell_ms + EVERY_MS) {
+    if (i->begun && !is_outdated(i) && now_ms < i->tell_ms + EVERY_MS) {
         return;
     }
     i->begun = true;
-    i->version = version;
+    i->version = names_version(registry_names(i->config.registry));
+    i->apps_version = i->config.apps.version(*i->config.apps.front);
     i->tell_ms = now_ms + CHANGE_MS;
     i->moved = false;
     struct plan_copy *copies = names ? collect(i, &count) : NULL;
+    remember_http2(i, copies, count);
+    publish_on_lan(i, copies, count);
     haproxy_want(i->haproxy, copies, count);
 }
 
@@ -169,8 +232,7 @@ int64_t ingress_deadline(const struct ingress *i)
     if (i == NULL) {
         return INT64_MAX;
     }
-    bool waits = i->moved || names_version(registry_names(i->config.registry)) != i->version;
-    return !i->begun ? i->since_ms + PATIENCE_MS : waits ? i->tell_ms : INT64_MAX;
+    return !i->begun ? i->since_ms + PATIENCE_MS : is_outdated(i) ? i->tell_ms : INT64_MAX;
 }
 
 void ingress_members(struct ingress *i)
@@ -183,6 +245,11 @@ void ingress_members(struct ingress *i)
 uint16_t ingress_hosts_port(const struct ingress *i)
 {
     return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
+}
+
+uint16_t ingress_lan_port(const struct ingress *i)
+{
+    return i != NULL ? haproxy_lan_port(i->haproxy) : 0;
 }
 
 /* --- what users are told --- */
@@ -213,17 +280,64 @@ static bool is_localhost(const struct config_address *at)
     return is;
 }
 
-static void put_url(const struct config_names *names, const char *name, struct ingress_place *out)
+static void format_url(char *out, size_t max, bool tls, const char *name, const char *domain,
+                       uint16_t port)
 {
-    bool tls = names->tls && names->domain_count > 0;
-    uint16_t port = tls ? names->tls_address.port : names->address.port;
     char number[8] = "";
 
     if (port != (tls ? 443 : 80)) {
         (void)snprintf(number, sizeof number, ":%u", port);
     }
-    (void)snprintf(out->url, sizeof out->url, "http%s://%s.%s%s/", tls ? "s" : "", name,
-                   names->domain_count > 0 ? names->domains[0] : "localhost", number);
+    (void)snprintf(out, max, "http%s://%s.%s%s/", tls ? "s" : "", name, domain, number);
+}
+
+static void put_url(const struct ingress *i, const char *name, char *out, size_t max)
+{
+    const struct config_names *names = &i->config.haproxy.names;
+    const bool has_domain = names->domain_count > 0;
+    const bool tls = names->tls && has_domain;
+    const uint16_t lan_port = has_domain ? haproxy_lan_port(i->haproxy) : 0;
+
+    format_url(out, max, tls, name, has_domain ? names->domains[0] : "localhost",
+               tls             ? names->tls_address.port
+               : lan_port != 0 ? lan_port
+                               : names->address.port);
+}
+
+void ingress_urls(const struct ingress *i, const char *name, const char *subject,
+                  struct ingress_urls *out)
+{
+    *out = (struct ingress_urls){.url = ""};
+    if (i == NULL || !i->config.haproxy.names.on || ingress_other(i, name, subject) != NULL) {
+        return;
+    }
+    const struct config_names *names = &i->config.haproxy.names;
+    const enum haproxy_state state = haproxy_state(i->haproxy);
+    const int error = haproxy_http_error(i->haproxy);
+
+    if ((state == HAPROXY_STARTS || state == HAPROXY_SERVES || state == HAPROXY_SHARED) &&
+        (names->domain_count > 0 || is_localhost(&names->address))) {
+        put_url(i, name, out->url, sizeof out->url);
+    }
+    const enum mdns_state mdns = lan_name(i->config.lan, name);
+    const uint16_t lan_port = haproxy_lan_port(i->haproxy);
+    if (lan_port != 0 && (mdns == MDNS_ANSWERED || mdns == MDNS_PROBING)) {
+        format_url(out->lan_url, sizeof out->lan_url, false, name, "local", lan_port);
+    }
+    /* a name that has only just got a replica is not yet published */
+    out->lan_waits = lan_port != 0 && i->config.lan != NULL &&
+                     (mdns == MDNS_PROBING || (mdns == MDNS_ABSENT && is_outdated(i)));
+    if (mdns == MDNS_CONFLICT) {
+        (void)snprintf(out->warning, sizeof out->warning,
+                       "another device on the network has the name %s.local", name);
+    } else if (error != 0) {
+        (void)snprintf(out->warning, sizeof out->warning,
+                       "node %s serves apps on port %u, because %s", i->config.node,
+                       names->address.port,
+                       error == EADDRINUSE ? "another program is using port 80"
+                       : error == EACCES   ? "port 80 requires the capability CAP_NET_BIND_SERVICE"
+                                           : "it cannot listen on port 80");
+    }
 }
 
 void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out)
@@ -274,8 +388,14 @@ void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_p
     case HAPROXY_SERVES:
     case HAPROXY_SHARED:
     default:
-        put_url(names, vm->name, out);
+        put_url(i, vm->name, out->url, sizeof out->url);
         out->waits = state != HAPROXY_SHARED && !haproxy_serves(i->haproxy, vm->id);
+        if (out->waits && vm->seen.healthy && haproxy_is_full(i->haproxy)) {
+            *out = (struct ingress_place){.url = ""};
+            (void)snprintf(out->lack, sizeof out->lack,
+                           "%s has reached its limit of %d names or %d VMs with a port",
+                           i->config.node, PLAN_NAMES_MAX, PLAN_COPIES_MAX);
+        }
         break;
     }
 }

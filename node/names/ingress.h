@@ -1,6 +1,6 @@
 /*
- * ingress - VMs of the whole cluster at http://NAME.localhost:7480/ on this edge, and at
- * NAME.DOMAIN.
+ * ingress - VMs of the whole cluster at http://NAME.localhost:7480/ on this edge, at
+ * http://NAME.local/ on its LAN, and at NAME.DOMAIN.
  *
  * It hands HAProxy (haproxy.h) what the table of names says, and tells users where a VM is.
  * Requests travel over TLS to hosts that offer it. Names of nodes and their machines are never a
@@ -11,16 +11,20 @@
 
 #include "node/links/directory.h"
 #include "node/links/hosts.h"
+#include "node/names/app_source.h"
 #include "node/names/haproxy.h"
 #include "node/names/registry.h"
 
 struct ingress;
+struct lan;
 
 struct ingress_config {
     const struct registry *registry; /* borrowed, as are the next three */
     const struct directory *directory;
     const struct hosts *hosts;
     const char *node; /* its name */
+    struct app_source apps;
+    struct lan *lan; /* may be NULL */
     struct haproxy_config haproxy;
 };
 
@@ -37,6 +41,8 @@ int64_t ingress_deadline(const struct ingress *i);
 void ingress_members(struct ingress *i);
 /* As haproxy_hosts_port. */
 uint16_t ingress_hosts_port(const struct ingress *i);
+/* As haproxy_lan_port. */
+uint16_t ingress_lan_port(const struct ingress *i);
 
 /* Who has the name and is not `subject`: another user, "a node" and the like; NULL: nobody. Good
  * until the next event. */
@@ -50,5 +56,15 @@ struct ingress_place {
     bool lingers;   /* it has ended, and is still found for a moment */
 };
 void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out);
+
+/* The URLs of an app's name, whether or not a replica runs. "": there is none. */
+struct ingress_urls {
+    char url[256];
+    char lan_url[128];
+    bool lan_waits;    /* mDNS does not answer for the name yet */
+    char warning[256]; /* why a URL is not the usual one */
+};
+void ingress_urls(const struct ingress *i, const char *name, const char *subject,
+                  struct ingress_urls *out);
 
 #endif

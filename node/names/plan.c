@@ -14,6 +14,7 @@ int plan_compare(const void *a, const void *b)
     order = order != 0 ? order : (x->vm > y->vm) - (x->vm < y->vm);
     order = order != 0 ? order : strcmp(x->host, y->host);
     order = order != 0 ? order : x->port - y->port;
+    order = order != 0 ? order : x->http2 - y->http2;
     return order != 0 ? order : x->tls_port - y->tls_port;
 }
 
@@ -28,17 +29,18 @@ const struct plan_entry *plan_entries(const struct plan *p, uint32_t *count)
 /* The backend of a name, perhaps a new one; PLAN_NAMES_MAX: all are taken. */
 static uint32_t backend_of(struct plan *p, const char *name)
 {
-    uint32_t free = PLAN_NAMES_MAX;
+    uint32_t free = p->backend_count;
 
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX; i++) {
+    for (uint32_t i = 0; i < p->backend_count; i++) {
         if (strcmp(p->backends[i].name, name) == 0) {
             return i;
         }
-        if (free == PLAN_NAMES_MAX && p->backends[i].name[0] == '\0') {
+        if (free == p->backend_count && p->backends[i].name[0] == '\0') {
             free = i;
         }
     }
     if (free < PLAN_NAMES_MAX) {
+        p->backend_count += free == p->backend_count;
         p->backends[free] = (struct plan_backend){.wanted = false};
         (void)fly_copy_string(p->backends[free].name, sizeof p->backends[free].name, name);
     }
@@ -93,7 +95,7 @@ static void free_backends(struct plan *p, const struct merge *m)
     for (uint32_t i = 0; i < m->count; i++) {
         used[m->out[i].backend] = true;
     }
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX; i++) {
+    for (uint32_t i = 0; i < p->backend_count; i++) {
         if (!used[i] && !p->backends[i].mapped) {
             p->backends[i].name[0] = '\0';
         }
@@ -107,7 +109,7 @@ void plan_want(struct plan *p, const struct plan_copy *copies, uint32_t count)
     uint32_t i = 0;
 
     p->lost = 0;
-    for (uint32_t k = 0; k < PLAN_NAMES_MAX; k++) {
+    for (uint32_t k = 0; k < p->backend_count; k++) {
         p->backends[k].wanted = false;
     }
     for (uint32_t k = 0; k < count; k++) {
@@ -147,7 +149,7 @@ void plan_begin(struct plan *p)
         }
     }
     p->count = m.count;
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX; i++) {
+    for (uint32_t i = 0; i < p->backend_count; i++) {
         p->backends[i].mapped = p->backends[i].wanted;
         p->backends[i].again_ms = 0;
     }
@@ -209,7 +211,7 @@ bool plan_next(const struct plan *p, int64_t now_ms, struct plan_step *out, int6
     if (rank != RANK_NONE) {
         return true;
     }
-    for (uint32_t i = 0; i < PLAN_NAMES_MAX; i++) {
+    for (uint32_t i = 0; i < p->backend_count; i++) {
         const struct plan_backend *b = &p->backends[i];
         if (b->wanted != b->mapped && is_time(b->again_ms, now_ms, due_ms)) {
             *out = (struct plan_step){.action = b->wanted ? PLAN_MAP : PLAN_UNMAP, .backend = i};

@@ -29,8 +29,8 @@
 #include "proto/model/placement.h"
 
 enum {
-    PLAN_NAMES_MAX = 1024,
-    PLAN_COPIES_MAX = 8192,
+    PLAN_NAMES_MAX = 16384,
+    PLAN_COPIES_MAX = 32768,
     PLAN_HOST_SIZE = 48,
     PLAN_AGAIN_MS = 2000,
 };
@@ -44,6 +44,8 @@ struct plan_copy {
     uint16_t port;             /* of the VM */
     uint16_t tls_port;         /* where its host passes on what comes over TLS; 0: asked directly */
     bool healthy;              /* else only its name is known */
+    bool local;                /* it runs on this node's host */
+    bool http2;                /* it expects HTTP/2 without TLS */
     bool suspected;            /* gossip does not consider its host's node alive */
     uint32_t rtt_ms;           /* to that node; 0: unknown */
 };
@@ -72,6 +74,7 @@ struct plan {
     struct plan_entry entries[2]
                              [PLAN_COPIES_MAX]; /* the present ones, in the order of plan_compare */
     uint32_t present;
+    uint32_t backend_count; /* no backend with a higher number has ever had a name */
     uint32_t count;
     uint32_t servers; /* numbers given so far */
     uint32_t lost;    /* copies for which there was no room, in the last plan_want */

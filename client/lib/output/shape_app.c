@@ -4,6 +4,7 @@
 
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/output/shape_address.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -231,6 +232,13 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
     const Fly__V1__Vm *vm = shape_app_web_replica(status);
     char url[RUNNING_URL_SIZE];
 
+    if (vm != NULL && status->address != NULL && status->address->url[0] != '\0') {
+        return shape_text(status->address->url);
+    }
+    if (vm != NULL &&
+        shape_address_port_url(status, shape_address_host(status->address), url, sizeof url)) {
+        return json_string(url);
+    }
     if (vm != NULL && vm->url[0] != '\0') {
         return shape_text(vm->url);
     }
@@ -239,7 +247,8 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
 
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
 {
-    return merge(record_of(status->app, status),
+    return merge(merge(record_of(status->app, status),
+                       shape_address(status, shape_app_release(status->app))),
                  json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o}", "state",
                            shape_text(status->state), "desired", number(status->desired), "healthy",
                            number(status->healthy), "cause", text_or_null(status->cause), "copies",

@@ -24,6 +24,7 @@
 #include "proto/rpc/server.h"
 
 struct cron_runs;
+struct ports;
 struct etcd;
 struct execs;
 struct fetch;
@@ -52,6 +53,7 @@ struct front_config {
     struct router *router;         /* its answers are the front's */
     struct hosts *hosts;           /* what their machines are */
     const struct ingress *ingress; /* NULL: VMs are not reached by name here */
+    struct ports *ports;           /* NULL: this node is not an edge */
     struct links *links;           /* NULL: no other nodes (dev) */
     const struct seen *seen;       /* which slices were declared lost */
     const struct peers *peers;     /* the other nodes that were ever met; needed with `strict` */

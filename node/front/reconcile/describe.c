@@ -84,6 +84,9 @@ static void take_workload(Fly__V1__AppRelease *release, const Fly__V1__Workload 
     Fly__V1__AppProcess *p = release->processes[0];
 
     p->web = w->port != 0;
+    p->port = w->port;
+    p->unpublished = w->unpublished;
+    p->http2 = w->http2;
     p->site = workload_is_site(w);
     p->checked =
         strcmp(workload_health(w), "none") != 0 || (w->check != NULL && w->check->n_command > 0);

@@ -47,6 +47,8 @@ static Fly__V1__AppExchangeRequest request_of(struct gather *g, ProtobufCBinaryD
     q.apps = g->keys;
     q.n_apps = g->key_count;
     q.with_records = g->with_records;
+    q.ports = g->ports;
+    q.n_ports = g->port_count;
     if (g->pushed != NULL || g->offered.size > 0) {
         *record = g->pushed != NULL ? (ProtobufCBinaryData){g->pushed->size, g->pushed->packed}
                                     : (ProtobufCBinaryData){g->offered.size,
@@ -164,8 +166,8 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         /* edges store records too, but have nothing to report */
-        if (!m->self && members_stores(m, g->pushed != NULL ? NODE_ROLE_PEER | NODE_ROLE_EDGE
-                                                            : NODE_ROLE_PEER)) {
+        const bool edges = g->pushed != NULL || g->port_count > 0;
+        if (!m->self && members_stores(m, NODE_ROLE_PEER | (edges ? NODE_ROLE_EDGE : 0))) {
             g->targets[g->target_count++] =
                 (struct gather_target){.id = m->credential.id,
                                        .slice = m->credential.slice_tag,

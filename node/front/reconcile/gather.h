@@ -31,6 +31,8 @@ struct gather {
     Fly__V1__AppKey *keys[GATHER_KEYS_MAX];
     size_t key_count;
     bool with_records;
+    Fly__V1__PublishedPort **ports; /* that every edge checks */
+    size_t port_count;
     const struct app_entry *pushed; /* its record goes to every node; may be NULL */
     struct fly_bytes offered;       /* or this packed record, to the peers only; borrowed */
     int64_t began_ms;

@@ -5,6 +5,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/status.h"
+#include "node/front/apps/app_ports.h"
 #include "proto/base/check.h"
 
 enum { REPLICA_BYTES = 400, CURSOR_SIZE = FLY_NAME_SIZE + FLY_SUBJECT_SIZE };
@@ -94,5 +95,6 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
     for (size_t i = 0; i < copy->n_replicas; i++) {
         add_url(r, copy->replicas[i]->vm, &g->pool);
     }
+    copy->address = app_ports_address(r->f, copy->app, &g->pool);
     return copy;
 }

@@ -6,6 +6,7 @@
 #include "node/apps/plan.h"
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
+#include "node/front/apps/app_ports.h"
 #include "node/front/apps/apps.h"
 #include "node/front/reconcile/decide.h"
 #include "node/front/reconcile/gather.h"
@@ -35,6 +36,7 @@ struct operation {
     struct gather gather;
     struct store_swap swap;
     uint8_t *packed; /* the new record */
+    size_t packed_size;
     /* a plan: */
     struct app_timers *timers;
     operation_planned *planned;
@@ -202,6 +204,7 @@ static void commit(struct operation *op, const struct app_draft *d)
     op->packed = malloc(fly__v1__app__get_packed_size(&d->app) + 1);
     FLY_CHECK(op->packed != NULL);
     const struct fly_bytes record = {op->packed, fly__v1__app__pack(&d->app, op->packed)};
+    op->packed_size = record.size;
     if (record.size > TABLE_RECORD_SIZE) {
         fail(op, false, "the app's record would exceed 512 KB");
         return;
@@ -229,6 +232,53 @@ static void commit(struct operation *op, const struct app_draft *d)
     store_swap(&op->swap, op->name, op->owner);
 }
 
+/* --- ports --- */
+
+static bool deploys(const struct operation *op)
+{
+    return op->request != NULL && op->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+}
+
+static void ask_about_ports(struct operation *op)
+{
+    const Fly__V1__ChangeAppRequest *q = op->request;
+    const Fly__V1__App *app = apps_resolve(op->r->f, &op->caller, q->owner, q->name);
+    Fly__V1__App empty = FLY__V1__APP__INIT;
+
+    empty.name = q->name;
+    empty.owner = q->owner[0] != '\0' ? q->owner : op->caller.subject;
+    op->gather.ports = app_ports_to_probe(op->r->f, app != NULL ? app : &empty, q->rollout->release,
+                                          &op->gather.port_count, &op->gather.pool);
+}
+
+/* Checks a deploy's ports, and assigns the stable port. Changes of other apps run concurrently, so
+ * the records that they are committing count too. */
+static bool claim_ports(struct operation *op, struct app_refusal *why)
+{
+    struct reconciler *r = op->r;
+    struct gather *g = &op->gather;
+
+    if (!r->draft->changed ||
+        (!deploys(op) && (r->draft->app.port != 0 || !app_is_public(&r->draft->app)))) {
+        return true;
+    }
+    struct ports_view view = app_ports_view(r->f, r->operation_count, &g->pool);
+    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
+        const struct operation *other = FLY_CONTAINER(at, struct operation, link);
+        if (other->stage == OFFERING || other->stage == SWAPPING) {
+            app_ports_add_record(&view, other->packed, other->packed_size, &g->pool);
+        }
+    }
+    for (size_t i = 0; i < g->target_count; i++) {
+        app_ports_add_conflicts(&view, g->targets[i].reply, &g->pool);
+    }
+    if (deploys(op) && !ports_check(&view, &r->draft->app, why)) {
+        return false;
+    }
+    ports_assign(&view, &r->draft->app);
+    return true;
+}
+
 /* --- decide --- */
 
 static struct app_view begin_draft(struct operation *op)
@@ -251,6 +301,7 @@ static void decide_plan(struct operation *op)
     free(op->packed);
     op->packed = NULL;
     if (app_plan(op->r->draft, &view, op->timers)) {
+        (void)claim_ports(op, NULL); /* for an adopted app */
         commit(op, op->r->draft);
     } else {
         finish(op, NULL);
@@ -298,6 +349,12 @@ static void decide_change(struct operation *op)
     const struct app_view view = begin_draft(op);
     message_free(op->reply);
     op->reply = decide(r, &view, &decision, &refusal);
+    struct app_refusal why;
+    if (op->reply != NULL && !claim_ports(op, &why)) {
+        refusal_set(&refusal, why.status, why.reason, false, why.hint, "%s", why.text);
+        finish(op, &refusal);
+        return;
+    }
     if (op->reply == NULL || q->dry_run) {
         finish(op, op->reply == NULL ? &refusal : NULL);
     } else if (r->draft->changed) {
@@ -338,6 +395,9 @@ static void start(struct front *f, struct front_timer *timer)
     gather_add(&op->gather, op->name, op->request != NULL ? "" : op->owner);
     op->gather.with_records = true;
     op->gather.pushed = op->request == NULL ? table_find(&r->table, op->name, op->owner) : NULL;
+    if (deploys(op)) {
+        ask_about_ports(op);
+    }
     gather_begin(r, &op->gather, on_gathered);
 }
 

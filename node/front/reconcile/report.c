@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
+#include "node/front/apps/app_ports.h"
 #include "node/front/reconcile/describe.h"
 #include "node/front/reconcile/local.h"
 #include "node/front/reconcile/progress.h"
@@ -189,6 +190,7 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
             add_app(&b, key->name, owners[k], q->with_records);
         }
     }
+    app_ports_probe(r->f, q, b.reply, pool);
     *durable = b.durable;
     *ready = b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms));
     return b.reply;

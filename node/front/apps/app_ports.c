@@ -1,0 +1,145 @@
+#include "node/front/apps/app_ports.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/front/apps/apps.h"
+#include "node/front/core/front_parts.h"
+#include "node/ports/ports.h"
+#include "proto/base/check.h"
+
+enum { WARNINGS_MAX = 8 };
+
+struct ports_view app_ports_view(const struct front *f, size_t more, struct pool *pool)
+{
+    const size_t count = apps_count(f);
+    const Fly__V1__App **apps =
+        (const Fly__V1__App **)pool_take(pool, count + more, sizeof(void *));
+
+    for (size_t i = 0; i < count; i++) {
+        apps[i] = apps_at(f, i);
+    }
+    return (struct ports_view){.cluster =
+                                   f->config.identity != NULL ? f->config.identity->record.id : "",
+                               .apps = apps,
+                               .app_count = count};
+}
+
+static void *take_from_pool(void *pool, size_t size)
+{
+    return pool_take(pool, 1, size);
+}
+
+static void leave_in_pool(void *pool, void *pointer)
+{
+    (void)pool;
+    (void)pointer;
+}
+
+void app_ports_add_record(struct ports_view *v, const uint8_t *packed, size_t size,
+                          struct pool *pool)
+{
+    ProtobufCAllocator allocator = {take_from_pool, leave_in_pool, pool};
+    const Fly__V1__App *app = fly__v1__app__unpack(&allocator, size, packed);
+
+    FLY_CHECK(app != NULL);
+    v->apps[v->app_count++] = app;
+}
+
+void app_ports_add_conflicts(struct ports_view *v, const Fly__V1__AppExchangeReply *reply,
+                             struct pool *pool)
+{
+    if (reply == NULL || reply->n_conflicts == 0) {
+        return;
+    }
+    const size_t count = v->conflict_count + reply->n_conflicts;
+    Fly__V1__PortConflict **all = (Fly__V1__PortConflict **)pool_take(pool, count, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        all[i] = i < v->conflict_count ? v->conflicts[i] : reply->conflicts[i - v->conflict_count];
+    }
+    v->conflicts = all;
+    v->conflict_count = count;
+}
+
+Fly__V1__PublishedPort **app_ports_to_probe(const struct front *f, const Fly__V1__App *app,
+                                            const Fly__V1__AppRelease *release, size_t *count,
+                                            struct pool *pool)
+{
+    const struct ports_view view = app_ports_view(f, 0, pool);
+    Fly__V1__PublishedPort *ports = pool_take(pool, APP_PROBES_MAX, sizeof *ports);
+    Fly__V1__PublishedPort **list =
+        (Fly__V1__PublishedPort **)pool_take(pool, APP_PROBES_MAX, sizeof(void *));
+
+    *count = ports_to_probe(&view, app, release, ports);
+    for (size_t i = 0; i < *count; i++) {
+        list[i] = &ports[i];
+    }
+    return list;
+}
+
+void app_ports_probe(const struct front *f, const Fly__V1__AppExchangeRequest *request,
+                     Fly__V1__AppExchangeReply *reply, struct pool *pool)
+{
+    const size_t count = request->n_ports < APP_PROBES_MAX ? request->n_ports : APP_PROBES_MAX;
+    char cause[PORTS_CAUSE_SIZE];
+
+    reply->conflicts = (Fly__V1__PortConflict **)pool_take(pool, count, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        const Fly__V1__PublishedPort *port = request->ports[i];
+        if (!ports_probe(f->config.ports, (uint16_t)port->port, port->udp, cause)) {
+            Fly__V1__PortConflict *conflict =
+                pool_message(pool, &fly__v1__port_conflict__descriptor);
+            conflict->port = port->port;
+            conflict->udp = port->udp;
+            conflict->cause = pool_text(pool, cause);
+            reply->conflicts[reply->n_conflicts++] = conflict;
+        }
+    }
+}
+
+static void warn(Fly__V1__AppAddress *address, const char *text, struct pool *pool)
+{
+    if (text[0] != '\0' && address->n_warnings < WARNINGS_MAX) {
+        address->warnings[address->n_warnings++] = pool_text(pool, text);
+    }
+}
+
+static void add_urls(const struct front *f, const Fly__V1__App *app, Fly__V1__AppAddress *address,
+                     struct pool *pool)
+{
+    struct ingress_urls urls;
+
+    ingress_urls(f->config.ingress, app->name, app->owner, &urls);
+    address->url = pool_text(pool, urls.url);
+    address->lan_url = pool_text(pool, urls.lan_url);
+    address->lan_waits = urls.lan_waits;
+    warn(address, urls.warning, pool);
+}
+
+Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App *app,
+                                       struct pool *pool)
+{
+    const Fly__V1__AppRelease *release = app->current != NULL ? app->current : app_target(app);
+    Fly__V1__AppAddress *address = pool_message(pool, &fly__v1__app_address__descriptor);
+    struct app_claim claims[APP_CLAIMS_MAX];
+    const size_t count = app_claims(app, claims);
+    char cause[PORTS_CAUSE_SIZE];
+    char text[PORTS_CAUSE_SIZE + 64];
+
+    address->warnings = (char **)pool_take(pool, WARNINGS_MAX, sizeof(char *));
+    address->host = pool_text(pool, ports_host(f->config.ports));
+    if (app_release_is_public(release) && !release->processes[0]->tcp) {
+        add_urls(f, app, address, pool);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const bool served = ports_serves(f->config.ports, app, claims[i], cause);
+        if (served && claims[i].stable && app_release_is_public(release)) {
+            address->port = claims[i].port;
+        } else if (cause[0] != '\0') {
+            (void)snprintf(text, sizeof text, "port %u/%s does not lead to the app: %s",
+                           claims[i].port, published_protocol(claims[i].udp), cause);
+            warn(address, text, pool);
+        }
+    }
+    return address;
+}

@@ -1,0 +1,60 @@
+/*
+ * ports - this edge's listeners for the stable and published ports of all apps.
+ *
+ * The app records say which ports there are (node/apps/ports.h). Each client goes to a healthy
+ * replica on any host, through node/tunnel. Shell; the loop's thread.
+ */
+#ifndef FLY_NODE_PORTS_H
+#define FLY_NODE_PORTS_H
+
+#include <uv.h>
+
+#include "node/apps/ports.h"
+#include "node/links/directory.h"
+#include "node/names/app_source.h"
+#include "node/names/ingress.h"
+#include "node/names/registry.h"
+
+struct ports;
+struct tunnels;
+
+enum { PORTS_OWN_MAX = 16, PORTS_CAUSE_SIZE = 256 };
+
+/* Pointers are borrowed for its life. */
+struct ports_config {
+    uv_loop_t *loop;
+    struct tunnels *tunnels;
+    const struct registry *registry;
+    const struct directory *directory;
+    const struct ingress *ingress; /* may be NULL */
+    struct app_source apps;
+    const char *node;    /* its name */
+    const char *address; /* its advertised address */
+    bool loopback;       /* that is a loopback address, and nothing listens elsewhere */
+    bool stable;         /* it also serves stable ports */
+    /* Ports of this node, to name it in a conflict. Port 0 ends the list. */
+    struct app_claim own[PORTS_OWN_MAX];
+};
+
+struct ports *ports_create(const struct ports_config *config);
+/* The functions below accept NULL, for a node that is not an edge. */
+
+/* Closes the listeners, whose handles close in the loop's next turns. Call it before tunnels_stop.
+ */
+void ports_stop(struct ports *p);
+void ports_destroy(struct ports *p);
+
+void ports_tick(struct ports *p, int64_t now_ms);
+int64_t ports_deadline(const struct ports *p);
+
+/* Whether this node could listen on the port. Otherwise `cause` says why not. */
+bool ports_probe(const struct ports *p, uint16_t port, bool udp,
+                 char cause[static PORTS_CAUSE_SIZE]);
+/* Whether clients reach the app at this port of the edge. Otherwise `cause` says why not, or is
+ * empty if the edge is not meant to serve the port. */
+bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim claim,
+                  char cause[static PORTS_CAUSE_SIZE]);
+/* The address at which the stable ports are, as it stands in a URL. */
+const char *ports_host(const struct ports *p);
+
+#endif
