@@ -61,7 +61,7 @@ struct settings_args {
     SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC listener for nng REQ sockets [7405], or off")
 
 #define SETTING_NAMES                                                                              \
-    SETTING("names", OPTION_FIRST + 26, "ADDR", "HTTP proxy to VMs [127.0.0.1:7480], or off"),     \
+    SETTING("names", OPTION_FIRST + 26, "ADDR", "HTTP proxy to VMs [ports 80, 7480], or off"),     \
         SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "HTTPS proxy to VMs [off]"),               \
         SETTING("names-hosts", OPTION_FIRST + 30, "ADDR",                                          \
                 "TLS listener for VM traffic from other nodes [7406; off on loopback]"),           \

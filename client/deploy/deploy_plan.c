@@ -93,6 +93,7 @@ static void guess_port(struct deploy_plan *plan, bool image)
         workload->health[0] == '\0' && plan->app.health[0] == '\0' && !plan->app.worker &&
         (plan->app.kind != APP_SITE || plan->app.command != NULL) &&
         json_object_get(plan->options, "worker") == NULL &&
+        strstr(plan->app.command != NULL ? plan->app.command : plan->app.start, "PORT") == NULL &&
         (!image || publishing_first_target(workload) == 0)) {
         plan->worker_after_ms = image ? DEPLOY_START_MS : LIKELY_WORKER_MS;
     }

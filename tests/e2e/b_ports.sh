@@ -6,14 +6,13 @@
 [ -x /usr/bin/node ] || { echo "$script: skipped: needs nodejs"; exit 77; }
 
 client() { python3 "$root/tests/e2e/ports_client.py" "$@"; }
-deploy() { flyrpc deploy "$tmp/app" --disk 20MB --json "$@"; }
+deploy() { flyrpc deploy "$tmp/app" --disk 20MB --port 8080 --json "$@"; }
 is_closed() { ! (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
 get() { curl -sSf -m 20 -H "Host: shop.localhost" "${@:2}" "http://$at/$1"; }
 
 mkdir "$tmp/app"
 cp "$root/tests/e2e/ports_app.js" "$tmp/app/server.js"
-take_vm_ports
-start_node one --names "$at" --host-cores 16 --vm-ports "$vm_ports"
+FLY_MACHINES= start_node one --names "$at" --host-cores 16
 use one regions,launch,run,exec,read,destroy,watch
 free_port
 first=$port

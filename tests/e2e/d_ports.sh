@@ -36,7 +36,7 @@ mkdir "$tmp/shop" "$tmp/mqtt" "$tmp/dns" "$tmp/grpc"
 cp "$root/tests/e2e/ports_app.js" "$tmp/shop/server.js"
 
 step "every edge serves the name at port 80, the stable port and the published ports, before and after a deploy"
-options=(--publish 7070:7000 --publish 7070:7000/udp)
+options=(--port 8080 --publish 7070:7000 --publish 7070:7000/udp)
 for text in v1 v2; do
     expect_exit 0 fly deploy "$tmp/shop" --env "TEXT=$text" --json "${options[@]}"
     options=()
@@ -86,7 +86,7 @@ internal_port = 1883
 port = 1883
 TOML
 for round in 1 2; do
-    expect_exit 0 fly deploy "$tmp/dns" --port 53 --env "ANSWER=192.0.2.$round"
+    expect_exit 0 fly deploy "$tmp/dns" --env "ANSWER=192.0.2.$round"
     expect_exit 0 fly deploy "$tmp/mqtt" --env "ROUND=$round" --json
     expect_equal "$(json_get .url)" tcp://10.74.0.1:1883
     expect_exit 0 mqtt pub -h "${edges[0]}" -q 1 --retain -m "message $round"

@@ -86,6 +86,13 @@ static void tell(const struct file *files, char out[static ROOM])
                                                  (unsigned long long)app.memory_bytes)
                                       : 0;
         size += app.worker ? snprintf(out + size, ROOM, " worker") : 0;
+        size += app.unpublished ? snprintf(out + size, ROOM, " private") : 0;
+        size += app.http2 ? snprintf(out + size, ROOM, " http2") : 0;
+        for (size_t k = 0; k < app.published.count; k++) {
+            char port[PUBLISHED_TEXT_SIZE];
+            published_format(&app.published.ports[k], port);
+            size += snprintf(out + size, ROOM, " %s", port);
+        }
         size += app.npm[0] != '\0' ? snprintf(out + size, ROOM, " npm") : 0;
         size += app.pip[0] != '\0' ? snprintf(out + size, ROOM, " pip") : 0;
         size +=
@@ -253,6 +260,23 @@ static void test_no_setting_is_lost(void **state)
         {{{"fly.toml", "processes.web = 'w'\n[[services]]\ninternal_port = 81\n"
                        "http_checks = [{}, {path = '/up'}]\n[http_service]\n[checks.a]\n"}},
          "port=81 health=/up"},
+        {{{"fly.toml", "processes = {web = 'w', dns = 'd'}\n"
+                       "[[services]]\ninternal_port = 81\nports = [{port = 80, handlers = ['http']},"
+                       "{port = 443, handlers = ['tls', 'http'], http_options.h2_backend = true}]\n"
+                       "[[services]]\ninternal_port = 22\nports = [{port = 2222}]\n"
+                       "[[services]]\nprocesses = ['dns']\nports = [{port = 53}]\n"}},
+         "port=81 http2 2222:22/tcp +dns"},
+        {{{"fly.toml", "processes.app = 'w'\n[[services]]\nprotocol = 'udp'\ninternal_port = 54\n"
+                       "ports = [{start_port = 53, end_port = 54}]\n"}},
+         " worker 53:54/udp 54:54/udp"},
+        {{{"fly.toml", "processes.app = 'w'\n[[services]]\ninternal_port = 1883\n"
+                       "ports = [{port = 8883, handlers = ['tls']}]\n"}},
+         "port=1883\nfly.toml:4: port 8883 is not published: the handler tls"},
+        {{{"flylight.toml", "publish = [25, '53/udp']\nprocesses.app = 'w'\n"}},
+         " 25:25/tcp 53:53/udp"},
+        {{{"flylight.toml", "publish = ['1:2', '1:3']\n"}}, "toml:1: port 1/tcp cannot lead to both"},
+        {{{"flylight.toml", "private = true\nprocesses.app = 'w'\n"}}, " private"},
+        {{{"flylight.toml", "private = 'yes'\n"}}, "private must be true or false"},
         {{{"fly.toml", "processes = {web = 'w', jobs = 'j'}\n"
                        "vm = [{cpus = 4, processes = ['jobs']}, {cpus = 2}]\n"}},
          "cores=2"},
