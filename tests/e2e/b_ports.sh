@@ -12,7 +12,7 @@ get() { curl -sSf -m 20 -H "Host: shop.localhost" "${@:2}" "http://$at/$1"; }
 
 mkdir "$tmp/app"
 cp "$root/tests/e2e/ports_app.js" "$tmp/app/server.js"
-FLY_MACHINES= start_node one --names "$at" --host-cores 16
+start_node one --host --region SIN --names "$at" --host-cores 16
 use one regions,launch,run,exec,read,destroy,watch
 free_port
 first=$port

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
-#include "client/lib/output/shape_size.h"
 #include "client/lib/output/shape_address.h"
+#include "client/lib/output/shape_size.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 

@@ -21,6 +21,9 @@ test.each([
 test('only a web address becomes a link', () => {
   expect(appOf(running).url).toBe('http://h:1/')
   expect(appOf({ ...running, url: 'javascript:alert(1)' }).url).toBe('')
+  expect(appOf({ ...running, url: 'tcp://h:1', port_url: 'tcp://h:1' }).url).toBe('')
+  expect(appOf({ ...running, url: null, port_url: 'http://h:2/' }).url).toBe('http://h:2/')
+  expect(appOf({ ...running, port: 2, published: [{ port: 53, protocol: 'udp' }] }).ports).toBe('port 2, publishes 53/udp')
 })
 
 test('apps that need attention come first', () => {

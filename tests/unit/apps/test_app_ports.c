@@ -193,9 +193,9 @@ static void test_every_stable_port_is_used_once(void **state)
         apps[view.app_count++] = app;
         assert_false(used[app->port]);
         used[app->port] = true;
-        assert_true(i == APP_STABLE_PORTS ? app->port == 0
-                                          : app->port >= 61000 ||
-                                                (app->port >= 30000 && app->port < 32768));
+        assert_true(i == APP_STABLE_PORTS
+                        ? app->port == 0
+                        : app->port >= 61000 || (app->port >= 30000 && app->port < 32768));
     }
 }
 

@@ -260,11 +260,12 @@ static void test_no_setting_is_lost(void **state)
         {{{"fly.toml", "processes.web = 'w'\n[[services]]\ninternal_port = 81\n"
                        "http_checks = [{}, {path = '/up'}]\n[http_service]\n[checks.a]\n"}},
          "port=81 health=/up"},
-        {{{"fly.toml", "processes = {web = 'w', dns = 'd'}\n"
-                       "[[services]]\ninternal_port = 81\nports = [{port = 80, handlers = ['http']},"
-                       "{port = 443, handlers = ['tls', 'http'], http_options.h2_backend = true}]\n"
-                       "[[services]]\ninternal_port = 22\nports = [{port = 2222}]\n"
-                       "[[services]]\nprocesses = ['dns']\nports = [{port = 53}]\n"}},
+        {{{"fly.toml",
+           "processes = {web = 'w', dns = 'd'}\n"
+           "[[services]]\ninternal_port = 81\nports = [{port = 80, handlers = ['http']},"
+           "{port = 443, handlers = ['tls', 'http'], http_options.h2_backend = true}]\n"
+           "[[services]]\ninternal_port = 22\nports = [{port = 2222}]\n"
+           "[[services]]\nprocesses = ['dns']\nports = [{port = 53}]\n"}},
          "port=81 http2 2222:22/tcp +dns"},
         {{{"fly.toml", "processes.app = 'w'\n[[services]]\nprotocol = 'udp'\ninternal_port = 54\n"
                        "ports = [{start_port = 53, end_port = 54}]\n"}},
@@ -274,7 +275,8 @@ static void test_no_setting_is_lost(void **state)
          "port=1883\nfly.toml:4: port 8883 is not published: the handler tls"},
         {{{"flylight.toml", "publish = [25, '53/udp']\nprocesses.app = 'w'\n"}},
          " 25:25/tcp 53:53/udp"},
-        {{{"flylight.toml", "publish = ['1:2', '1:3']\n"}}, "toml:1: port 1/tcp cannot lead to both"},
+        {{{"flylight.toml", "publish = ['1:2', '1:3']\n"}},
+         "toml:1: port 1/tcp cannot lead to both"},
         {{{"flylight.toml", "private = true\nprocesses.app = 'w'\n"}}, " private"},
         {{{"flylight.toml", "private = 'yes'\n"}}, "private must be true or false"},
         {{{"fly.toml", "processes = {web = 'w', jobs = 'j'}\n"

@@ -23,6 +23,19 @@ export interface App {
   readonly cause: string
   /** An http: or https: address. May be empty. */
   readonly url: string
+  /** Where the app is besides `url`, or that it is private. May be empty. */
+  readonly ports: string
+}
+
+function portsOf(from: Json): string {
+  if (from['private'] === true) {
+    return 'private'
+  }
+  const stable = number(from, 'port') !== 0 ? [`port ${number(from, 'port')}`] : []
+  const published = listOf(from, 'published')
+    .filter(isObject)
+    .map((one) => `${number(one, 'port')}/${text(one, 'protocol')}`)
+  return [...stable, ...(published.length > 0 ? [`publishes ${published.join(' ')}`] : [])].join(', ')
 }
 
 const TONES: Readonly<Record<string, Tone>> = {
@@ -67,7 +80,8 @@ export function appOf(from: Json): App {
     rollout,
     look: lookOf(from, rollout),
     cause: text(from, 'cause'),
-    url: foundHere(text(from, 'url')) ? text(from, 'url') : '',
+    url: [text(from, 'url'), text(from, 'port_url')].find(foundHere) ?? '',
+    ports: portsOf(from),
   }
 }
 

@@ -1,7 +1,7 @@
 <!-- AppPage - one app: how it is, its copies with what they take and print, and the releases behind it. -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
-  import { changeApp, deleteLog, oneVm, type AppChange } from '../lib/api'
+  import { changeApp, deleteLog, type AppChange } from '../lib/api'
   import { apps } from '../lib/apps.svelte'
   import { plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
@@ -39,18 +39,7 @@
   let chosen = $state('')
   const shown = $derived(replicas.find((vm) => vm.id === chosen) ?? replicas[0])
 
-  // by its name it stays the same address from release to release
-  let named = $state('')
-  $effect(() => {
-    const id = replicas[0]?.id
-    if (id !== undefined) {
-      void oneVm(id).then(
-        (vm) => (named = vm.program?.nameUrl ?? ''),
-        () => undefined,
-      )
-    }
-  })
-  const url = $derived(named || (app?.url ?? ''))
+  const url = $derived(app?.url ?? '')
 
   async function change(what: string, method: 'POST' | 'DELETE', path: string | null, body?: Record<string, unknown>): Promise<void> {
     doing = what
@@ -107,6 +96,7 @@
       <span class="tag" role="status" data-state={app.look.word}><Shape tone={app.look.tone} />{app.look.word}</span>
       {#if url !== ''}<a href={url} target="_blank" rel="noreferrer" data-url>{url.replace(/^https?:\/\/|\/$/g, '')}</a>{/if}
       <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
+      {#if app.ports !== ''}<span class="muted numbers" data-ports>{app.ports}</span>{/if}
     </p>
     {#if may}
       <div class="tools">
