@@ -157,6 +157,7 @@ static struct channel *open_channel(struct listener *listener, struct route rout
     channel->local = *local;
     channel->ends = (struct ends){.loop = service->config->loop, .gone = on_gone};
     channel->end = (struct end){.of = &channel->ends, .ready = on_channel};
+    datagram_prepare(fds[0]);
     end_open(&channel->end, fds[0]);
     fly_list_append(&listener->channels, &channel->link);
     tunnels_carry(service->config->tunnels, &entry, fds[1]);

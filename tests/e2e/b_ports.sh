@@ -42,11 +42,11 @@ expect_exit 0 get headers --compressed -H "X-Forwarded-For: 192.0.2.1"
 expect_json '.["x-forwarded-for"] == "127.0.0.1" and .["x-flylight-pool"] == null'
 
 step "a conflict is refused and changes nothing"
-expect_exit 1 deploy --name other --publish "$second:7000" --publish "$first:1/udp"
+expect_exit 64 deploy --name other --publish "$second:7000" --publish "$first:1/udp"
 expect_text "$out" "port $first/udp: it is published by the app shop"
-expect_exit 1 deploy --name other --publish "$stable_port:7000"
+expect_exit 64 deploy --name other --publish "$stable_port:7000"
 expect_text "$out" "stable port of the app shop"
-expect_exit 1 deploy --name shop --publish "$names:7000"
+expect_exit 64 deploy --name shop --publish "$names:7000"
 expect_text "$out" "Flylight on node"
 expect_exit 64 deploy --name other --publish 0:80
 expect_exit 64 deploy --name other --publish "$second" --private

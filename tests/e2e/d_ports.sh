@@ -66,11 +66,11 @@ step "a program on another edge is a conflict, unless it has only an unrelated a
 printf 'web: /usr/sbin/dnsmasq --no-daemon --no-resolv --no-hosts --address="/nas.test/$ANSWER"\n' >"$tmp/dns/Procfile"
 printf 'publish = ["53:53/udp", "53:53"]\n' >"$tmp/dns/flylight.toml"
 occupy 2 0.0.0.0 53 udp
-expect_exit 1 fly deploy "$tmp/dns" --port 53
+expect_exit 64 fly deploy "$tmp/dns" --port 53
 expect_text "$err" "port 53/udp: another program on node host2"
 kill "$occupier"
 occupy 2 127.0.0.53 53 udp
-expect_exit 1 fly deploy "$tmp/dns" --port 53 --publish 80:53
+expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 80:53
 expect_text "$err" "port 80/tcp: Flylight on node"
 
 step "dnsmasq and mosquitto serve the laptop at their standard ports, before and after a deploy"
