@@ -245,6 +245,25 @@ static void test_swept(void **state)
     assert_int_equal(access(path_of(&named, "b"), F_OK), -1);
 }
 
+static void test_many(void **state)
+{
+    struct built b;
+    struct fly_error error;
+    char words[16];
+
+    (void)state;
+    for (int i = 0; i < 3300; i++) { /* three releases of 1,100 apps, as far as a count can tell */
+        (void)snprintf(words, sizeof words, "%d", i);
+        build_site(&b, words);
+        char name[2 * FLY_WORKLOAD_SIZE + sizeof "-ann"];
+        fly_hex_encode(b.digest.bytes, sizeof b.digest, name);
+        memcpy(name + strlen(name), "-ann", sizeof "-ann");
+        assert_int_equal(mknodat(agent.folders.dir.fd, name, S_IFREG | 0600, 0), 0);
+    }
+    build_site(&b, "one more");
+    assert_int_equal(send_all(&b, "ann", &error), FLY_OK);
+}
+
 static int set_up(void **state)
 {
     struct fly_error error;
@@ -275,6 +294,7 @@ int main(void)
         cmocka_unit_test(test_sent),
         cmocka_unit_test(test_refused),
         cmocka_unit_test(test_swept),
+        cmocka_unit_test(test_many),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
