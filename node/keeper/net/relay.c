@@ -20,6 +20,7 @@
 
 enum {
     CHUNK = 65536,  /* what a pipe holds */
+    SMALL = 16384,  /* up to this size, a copy is cheaper than the pipe */
     TURNS_MAX = 16, /* chunks that one connection moves before others get their turn */
     /* With so many dials in progress, a burst waits in the listener's backlog: until one of them
        ends, or for PAUSE_MS. */
@@ -30,13 +31,18 @@ enum {
     FINISH_BUFFER = 64 << 20, /* more than the socket buffers of a connection hold */
 };
 
-/* One direction. Bytes enter this process only when the receiver is too slow for a whole chunk. */
+#define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLPRI | EPOLLET)
+
+/* One direction. A chunk stays in this process only when the receiver is too slow for it. */
 struct way {
     uint8_t *rest; /* of that chunk, or NULL */
     size_t size;
     size_t sent;
-    bool ended; /* nothing more comes */
-    bool shut;  /* and the other side knows */
+    bool drained; /* the sender has nothing until its next event */
+    bool marked;  /* an end or urgent data is queued, before which a read stops early */
+    bool bulk;    /* the last chunk was large */
+    bool ended;   /* nothing more comes */
+    bool shut;    /* and the other side knows */
 };
 
 struct link {
@@ -100,22 +106,48 @@ static enum moved send_rest(struct way *way, int to)
         /* A receiver that has gone ends only this direction: its last bytes still go the other way.
          */
         free(way->rest);
-        *way = (struct way){.ended = put < 0, .shut = put < 0};
+        way->rest = NULL;
+        way->sent = 0;
+        way->ended = way->shut = put < 0;
     }
     return MOVED;
 }
 
-/* Takes all `size` bytes out of the shared pipe, so that no other connection can get them. */
-static void empty_pipe(const struct relay *relay, size_t size, struct way *way, int to)
+static void make_rest(struct way *way, size_t size)
 {
-    const ssize_t put = splice(relay->pipe[0], NULL, to, NULL, size, SPLICE_F_NONBLOCK);
+    way->size = size;
+    way->rest = malloc(size);
+    FLY_CHECK(way->rest != NULL);
+}
 
-    way->size = size - (put > 0 ? (size_t)put : 0);
-    if (way->size > 0) {
-        way->rest = malloc(way->size);
-        FLY_CHECK(way->rest != NULL);
+/* These two move one chunk, and return what recv() would. This one leaves the shared pipe empty, so
+ * that no other connection can get the bytes. */
+static ssize_t splice_chunk(const struct relay *relay, struct way *way, int from, int to)
+{
+    const ssize_t got = splice(from, NULL, relay->pipe[1], NULL, CHUNK, SPLICE_F_NONBLOCK);
+    const ssize_t put =
+        got > 0 ? splice(relay->pipe[0], NULL, to, NULL, (size_t)got, SPLICE_F_NONBLOCK) : got;
+
+    if (put < got) {
+        make_rest(way, (size_t)(got - (put > 0 ? put : 0)));
         FLY_CHECK(read(relay->pipe[0], way->rest, way->size) == (ssize_t)way->size);
     }
+    return got;
+}
+
+static ssize_t copy_chunk(struct way *way, int from, int to)
+{
+    uint8_t chunk[SMALL];
+    const ssize_t got = recv(from, chunk, sizeof chunk, MSG_DONTWAIT);
+    const ssize_t put = got > 0 ? send(to, chunk, (size_t)got, MSG_DONTWAIT | MSG_NOSIGNAL) : got;
+
+    if (put < got) {
+        make_rest(way, (size_t)(got - (put > 0 ? put : 0)));
+        memcpy(way->rest, chunk + got - way->size, way->size);
+    }
+    /* A short read has emptied the socket, which saves a second call for each message. */
+    way->drained = got > 0 && got < SMALL && !way->marked;
+    return got;
 }
 
 /* From that side to the other. */
@@ -129,13 +161,15 @@ static enum moved move(struct link *l, int side)
         return send_rest(way, to);
     }
     if (!way->ended) {
-        ssize_t got = splice(from, NULL, l->relay->pipe[1], NULL, CHUNK, SPLICE_F_NONBLOCK);
-        if (got < 0) {
-            return errno == EAGAIN ? NOTHING : BROKEN;
+        if (way->drained) {
+            return NOTHING;
         }
-        if (got > 0) {
-            empty_pipe(l->relay, (size_t)got, way, to);
-            return MOVED;
+        const ssize_t got =
+            way->bulk ? splice_chunk(l->relay, way, from, to) : copy_chunk(way, from, to);
+        way->bulk = got >= SMALL;
+        if (got != 0) {
+            way->drained = way->drained || got < 0;
+            return got > 0 ? MOVED : errno == EAGAIN ? NOTHING : BROKEN;
         }
         way->ended = true;
     }
@@ -149,10 +183,13 @@ static enum moved move(struct link *l, int side)
     return NOTHING;
 }
 
-static void pump(struct link *l)
+static void pump(struct link *l, int side, uint32_t events)
 {
     enum moved moved[2] = {MOVED, MOVED};
+    struct way *way = &l->ways[side];
 
+    way->drained = way->drained && events == EPOLLOUT;
+    way->marked = way->marked || (events & ~(uint32_t)(EPOLLIN | EPOLLOUT)) != 0;
     for (int turn = 0; turn < TURNS_MAX && (moved[0] == MOVED || moved[1] == MOVED); turn++) {
         for (int i = 0; i < 2; i++) {
             moved[i] = move(l, i);
@@ -166,7 +203,7 @@ static void pump(struct link *l)
         link_end(l);
     } else if (moved[0] == MOVED || moved[1] == MOVED) {
         /* edges are told once, so it asks to be told again */
-        loop_change(l->relay->loop, &l->sides[0], EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
+        loop_change(l->relay->loop, &l->sides[0], EVENTS);
     }
 }
 
@@ -174,18 +211,16 @@ static void on_caller(struct loop_watch *watch, uint32_t events)
 {
     struct link *l = FLY_CONTAINER(watch, struct link, sides[0]);
 
-    (void)events;
     if (l->sides[1].fd < 0) { /* it left before the VM answered */
         link_end(l);
         return;
     }
-    pump(l);
+    pump(l, 0, events);
 }
 
 static void on_vm(struct loop_watch *watch, uint32_t events)
 {
-    (void)events;
-    pump(FLY_CONTAINER(watch, struct link, sides[1]));
+    pump(FLY_CONTAINER(watch, struct link, sides[1]), 1, events);
 }
 
 void relay_prepare(int fd)
@@ -227,14 +262,12 @@ static void on_resume(struct loop_timer *timer)
 /* `fd` leads on. */
 static void link_join(struct link *l, int fd)
 {
-    const uint32_t events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
-
     relay_prepare(fd);
-    if (!loop_watch(l->relay->loop, &l->sides[1], fd, events)) {
+    if (!loop_watch(l->relay->loop, &l->sides[1], fd, EVENTS)) {
         link_end(l);
         return;
     }
-    loop_change(l->relay->loop, &l->sides[0], events);
+    loop_change(l->relay->loop, &l->sides[0], EVENTS);
 }
 
 static void on_dialled(struct dial *dial, int fd, int error)
@@ -424,14 +457,16 @@ void relay_close(struct relay *relay)
  */
 static bool flush(struct link *l, int side, int64_t until_ms)
 {
-    const struct way *way = &l->ways[side];
+    struct way *way = &l->ways[side];
     const int to = l->sides[1 - side].fd;
     const int room = FINISH_BUFFER;
     struct pollfd from = {.fd = l->sides[side].fd, .events = POLLIN};
 
     (void)setsockopt(to, SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof room);
     (void)setsockopt(to, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &room, sizeof room);
+    way->marked = true;
     while (!way->ended) {
+        way->drained = false;
         const enum moved moved = move(l, side);
         const int64_t left_ms = until_ms - fly_clock_boot_ms();
         if (moved != MOVED && !way->ended &&
