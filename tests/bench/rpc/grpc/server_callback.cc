@@ -44,6 +44,17 @@ class Service final : public bench::Bench::CallbackService
         return reactor;
     }
 
+    grpc::ServerUnaryReactor *Echo(grpc::CallbackServerContext *context,
+                                   const bench::EchoMessage *request,
+                                   bench::EchoMessage *reply) override
+    {
+        auto *reactor = context->DefaultReactor();
+
+        *reply = *request;
+        reactor->Finish(grpc::Status::OK);
+        return reactor;
+    }
+
     grpc::ServerWriteReactor<bench::AllocReply> *Stream(grpc::CallbackServerContext *,
                                                         const bench::AllocRequest *request) override
     {

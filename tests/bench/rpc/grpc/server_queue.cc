@@ -41,6 +41,31 @@ class Unary final : public Call
     bool answered = false;
 };
 
+class Echo final : public Call
+{
+  public:
+    Echo() : responder(&context)
+    {
+        service.RequestEcho(&context, &message, &responder, queue, queue, this);
+    }
+    void proceed(bool ok) override
+    {
+        if (answered || !ok) {
+            delete this;
+            return;
+        }
+        new Echo;
+        answered = true;
+        responder.Finish(message, grpc::Status::OK, this);
+    }
+
+  private:
+    grpc::ServerContext context;
+    bench::EchoMessage message;
+    grpc::ServerAsyncResponseWriter<bench::EchoMessage> responder;
+    bool answered = false;
+};
+
 class Pump final : public Call
 {
   public:
@@ -96,6 +121,7 @@ void run_queue(grpc::ServerBuilder &builder, void (*listening)())
     listening();
     for (int i = 0; i < READY_CALLS; i++) {
         new Unary;
+        new Echo;
     }
     new Pump;
     while (queue->Next(&tag, &ok)) {

@@ -11,6 +11,13 @@ class Service final : public bench::Bench::Service
         return grpc::Status::OK;
     }
 
+    grpc::Status Echo(grpc::ServerContext *, const bench::EchoMessage *request,
+                      bench::EchoMessage *reply) override
+    {
+        *reply = *request;
+        return grpc::Status::OK;
+    }
+
     grpc::Status Stream(grpc::ServerContext *, const bench::AllocRequest *request,
                         grpc::ServerWriter<bench::AllocReply> *writer) override
     {
