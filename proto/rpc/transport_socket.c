@@ -11,6 +11,9 @@
  *
  * An idle connection has no buffer: the poller reads into its own, and only what is incomplete is
  * kept here.
+ *
+ * A poller that has just read one socket hands what that produced for an inproc connection directly
+ * to the other end, if that end is idle. This saves two system calls and a thread switch.
  */
 #include <errno.h>
 #include <poll.h>
@@ -23,6 +26,7 @@
 #include "proto/rpc/batch.h"
 #include "proto/rpc/poller.h"
 #include "proto/rpc/transport_internal.h"
+#include "proto/rpc/transport_pair.h"
 #include "proto/rpc/transport_tls.h"
 
 enum {
@@ -30,6 +34,7 @@ enum {
     PLAIN_ROOM_MIN = CALLER_ROOM - CALLER_ROOM / 4,
     SHY = 64, /* after two callers at a time, so many find the poller reading */
     NOBODY_MS = 20,
+    DIRECT_SENDS_MAX = 8, /* after one read, so that the poller returns to its other sockets */
 };
 
 enum reader { READER_POLLER, READER_CALLER, READER_NOBODY };
@@ -38,11 +43,13 @@ struct plain {
     struct transport base;
     int fd;
     struct poller_entry entry;
+    struct transport_side *side; /* inproc only */
 
     /* under base.lock: */
     uint32_t events; /* that the poller looks for */
     bool added;
     bool busy;       /* the poller is reading */
+    bool lent;       /* the other end's writer acts as the reader */
     bool out_waits;  /* the writer waits for EPOLLOUT (or the handshake), with its reference */
     bool shaken;     /* no handshake, or it is over */
     bool push_waits; /* TLS: ciphertext waits for EPOLLOUT */
@@ -100,27 +107,6 @@ static bool send_sealed(struct plain *p)
 
     transport_count_sent(t, taken);
     return pushed != TLS_PUSH_BROKEN;
-}
-
-static bool send_now(struct transport *t)
-{
-    struct plain *p = plain_of(t);
-
-    if (p->tls != NULL) {
-        return send_sealed(p);
-    }
-    while (t->sent < t->sending.size) {
-        ssize_t count = send(p->fd, t->sending.data + t->sent, t->sending.size - t->sent,
-                             MSG_DONTWAIT | MSG_NOSIGNAL);
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count < 0) {
-            return errno == EAGAIN;
-        }
-        transport_count_sent(t, (size_t)count);
-    }
-    return true;
 }
 
 static bool send_later(struct transport *t)
@@ -193,6 +179,77 @@ static bool hand_over(struct plain *p, uint8_t *place, size_t count)
     size_t used = t->config.events->received(t->user, data, size, &wanted);
     return used != SIZE_MAX && keep(p, data + used, size - used, wanted);
 }
+
+/* ---- sending, continued: directly to the other end of an inproc connection ---- */
+
+static _Thread_local unsigned direct_sends_left; /* 0 whenever a handler may hold a lock */
+
+/* Only if `other` has read all that `own` has sent, so the order of bytes is preserved. */
+static bool borrow_reader(struct transport *other, struct transport *own)
+{
+    struct plain *p = plain_of(other);
+
+    transport_lock(other);
+    bool idle = p->added && other->reading && !other->closing && p->reader == READER_POLLER &&
+                !p->busy && p->kept_size == 0 &&
+                transport_bytes_in(other) == transport_bytes_out(own);
+    if (idle) {
+        p->lent = true;
+        transport_hold(other);
+    }
+    transport_unlock(other);
+    return idle;
+}
+
+static void send_directly(struct transport *t)
+{
+    struct transport *other = transport_side_claim_other(plain_of(t)->side, borrow_reader);
+    unsigned left = direct_sends_left - 1;
+    size_t size = t->sending.size - t->sent;
+
+    if (other == NULL) {
+        return;
+    }
+    direct_sends_left = 0;
+    bool alive = hand_over(plain_of(other), t->sending.data + t->sent, size);
+    direct_sends_left = left;
+    transport_count_sent(t, size);
+    if (!alive) {
+        transport_close(other);
+    }
+    transport_lock(other);
+    plain_of(other)->lent = false;
+    (void)transport_goes_on(other);
+    look_for(plain_of(other));
+    transport_unlock(other);
+    transport_drop(other);
+}
+
+static bool send_now(struct transport *t)
+{
+    struct plain *p = plain_of(t);
+
+    if (p->tls != NULL) {
+        return send_sealed(p);
+    }
+    if (p->side != NULL && direct_sends_left > 0) {
+        send_directly(t);
+    }
+    while (t->sent < t->sending.size) {
+        ssize_t count = send(p->fd, t->sending.data + t->sent, t->sending.size - t->sent,
+                             MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (count < 0 && errno == EINTR) {
+            continue;
+        }
+        if (count < 0) {
+            return errno == EAGAIN;
+        }
+        transport_count_sent(t, (size_t)count);
+    }
+    return true;
+}
+
+/* ---- reading, continued ---- */
 
 /* The handshake is over: what waits for that can be sent. */
 static void note_shaken(struct plain *p)
@@ -357,7 +414,7 @@ static bool caller_enter(struct plain *p)
 
     transport_lock(t);
     bool free = p->added && !t->closing && t->reading && !t->config.hold_back && !p->busy &&
-                p->reader != READER_CALLER && p->shy == 0;
+                !p->lent && p->reader != READER_CALLER && p->shy == 0;
     if (free && !p->patient) {
         p->patient = setsockopt(p->fd, SOL_SOCKET, SO_RCVTIMEO, &slice, sizeof slice) == 0;
         free = p->patient;
@@ -451,6 +508,16 @@ static bool read_here(struct transport *t, int64_t deadline_ms, bool (*done)(voi
 
 /* ---- read by the poller ---- */
 
+static bool read_as_poller(struct plain *p)
+{
+    rpc_batch_begin();
+    bool alive = read_some(p, poller_buffer(), POLLER_BUFFER_SIZE, MSG_DONTWAIT);
+    direct_sends_left = DIRECT_SENDS_MAX;
+    rpc_batch_end();
+    direct_sends_left = 0;
+    return alive;
+}
+
 static void on_ready(struct poller_entry *entry, uint32_t events)
 {
     struct plain *p = FLY_CONTAINER(entry, struct plain, entry);
@@ -464,13 +531,17 @@ static void on_ready(struct poller_entry *entry, uint32_t events)
     if (hung_up && p->reader == READER_NOBODY) {
         give_back(p);
     }
-    bool mine = p->reader == READER_POLLER && t->reading;
+    bool mine = p->reader == READER_POLLER && t->reading && !p->lent;
     bool read = mine && (hung_up || (events & EPOLLIN) != 0);
     p->busy = read;
     transport_unlock(t);
-    bool alive = !read || read_some(p, poller_buffer(), POLLER_BUFFER_SIZE, MSG_DONTWAIT);
+    bool alive = !read || read_as_poller(p);
     transport_lock(t);
     p->busy = false;
+    if (p->lent) {
+        transport_unlock(t); /* a hang-up is reported again */
+        return;
+    }
     if (hung_up && p->reader == READER_CALLER) {
         p->added = false; /* the caller ends it when it comes back */
         poller_remove(&p->entry);
@@ -528,6 +599,7 @@ static void destroy(struct transport *t)
 {
     struct plain *p = plain_of(t);
 
+    transport_side_release(p->side);
     (void)close(p->fd);
     tls_session_free(p->tls);
     free(p->kept);
@@ -567,4 +639,14 @@ struct transport *transport_socket_make(int fd, const struct transport_config *c
     transport_name(p->base.remote, &peer->socket.any,
                    peer->kind == TRANSPORT_INPROC ? "inproc" : "ipc");
     return &p->base;
+}
+
+void transport_socket_pair(struct transport *transport, struct transport_side *side)
+{
+    if (transport == NULL || side == NULL) {
+        transport_side_release(side);
+        return;
+    }
+    plain_of(transport)->side = side;
+    transport_side_bind(side, transport);
 }

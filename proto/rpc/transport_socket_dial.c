@@ -15,6 +15,7 @@
 #include "proto/base/descriptors.h"
 #include "proto/rpc/poller.h"
 #include "proto/rpc/transport_internal.h"
+#include "proto/rpc/transport_pair.h"
 #include "proto/rpc/transport_tls.h"
 
 enum {
@@ -31,7 +32,8 @@ struct socket_dial {
     struct poller_entry entry;
     struct rpc_timer retry; /* ipc: its backlog is full */
     int fd;
-    int failure; /* errno */
+    struct transport_side *side; /* inproc */
+    int failure;                 /* errno */
     atomic_bool stopped;
 };
 
@@ -46,6 +48,7 @@ struct socket_house {
     struct rpc_job job;   /* inproc: there are visitors */
     struct fly_list node; /* inproc: of `names`; under its lock, as are: */
     int visitors[BACKLOG];
+    struct transport_side *visitor_sides[BACKLOG];
     size_t visitor_count;
     bool posted;
 
@@ -103,7 +106,7 @@ static struct socket_house *name_find(const char *name)
 }
 
 /* One end of a new pair, the other goes to who listens; or an errno. */
-static int name_visit(const char *name, int *fd)
+static int name_visit(const char *name, int *fd, struct transport_side **side)
 {
     int ends[2] = {-1, -1};
     int failure = 0;
@@ -115,6 +118,7 @@ static int name_visit(const char *name, int *fd)
     } else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         failure = errno;
     } else {
+        transport_pair_create(side, &h->visitor_sides[h->visitor_count]);
         h->visitors[h->visitor_count++] = ends[1];
         *fd = ends[0];
         if (!h->posted) {
@@ -136,6 +140,7 @@ static void let_visitors_in(struct rpc_job *job)
         int fd = h->visitors[i];
         (void)pthread_mutex_unlock(&names.lock);
         struct transport *t = transport_socket_make(fd, &h->base.config, &h->address, NULL);
+        transport_socket_pair(t, h->visitor_sides[i]);
         if (t != NULL) {
             h->base.accepted(h->base.user, t);
         }
@@ -269,6 +274,7 @@ static struct transport *dial_finish(struct transport_dial *dial, struct fly_err
             (void)close(d->fd);
         }
     }
+    transport_socket_pair(transport, d->side);
     tls_context_free(d->tls);
     free(d);
     return transport;
@@ -295,7 +301,7 @@ enum fly_status transport_socket_dial(struct transport_dial **out,
     rpc_timer_init(&d->retry, dial_connect, d);
     if (address->kind == TRANSPORT_INPROC) {
         *out = &d->base;
-        dial_ended(d, name_visit(address->socket.un.sun_path, &d->fd));
+        dial_ended(d, name_visit(address->socket.un.sun_path, &d->fd, &d->side));
         return FLY_OK;
     }
     d->fd = socket(address->socket.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
