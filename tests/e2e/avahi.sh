@@ -35,11 +35,12 @@ start_avahi() {
         exec "$2/usr/sbin/avahi-daemon" --no-drop-root --no-chroot --no-rlimits -f "$1/avahi.conf"' \
         - "$dir" "$avahi_root" </dev/null >"$dir/log" 2>&1 &
     disown
-    wait_for 60 "avahi on host $1" grep -q "startup complete. Host name is $2.local" "$dir/log"
+    wait_for 60 "avahi on host $1" grep -qs "startup complete. Host name is $2.local" "$dir/log"
     node_pid[avahi$1]=$(cat "$dir/pid")
 }
 
 with_mdns() {
-    env -i PATH="$PATH" LD_LIBRARY_PATH="$avahi_libraries" \
+    env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
+        LD_LIBRARY_PATH="$avahi_libraries" \
         nsenter --target "$(cat "$tmp/avahi$1/pid")" --net --mount timeout -k 5 "$call_s" "${@:2}"
 }

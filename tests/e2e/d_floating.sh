@@ -16,7 +16,7 @@ expect_exit 0 fly deploy "$tmp/shop" --count 2
 
 step "unusable addresses are refused"
 kill -TERM "${node_pid[h2]}"
-wait_for 60 "the node to exit" node_ended h2
+wait_for 60 "the node to exit" node_stopped h2
 while read -r address words; do
     expect_exit 1 at 2 flynode run --floating-address "$address"
     expect_text "$err" "$words"

@@ -19,7 +19,7 @@ step "the printed name works at once, and after a deploy"
 mkdir "$tmp/shop"
 for text in first second; do
     echo "$text" >"$tmp/shop/index.html"
-    expect_exit 0 fly deploy "$tmp/shop" --count 2
+    expect_exit 0 with_mdns "$laptop" flyrpc deploy "$tmp/shop" --count 2
     expect_equal "$(printed_address)" http://shop.local/ "the address"
     expect_exit 0 with_mdns "$laptop" curl -sS http://shop.local/
     expect_text "$out" "$text"
@@ -38,7 +38,7 @@ print(reply[:2].decode(), socket.inet_ntoa(reply[-4:]))'
 expect_text "$out" "ID 10.74.0."
 
 step "another device keeps its name, and the app gets an address that works"
-expect_exit 0 fly deploy "$tmp/shop" --name printer
+expect_exit 0 with_mdns "$laptop" flyrpc deploy "$tmp/shop" --name printer
 url=$(printed_address)
 [[ $url == http://10.74.0.[12]:* ]] || fail "the address of an app whose name is taken is $url"
 page_is "$url" second || fail "$url does not answer"
@@ -47,9 +47,9 @@ resolves_to printer.local "10.74.0.$laptop" || fail "the device lost its name"
 refuse_text "$tmp/avahi$laptop/log" "conflict"
 
 step "a destroyed app's name goes"
-expect_exit 0 fly deploy "$tmp/shop" --name gone
+expect_exit 0 with_mdns "$laptop" flyrpc deploy "$tmp/shop" --name gone
 page_is http://gone.local/ second || fail "gone.local does not answer"
-expect_exit 0 fly apps destroy gone --yes
+expect_exit 0 fly apps destroy gone
 wait_for 60 "gone.local to be withdrawn" resolves_to gone.local ""
 
 step "the other edge answers when one dies"

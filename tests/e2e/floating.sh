@@ -7,7 +7,7 @@ use_floating_address() {
     local file=$tmp/home$1/.config/flylight/flynode.json
     jq --arg address "$floating" '.["floating-address"] = $address' "$file" >"$file.new" && mv "$file.new" "$file"
     kill -TERM "${node_pid[h$1]}"
-    wait_for 60 "the node of host $1 to exit" node_ended "h$1"
+    wait_for 60 "the node of host $1 to exit" node_stopped "h$1"
     start_host "$1"
 }
 
