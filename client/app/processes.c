@@ -128,10 +128,10 @@ static enum fly_status take_size(const struct app_file *file, json_t *table, jso
     if (memory_line != 0 && memory == 0) {
         return app_refuse(file, memory_line, "memory must be a size such as \"512mb\" or \"2gb\"");
     }
-    json_t *size =
-        json_pack("{s:o*,s:i,s:i,s:I}", "count", count_line != 0 ? json_integer(count) : NULL,
-                  "cores", (int)cores_rounded_up(millicores), "millicores", (int)millicores,
-                  "memory_bytes", (json_int_t)memory);
+    json_t *size = json_pack(
+        "{s:o*,s:i,s:o*,s:I}", "count", count_line != 0 ? json_integer(count) : NULL, "cores",
+        (int)cores_rounded_up(millicores), "millicores",
+        millicores != 0 ? json_integer(millicores) : NULL, "memory_bytes", (json_int_t)memory);
     FLY_CHECK(json_object_update_new(process, size) == 0);
     return FLY_OK;
 }

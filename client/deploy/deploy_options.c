@@ -27,6 +27,7 @@ enum {
     KEY_PRIVATE,
     KEY_HTTP2,
     KEY_SINGLE_HOST,
+    KEY_DOWNTIME,
 };
 
 static const char doc[] =
@@ -118,6 +119,8 @@ static void take(int key, const char *value, void *user)
                                   json_string(value)) != 0) {
             command_usage("--unmount and --unlink take a name");
         }
+    } else if (key == KEY_DOWNTIME) {
+        d->target.allow_downtime = true;
     } else if (key == KEY_SINGLE_HOST) {
         d->target.allow_single_host = true;
     } else if (key == KEY_DETACH) {
@@ -159,6 +162,7 @@ static const struct argp_option *options(void)
         {"http2", KEY_HTTP2, NULL, 0, "The program expects HTTP/2 without TLS, as gRPC servers do",
          0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
+        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
         {"failover", KEY_FAILOVER, "TIME|off|default", 0,
          "Replace the replicas of a host that is down for this long, and never run one twice", 0},
@@ -191,6 +195,9 @@ static void refuse_conflicts(const struct deploy *d)
     }
     for (size_t i = 0; i < d->secret_count; i++) {
         once = once || variables_reads_stdin(d->secrets[i]);
+    }
+    if (d->follows && d->target.allow_downtime) {
+        command_usage("--follow cannot be combined with --allow-downtime");
     }
     if (d->follows && once) {
         command_usage("--follow repeats the deploy, but --unmount, --unlink, --unpublish and "

@@ -68,6 +68,11 @@ struct deploy_target {
         "allow-single-host", key, NULL, 0, "Change secrets even if no second host can store them", \
             0                                                                                      \
     }
+#define DEPLOY_DOWNTIME_OPTION(key)                                                                \
+    {                                                                                              \
+        "allow-downtime", key, NULL, 0,                                                            \
+            "On a full cluster, stop the last old replica before a new one starts", 0              \
+    }
 #define DEPLOY_DETACH_OPTION(key)                                                                  \
     {                                                                                              \
         "detach", key, NULL, 0, "Return as soon as the cluster has accepted the change", 0         \

@@ -35,6 +35,7 @@ struct watch {
     bool log_ended;
     bool command_ended;
     bool said_stops_first;
+    bool said_in_place;
 
     uint32_t healthy;   /* how many healthy replicas to wait for after the change … */
     int64_t timeout_ms; /* … and for how long */
@@ -216,6 +217,12 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
     const bool ended =
         rollout == NULL || rollout->release == NULL || rollout->release->number != w->number ||
         status->app->generation != w->generation || find_outcome(w, status->app) != NULL;
+    if (!ended && rollout->in_place && !w->said_in_place) {
+        command_say(
+            w->t->command,
+            "the cluster has no spare capacity, so old replicas stop one at a time to make room");
+        w->said_in_place = true;
+    }
     if (!ended && rollout->stops_first && !w->said_stops_first) {
         command_say(w->t->command, "the host has no capacity to run the release command beside the "
                                    "app, so the app stops first");

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "node/apps/change_parts.h"
+#include "node/apps/in_place.h"
 #include "node/apps/rollout.h"
 #include "node/apps/slots.h"
 #include "proto/base/time.h"
@@ -127,7 +128,11 @@ static bool try_placement(const struct change *c)
         }
     }
     if (!rollout_place(d, c->v, c->refusal)) {
-        return false;
+        d->rollout.in_place =
+            c->refusal->status == FLY_RESOURCE_EXHAUSTED && d->app.current != NULL;
+        if (!d->rollout.in_place || !in_place_try(d, c->v, c->refusal)) {
+            return false;
+        }
     }
     for (size_t i = d->app.n_slots; i-- > 0;) {
         if (d->slots[i].release == number) {
@@ -146,7 +151,7 @@ static void take_rollout(const struct change *c)
     struct app_draft *d = c->d;
 
     draft_set_rollout(d, c->q->rollout);
-    d->rollout.stops_first = d->rollout.compares = d->next.pb.adopted = false;
+    d->rollout.stops_first = d->rollout.in_place = d->rollout.compares = d->next.pb.adopted = false;
     d->rollout.baseline = 0;
     d->rollout.by = (char *)(uintptr_t)c->caller->subject;
     d->command.count = 1;
@@ -181,7 +186,8 @@ bool change_deploy(const struct change *c)
     d->app.last_number = number;
     d->app.unmanaged = false;
     draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_ACCEPTED, c->v->wall_ms, c->caller->subject,
-                "began to deploy release %u", number)
+                "began to deploy release %u%s", number,
+                d->rollout.in_place ? ", one replica at a time" : "")
         ->release = number;
     rollout_begin(d, c->v);
     if (d->app.rollout == NULL) {

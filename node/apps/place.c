@@ -219,11 +219,10 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
         (void)snprintf(fit, sizeof fit, "only %u of the %u replicas of %s fit: after those, ",
                        placed, p->count, p->name);
     }
-    return app_refuse(
-        out, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
-        "request fewer or smaller replicas; new replicas need capacity while the old ones still "
-        "run",
-        "%sno host in %s has %s free; the most available is %s", fit, region, asked, most);
+    return app_refuse(out, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
+                      "request fewer or smaller replicas, or add a host",
+                      "%sno host in %s has %s free; the most available is %s", fit, region, asked,
+                      most);
 }
 
 /* The host that is nearest to taking the replica; NULL: no host is a candidate. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/in_place.h"
 #include "node/apps/slots.h"
 #include "node/apps/verdict.h"
 
@@ -139,7 +140,12 @@ static void enter_command(struct app_draft *d, const struct app_view *v)
         drop_displaced(d);
         slice = place_choose(&d->app, v, command, 0);
     }
-    if (slice == 0 || draft_add_slot(d, command, slice) == NULL) {
+    if (slice == 0 && d->app.current != NULL) {
+        d->rollout.in_place = true;
+        if (!in_place_make_room(d, v, command, &refusal)) {
+            rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+        }
+    } else if (slice == 0 || draft_add_slot(d, command, slice) == NULL) {
         (void)place_explain(&d->app, v, command, &refusal);
         rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
     }
@@ -149,7 +155,8 @@ static void enter_start(struct app_draft *d, const struct app_view *v)
 {
     struct app_refusal refusal;
 
-    if (!rollout_place(d, v, &refusal) && refusal.status != FLY_UNAVAILABLE) {
+    if (!rollout_place(d, v, &refusal) && refusal.status != FLY_UNAVAILABLE &&
+        !d->rollout.in_place) {
         rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
     }
 }
@@ -180,8 +187,9 @@ void rollout_begin(struct app_draft *d, const struct app_view *v)
     }
     d->rollout.phase = PREPARE;
     d->rollout.compares =
-        probed != NULL && loses_volume(d, app_process_named(d->app.current, probed->name));
-    if (!prepares) {
+        probed != NULL &&
+        (d->rollout.in_place || loses_volume(d, app_process_named(d->app.current, probed->name)));
+    if (!prepares && !d->rollout.compares) {
         leave_prepare(d, v);
     }
 }
@@ -214,7 +222,8 @@ static bool await_place(struct app_draft *d, const struct app_view *v, const Fly
 {
     struct app_refusal why = {.retryable = true};
     bool blocked = app_slots(&d->app, p, 0, SLOTS_ACTIVE) < p->count &&
-                   d->rollout.phase != PREPARE && !place_explain(&d->app, v, p, &why);
+                   d->rollout.phase != PREPARE && !d->rollout.in_place &&
+                   !place_explain(&d->app, v, p, &why);
 
     for (size_t i = 0; i < v->host_count; i++) {
         const struct app_host *host = &v->hosts[i];
@@ -340,6 +349,26 @@ static int64_t start_limit_ms(const Fly__V1__AppRollout *rollout)
     return rollout->timeout_ms != 0 ? rollout->timeout_ms : (int64_t)START_MS + start_period_ms;
 }
 
+/* All new replicas so far are healthy. The next one has the whole timeout again. */
+static void replace_next(struct app_draft *d, const struct app_view *v, struct app_timers *timers,
+                         struct delay *delay)
+{
+    struct app_refusal why;
+
+    if (d->changed) { /* the verdict has not seen the latest slots start */
+        return;
+    }
+    if (in_place_make_room(d, v, in_place_next(d), &why)) {
+        timers->waited_ms = timers->healthy_ms = timers->stuck_ms = 0;
+        delay->paused = true;
+        return;
+    }
+    timers->stuck_ms = timers->stuck_ms != 0 ? timers->stuck_ms : v->boot_ms;
+    if (v->boot_ms - timers->stuck_ms >= BLOCKED_MS) {
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", why.text);
+    }
+}
+
 static struct delay step_start(struct app_draft *d, const struct app_view *v,
                                struct app_timers *timers)
 {
@@ -354,6 +383,8 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
                   timers, &verdict);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
+    } else if (verdict.deployed && d->rollout.in_place && in_place_next(d) != NULL) {
+        replace_next(d, v, timers, &delay);
     } else if (verdict.deployed && !d->changed) { /* the hosts have yet to act on moved slots */
         rollout_succeed(d, v);
     }

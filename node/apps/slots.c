@@ -296,6 +296,14 @@ static void drop_one(const struct work *w)
     }
 }
 
+/* Whether the process leaves the room of its missing replicas to a rollout. */
+static bool yields(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return app->rollout != NULL && app->rollout->in_place &&
+           app->rollout->phase != FLY__V1__APP_PHASE__APP_PHASE_PREPARE &&
+           app_release_of(app, p) == app->current;
+}
+
 static struct work work_of(struct app_draft *d, const struct app_view *v,
                            const Fly__V1__AppProcess *p, int64_t patience_ms)
 {
@@ -331,7 +339,8 @@ bool slots_repair(struct app_draft *d, const struct app_view *v, Fly__V1__AppPro
     while (app_slots(w.app, p, 0, SLOTS_ACTIVE) > p->count) {
         drop_one(&w);
     }
-    while (app_slots(w.app, p, 0, w.leased ? SLOTS_ALL : SLOTS_ACTIVE) < p->count) {
+    while (!yields(w.app, p) &&
+           app_slots(w.app, p, 0, w.leased ? SLOTS_ALL : SLOTS_ACTIVE) < p->count) {
         /* A volume fixes the host, even one that cannot start the replica now. */
         const bool returns = p->slice != 0 && app_release_of(w.app, p) == d->app.current;
         const uint32_t slice = returns ? p->slice : place_choose(w.app, v, p, 0);

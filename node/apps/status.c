@@ -57,7 +57,8 @@ static enum app_replica_state explain(const Fly__V1__App *app, const struct app_
         (void)snprintf(cause, CAUSE_SIZE, "replica %s %s", first->vm->id, how);
         return view_state(v, first);
     }
-    if (place_choose(app, v, p, 0) != 0 || (app->rollout != NULL && p->n_volumes > 0)) {
+    if (place_choose(app, v, p, 0) != 0 ||
+        (app->rollout != NULL && (p->n_volumes > 0 || app->rollout->in_place))) {
         (void)snprintf(cause, CAUSE_SIZE, "a replica is being replaced");
         return APP_REPLICA_STARTING;
     }

@@ -1,4 +1,5 @@
 #include "node/apps/verdict.h"
+#include "node/apps/in_place.h"
 
 #include <stdio.h>
 
@@ -79,9 +80,10 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v)
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const uint32_t before = t.good;
-        t.desired += p->count;
+        const uint32_t desired = d->rollout.in_place ? in_place_slots(&d->app, p) : p->count;
+        t.desired += desired;
         t.observes =
-            t.observes || (p->count > 0 && !p->site && (!p->checked || d->app.current != NULL));
+            t.observes || (desired > 0 && !p->site && (!p->checked || d->app.current != NULL));
         for (size_t k = 0; k < v->replica_count; k++) {
             const Fly__V1__AppReplica *r = v->replicas[k];
             const uint32_t slots = app_process_is(p, r->release, r->digest)
@@ -96,7 +98,7 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v)
                 count_replica(d, v, p, r, &t);
             }
         }
-        t.good = t.good - before > p->count ? before + p->count : t.good;
+        t.good = t.good - before > desired ? before + desired : t.good;
     }
     return t;
 }

@@ -4,8 +4,6 @@
 #   app_hosts_up 3                   # hosts 1 to 3; `laptop` is 4
 #   expect_exit 0 fly deploy DIR     # flyrpc on the laptop
 #   power_off 2; power_on 2
-#
-# The only setting is --host-cores, because each replica reserves a whole core.
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/hosts.sh"
@@ -28,7 +26,7 @@ start_host() {
     starts=$(grep -cs node.serving "$tmp/h$1/log")
     env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
         setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
-        flynode run --host-cores 8 </dev/null >>"$tmp/h$1/log" 2>&1 &
+        flynode run </dev/null >>"$tmp/h$1/log" 2>&1 &
     node_pid[h$1]=$!
     disown
     node_port[h$1]=7401

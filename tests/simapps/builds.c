@@ -48,6 +48,11 @@ void build_shape(struct world *w, struct build *b, const struct build *like)
         p->volumes = volumes;
         p->n_volumes = like != NULL ? like->processes[i].n_volumes : i == holder;
         p->count = p->n_volumes > 0 ? 1 : (uint32_t)between(w, 1, 4);
+        if (w->host_cores < HOST_CORES && p->n_volumes == 0) { /* about what the hosts can run */
+            const int64_t most =
+                (int64_t)w->host_cores * w->peer_count / (int64_t)b->release.n_processes;
+            p->count = most < 2 ? 1 : (uint32_t)between(w, most - 1, most);
+        }
         p->checked = chance(w, 500);
         if (p->n_volumes > 0) {
             b->processes[COMMAND].volumes = volumes;

@@ -152,8 +152,11 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
     const bool explained = event->failure == expected[b->flaw].failure;
     const bool lacks_hosts =
         event->failure == FAILURE(HOST) || event->failure == FAILURE(PLACEMENT);
+    /* Old replicas may have become healthy since the deploy was accepted without downtime. */
+    const bool lacks_room =
+        strstr(event->text, "needs downtime") != NULL && !b->rollout.allow_downtime;
     REQUIRE(w,
-            explained || (w->faults & HARMFUL_FAULTS) != 0 ||
+            explained || lacks_room || (w->faults & HARMFUL_FAULTS) != 0 ||
                 (!w->etcd && w->apps[b->app].forked) ||
                 (w->faults != 0 && (lacks_hosts || event->failure == FAILURE(TIMEOUT) ||
                                     event->failure == FAILURE(COMMAND))),
@@ -191,7 +194,8 @@ static void check_record(struct world *w, const Fly__V1__App *made, const struct
         REQUIRE(w, p->count == intent->counts[i],
                 "the record of %s has a count that no user asked for", made->name);
         REQUIRE(w,
-                w->faults != 0 || p->n_volumes > 0 || app_slots(made, p, 0, SLOTS_ALL) >= p->count,
+                w->faults != 0 || w->host_cores < HOST_CORES || p->n_volumes > 0 ||
+                    app_slots(made, p, 0, SLOTS_ALL) >= p->count,
                 "%s gives up a replica of its current release", made->name);
     }
 }
@@ -314,6 +318,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
     const struct version *version = version_create(w, made, decision);
     version_trace(w, user != NULL ? "CHANGES" : "PLANS", node, version);
     check_record(w, made, intent);
+    check_room(w, old, made, intent);
     if (user == NULL && !unmanaged && made->current != NULL) {
         check_moves(w, old, made, v, intent);
     }

@@ -127,8 +127,9 @@ static bool apply_change(const struct work *k, struct app_draft *d, const struct
     }
     trace(k->w, "%s n%d refuses: %s", d->app.name, k->node, refusal.text);
     cover_if(refusal.reason == FLY__V1__REASON__REASON_BUSY, COVER_BUSY);
+    check_room_refusal(k->w, &d->app, k->op->user, &refusal);
     REQUIRE(k->w,
-            k->w->faults != 0 || v->host_count == 1 ||
+            k->w->faults != 0 || k->w->host_cores < HOST_CORES || v->host_count == 1 ||
                 refusal.reason != FLY__V1__REASON__REASON_REGION_FULL,
             "a cluster with free capacity refused a change: %s", refusal.text);
     return false;

@@ -29,6 +29,9 @@
     X(FAILED_HTTP, "releases rolled back for a 5xx")                                               \
     X(FAILED_COMMAND, "releases rolled back for their release command")                            \
     X(FAILED_HOSTS, "releases rolled back for lack of hosts")                                      \
+    X(MADE_ROOM, "old replicas that made room for new ones")                                       \
+    X(DOWNTIME, "last replicas that stopped with permission")                                      \
+    X(DOWNTIME_REFUSED, "deploys refused because they need downtime")                              \
     X(CANCELLED, "cancelled rollouts")                                                             \
     X(ADOPTED, "adoptions")                                                                        \
     X(ADOPTED_UNTOUCHED, "adopted apps that ended with their first replicas")                      \

@@ -91,8 +91,12 @@ void vm_crash(struct world *w, struct sim_vm *vm)
 uint32_t machine_free_cores(const struct world *w, int host)
 {
     const struct machine *m = &w->machines[host];
+    uint32_t used = 0;
 
-    return m->crowded ? 0 : HOST_CORES - (uint32_t)m->vm_count;
+    for (size_t i = 0; i < m->vm_count; i++) {
+        used += !m->vms[i]->destroyed;
+    }
+    return m->crowded || used >= w->host_cores ? 0 : w->host_cores - used;
 }
 
 void machine_cut_power(struct world *w, int host)

@@ -42,8 +42,11 @@ static void create_cluster(struct world *w)
     w->node_count = w->peer_count + chance(w, 300);
     w->etcd = w->peer_count >= 3 && chance(w, 650);
     w->old_clients = chance(w, 150);
+    w->host_cores =
+        w->seed % 5 == 4 ? (uint32_t)between(w, 1, w->peer_count < 3 ? 2 : 1) : HOST_CORES;
     w->user_count = (int)between(w, 1, USERS_MAX);
-    for (unsigned fault = 0, faulty = chance(w, 880); fault < FAULTS && faulty; fault++) {
+    for (unsigned fault = 0, faulty = chance(w, w->host_cores < HOST_CORES ? 500 : 880);
+         fault < FAULTS && faulty; fault++) {
         w->faults |= (unsigned)chance(w, fault <= FAULT_PARTITION ? 500 : 250) << fault;
     }
     w->one_outage = chance(w, 200);
@@ -62,7 +65,7 @@ static void create_cluster(struct world *w)
     }
     for (int app = 0; app < APPS; app++) {
         w->apps[app].name = app == 0 ? "shop" : "blog";
-        if (chance(w, 300)) {
+        if (chance(w, 300) && w->host_cores == HOST_CORES) {
             users_start_legacy_app(w, app);
         }
     }
@@ -109,6 +112,7 @@ static void run_seed(struct world *w)
         tick(w, w->now_ms > 3 * BEGIN_MS && w->now_ms < users_end_ms);
     }
     faults_freeze(w);
+    w->host_cores = w->faults != 0 ? HOST_CORES : w->host_cores; /* so that replicas can heal */
     while (w->now_ms < BEGIN_MS + FAULTY_MS + FROZEN_MS) {
         tick(w, false);
     }

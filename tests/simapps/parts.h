@@ -91,6 +91,10 @@ const struct version *check_decision(struct world *w, int node, int app, const s
                                      const struct app_view *v);
 void check_deed(struct world *w, int node, int host, int app, const struct deed *deed);
 void check_programs(struct world *w);
+void check_room(struct world *w, const Fly__V1__App *base, const Fly__V1__App *made,
+                const struct intent *intent);
+void check_room_refusal(struct world *w, const Fly__V1__App *app, const struct user *u,
+                        const struct app_refusal *refusal);
 void check_status(struct world *w, int node, int app);
 /* The faults have stayed as they are for a while. */
 void check_healing(struct world *w, int app);

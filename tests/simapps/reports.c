@@ -128,9 +128,9 @@ static void report_own_slice(struct world *w, int node, int app, struct answer *
     fly__v1__app_host_report__init(&out->host);
     out->host.slice = slice_of(node);
     out->host.region = TEXT("LAB");
-    out->host.cores = HOST_CORES;
+    out->host.cores = w->host_cores;
     out->host.millicores_free = machine_free_cores(w, node) * MILLICORES;
-    out->host.memory_bytes = HOST_CORES * VM_MEMORY;
+    out->host.memory_bytes = w->host_cores * VM_MEMORY;
     out->host.memory_free_bytes = machine_free_cores(w, node) * VM_MEMORY;
     out->host.evacuating = m->evacuating;
     report_replicas(w, node, app, out, NULL);

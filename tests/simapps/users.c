@@ -47,6 +47,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
 
     build_shape(w, b, chance(w, 800) ? current : NULL);
     b->flaw = chance(w, 350) ? (enum flaw)between(w, FLAW_CRASH, FLAWS - 1) : FLAW_NONE;
+    b->rollout.allow_downtime = w->host_cores < HOST_CORES && chance(w, 400);
     b->processes[0].checked = b->processes[0].checked || b->flaw == FLAW_HANG;
     b->rollout.command = b->flaw == FLAW_COMMAND || chance(w, 200) ? &b->processes[COMMAND] : NULL;
     for (size_t i = 0;
@@ -95,7 +96,7 @@ static void begin_request(struct world *w, struct user *u, int edge)
     static char *collaborators[] = {TEXT("bob")};
     Fly__V1__ChangeAppRequest *q = &u->request;
 
-    u->app = chance(w, 750) ? 0 : 1;
+    u->app = chance(w, 750) || w->host_cores < HOST_CORES ? 0 : 1;
     const struct version *read = w->nodes[edge].m.records[u->app].version;
     fly__v1__change_app_request__init(q);
     q->name = TEXT(w->apps[u->app].name);

@@ -294,8 +294,9 @@ struct world {
     int peer_count;
     bool etcd;
     bool old_clients;
-    unsigned faults; /* a bit for each kind that this seed has */
-    bool one_outage; /* a fault strikes only while all nodes are up and connected */
+    uint32_t host_cores; /* below HOST_CORES, rollouts lack spare capacity, and there is one app */
+    unsigned faults;     /* a bit for each kind that this seed has */
+    bool one_outage;     /* a fault strikes only while all nodes are up and connected */
     bool lossy;
     bool split; /* nodes have been unable to reach each other, or have lost records */
     int64_t fault_ms;

@@ -317,10 +317,21 @@ static int cancel_rollout(struct deploy_target *t, bool *done)
     return code;
 }
 
+enum { KEY_DETACH = 1, KEY_DOWNTIME };
+
+static void take_rollback_option(int key, const char *value, void *user)
+{
+    struct deploy_target *t = user;
+
+    (void)value;
+    *(key == KEY_DETACH ? &t->detaches : &t->allow_downtime) = true;
+}
+
 COMMAND_MAIN(command_rollback)
 {
     static struct deploy_target target;
-    static const struct argp_option options[] = {DEPLOY_DETACH_OPTION(1), {0}};
+    static const struct argp_option options[] = {
+        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP [RELEASE]",
@@ -330,8 +341,8 @@ COMMAND_MAIN(command_rollback)
                "replica counts keep their current values. Volumes and links that were added later "
                "stay, but each path gets back the volume that it had.",
         .options = options,
-        .take = command_take_flag,
-        .user = &target.detaches,
+        .take = take_rollback_option,
+        .user = &target,
         .words_min = 1,
         .words_max = 2,
     };

@@ -9,7 +9,7 @@
 #include "client/deploy/deploy_rollout.h"
 #include "proto/base/check.h"
 
-enum { KEY_DETACH = 0x200, KEY_PROCESS, COUNT_MAX = 1000 };
+enum { KEY_DETACH = 0x200, KEY_DOWNTIME, KEY_PROCESS, COUNT_MAX = 1000 };
 
 struct scale {
     struct deploy_target target;
@@ -28,6 +28,8 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_DETACH) {
         s->target.detaches = true;
+    } else if (key == KEY_DOWNTIME) {
+        s->target.allow_downtime = true;
     } else if (key == KEY_PROCESS) {
         s->process = value;
     } else {
@@ -130,6 +132,7 @@ COMMAND_MAIN(command_scale)
     static const char *const taken[] = {"memory", "cores", "region"};
     static const struct argp_option own[] = {
         {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
+        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
         {0},
     };

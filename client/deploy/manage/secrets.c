@@ -11,20 +11,25 @@
 #include "client/redeploy/persistent.h"
 #include "proto/base/check.h"
 
-enum { KEY_SINGLE_HOST = 0x200, KEY_DETACH };
+enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
 
 static struct deploy_target target;
 static struct command command;
 static struct variables given;
-static const struct argp_option secret_options[] = {
-    DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST), DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
-static const struct argp_option env_options[] = {DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
+static const struct argp_option secret_options[] = {DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
+                                                    DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
+                                                    DEPLOY_DETACH_OPTION(KEY_DETACH),
+                                                    {0}};
+static const struct argp_option env_options[] = {
+    DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
 
 static void take(int key, const char *value, void *user)
 {
     (void)value;
     (void)user;
-    *(key == KEY_DETACH ? &target.detaches : &target.allow_single_host) = true;
+    *(key == KEY_DETACH     ? &target.detaches
+      : key == KEY_DOWNTIME ? &target.allow_downtime
+                            : &target.allow_single_host) = true;
 }
 
 static void begin(const struct command_spec *spec, int argc, char **argv)

@@ -186,9 +186,13 @@ static void random_command(struct duel *d, struct command *c)
         c->cores *= 4;
         c->memory_bytes *= 4;
     }
-    if (below(d, 200) == 0) {
+    if (command_launches(c->type) && c->cores > 0 && c->memory_bytes > 0 && below(d, 3) == 0) {
+        c->reservation.millicores =
+            below(d, 2) == 0 ? 0 : c->cores * MILLICORES - 250 * (uint32_t)below(d, 4);
+        c->reservation.memory_bytes = 1 + below(d, c->memory_bytes);
+    } else if (below(d, 200) == 0) {
         c->machine = UINT32_MAX;
-        c->cores = UINT32_MAX;
+        c->cores = INT32_MAX;
         c->memory_bytes = UINT64_MAX;
     }
     random_run(d, c);
