@@ -280,7 +280,8 @@ void app_say_killed(struct command *command, const Fly__V1__Vm *before)
     if (command_try(command, &rpc_edge_status, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__Vm *vm = ((const Fly__V1__StatusReply *)reply.message)->vm;
         if (vm != NULL && vm->signal == SIGKILL &&
-            vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY) {
+            vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
+            vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY) {
             command_say(command,
                         "replica %s did not exit within its stop timeout and was killed; `flyrpc "
                         "deploy --stop-timeout` gives it more time",

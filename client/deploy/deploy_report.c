@@ -114,6 +114,7 @@ static void wait_for_removal(const struct deploy_target *t, const Fly__V1__Vm *b
 
     if (vm != NULL && vm->signal == SIGKILL && t->previous->workload.stop_signal != SIGKILL &&
         vm->reason != FLY__V1__VM_REASON__VM_REASON_MEMORY &&
+        vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY &&
         before->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {
         command_say(t->command,
                     "replica %s did not exit within its stop timeout and was killed; `flyrpc "

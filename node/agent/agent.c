@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/agent/agent_parts.h"
+#include "node/agent/pressure/pressure.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -333,6 +334,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
         release(a);
         return status;
     }
+    a->pressure = pressure_create(a->dir);
     *out = a;
     return FLY_OK;
 }
@@ -368,6 +370,7 @@ void agent_destroy(struct agent *a)
     a->stop = true;
     unlock_and_wake(a);
     FLY_CHECK(pthread_join(a->thread, NULL) == 0);
+    pressure_destroy(a->pressure);
     release(a);
 }
 
@@ -395,6 +398,7 @@ bool agent_want(struct agent *a, const struct agent_vm *vm)
     lock(a);
     bool ok = agent_core_want(a->core, vm, fly_clock_boot_ms());
     unlock_and_wake(a);
+    pressure_track(a->pressure, vm);
     return ok;
 }
 
@@ -407,6 +411,7 @@ void agent_gone(struct agent *a, uint64_t vm)
     lock(a);
     agent_core_gone(a->core, vm, fly_clock_boot_ms());
     unlock_and_wake(a);
+    pressure_forget(a->pressure, vm);
 }
 
 void agent_settled(struct agent *a)

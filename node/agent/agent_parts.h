@@ -150,6 +150,7 @@ struct agent {
     struct layers layers;
     struct volumes volumes;
     struct retained_logs logs;
+    struct pressure *pressure;
     struct loop loop;
     struct loop_watch wake;
     struct loop_watch links; /* keepers come there */
@@ -181,7 +182,7 @@ void local_free(struct local *l);
 /* Whether deploy/stop-vms has forbidden new keepers. Its marker counts only until the next boot. */
 bool host_is_stopping(const struct agent *a);
 /* Begins the keeper of its folder, once the VM's volumes are there, if it has any. False: errno. */
-bool run_keeper(struct local *l, bool volumes);
+bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes);
 
 /* --- store.c: descriptions --- */
 

@@ -344,7 +344,7 @@ static void start(struct local *l, const struct agent_step *step)
         retained_logs_note(a, &step->vm);
     }
     l->doing = AGENT_START;
-    if (status == FLY_OK && !run_keeper(l, volumes)) {
+    if (status == FLY_OK && !run_keeper(l, &step->vm, volumes)) {
         status =
             fly_error_set(&error, FLY_UNAVAILABLE, "cannot run %s: %s", a->keeper, strerror(errno));
     }

@@ -4,8 +4,9 @@
 #include <unistd.h>
 
 #include "node/agent/agent_parts.h"
+#include "node/keeper/oci/shares.h"
 
-enum { WORDS_MAX = 14, PATH_SIZE = PATH_MAX + 64 };
+enum { WORDS_MAX = 15, PATH_SIZE = PATH_MAX + 64 };
 
 /* A scope of its own keeps the VM when the node's service is stopped or started again. One is still
  * there when a keeper was killed in it and left a process: systemd would refuse the next. */
@@ -14,7 +15,7 @@ static const char in_scope[] =
     "[ ! -e $left ] || \"$1\" --clean \"$2\"\n"
     "while [ -e $left ]; do sleep 0.1; done\n" /* for at most AGENT_PATIENCE_MS */
     "exec systemd-run --quiet --collect --scope --slice=flylight.slice --unit=\"$0\" "
-    "--property=Delegate=yes \"$1\" \"$2\"";
+    "--property=Delegate=yes --property=CPUWeight=\"$3\" \"$1\" \"$2\"";
 
 bool host_is_stopping(const struct agent *a)
 {
@@ -25,13 +26,15 @@ bool host_is_stopping(const struct agent *a)
     return readlink(path, boot_id, sizeof boot_id - 1) > 0 && strcmp(boot_id, a->boot_id) == 0;
 }
 
-bool run_keeper(struct local *l, bool volumes)
+bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
 {
     struct agent *a = l->agent;
     char dir[PATH_SIZE];
     char words[PATH_SIZE];
     char all[PATH_SIZE];
     char unit[64];
+    char weight[16];
+    const bool scoped = geteuid() == 0 && access("/run/systemd/system", F_OK) == 0;
     const char *const before[] = {"sh", "-c", volumes_script(), "volume", "ready", l->name, all};
     const char *const scope[] = {"sh", "-c", in_scope, unit};
     const char *argv[WORDS_MAX] = {NULL};
@@ -40,13 +43,15 @@ bool run_keeper(struct local *l, bool volumes)
     for (size_t i = 0; volumes && i < sizeof before / sizeof before[0]; i++) {
         argv[count++] = before[i];
     }
-    if (geteuid() == 0 && access("/run/systemd/system", F_OK) == 0) {
+    if (scoped) {
         for (size_t i = 0; i < sizeof scope / sizeof scope[0]; i++) {
             argv[count++] = scope[i];
         }
     }
     argv[count++] = a->keeper;
-    argv[count] = dir;
+    argv[count++] = dir;
+    argv[count] = scoped ? weight : NULL;
+    (void)snprintf(weight, sizeof weight, "%u", shares_cpu_weight(vm->cores, vm->reservation));
     (void)snprintf(dir, sizeof dir, "%s/vms/%s", a->dir, l->name);
     (void)snprintf(words, sizeof words, "%s/start.err", dir);
     (void)snprintf(all, sizeof all, "%s/volumes", a->dir);

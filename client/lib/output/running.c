@@ -14,7 +14,7 @@ static const struct reason {
 } reasons[] = {
     {FLY__V1__VM_REASON__VM_REASON_MEMORY, "memory", "out of memory"},
     {FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY, "host_memory",
-     "killed: the host ran out of memory, and the VM exceeded its reservation"},
+     "was killed above its reservation when the host ran out of memory"},
     {FLY__V1__VM_REASON__VM_REASON_UNHEALTHY, "unhealthy",
      "the program does not answer its health check"},
     {FLY__V1__VM_REASON__VM_REASON_RUNTIME, "runtime", "the host could not start the program"},

@@ -38,6 +38,7 @@ struct life_end {
     bool known; /* false: it never did */
     int signal; /* 0: by itself, with `code` */
     int code;
+    bool evicted; /* the host was short of memory, and killed it */
 };
 
 struct life {

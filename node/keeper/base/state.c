@@ -48,6 +48,9 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
             all, life->end.signal != 0 ? "signal" : "exit_code",
             json_integer(life->end.signal != 0 ? life->end.signal : life->end.code));
     }
+    if (life->end.known && life->end.evicted) {
+        (void)json_object_set_new(all, "evicted", json_true());
+    }
     if (state->sleeping) {
         (void)json_object_set_new(all, "sleeping", json_true());
     }

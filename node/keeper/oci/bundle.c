@@ -94,9 +94,15 @@ static json_t *arguments(const struct vm *vm, const json_t *command)
 
 static json_t *process(const struct vm *vm, const json_t *command, json_t *env, bool terminal)
 {
-    return json_pack("{s:b, s:{s:i, s:i}, s:o, s:o, s:s, s:b, s:o}", "terminal", (int)terminal,
-                     "user", "uid", 0, "gid", 0, "args", arguments(vm, command), "env", env, "cwd",
-                     begins_in(vm), "noNewPrivileges", 1, "capabilities", capabilities(vm));
+    json_t *all =
+        json_pack("{s:b, s:{s:i, s:i}, s:o, s:o, s:s, s:b, s:o}", "terminal", (int)terminal, "user",
+                  "uid", 0, "gid", 0, "args", arguments(vm, command), "env", env, "cwd",
+                  begins_in(vm), "noNewPrivileges", 1, "capabilities", capabilities(vm));
+
+    if (shares_memory(vm)) {
+        (void)json_object_set_new(all, "oomScoreAdj", json_integer(OOM_SCORE_SHARED));
+    }
+    return all;
 }
 
 static char *text_of(json_t *all)
@@ -225,6 +231,8 @@ static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
     } fresh[] = {
         {"proc", "/proc", "nosuid,noexec,nodev"},
         {"sysfs", "/sys", "nosuid,noexec,nodev,ro"},
+        /* The JVM, Node, .NET and others size their heaps by the limits that they find here. */
+        {"cgroup", "/sys/fs/cgroup", "nosuid,noexec,nodev,ro"},
         {"tmpfs", "/dev", "nosuid,strictatime,mode=755,size=65536k"},
         {"devpts", "/dev/pts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620"},
         {"mqueue", "/dev/mqueue", "nosuid,noexec,nodev"},
@@ -269,7 +277,7 @@ static json_t *resources(const struct vm *vm, const struct bundle_host *host)
     json_t *out = json_object();
 
     if (can->cores) {
-        (void)json_object_set_new(out, "cpu", shares_cpu(vm));
+        (void)json_object_set_new(out, "cpu", shares_cpu(vm, host->oom_group));
     }
     if (can->memory) {
         json_t *memory = json_pack("{s:I}", "limit", (json_int_t)vm->memory_bytes);

@@ -252,6 +252,30 @@ uint64_t cgroup_oom_kills(const struct cgroup *c)
     return number_of(text, "oom_kill");
 }
 
+bool cgroup_reached_limit(const struct cgroup *c)
+{
+    char text[1024];
+
+    if (c->v2) {
+        get(text, sizeof text, TOP "%s/memory.events", c->path);
+        return number_of(text, "oom") > 0;
+    }
+    get(text, sizeof text, TOP "/memory%s/memory.max_usage_in_bytes", c->path);
+    const uint64_t peak = strtoull(text, NULL, 10);
+    get(text, sizeof text, TOP "/memory%s/memory.limit_in_bytes", c->path);
+    return peak >= strtoull(text, NULL, 10) / 16 * 15;
+}
+
+void cgroup_set_weight(const struct cgroup *c, uint32_t weight)
+{
+    char text[16];
+
+    if (c->v2) {
+        (void)snprintf(text, sizeof text, "%u", weight);
+        (void)put(text, TOP "%s/cpu.weight", c->base);
+    }
+}
+
 uint64_t cgroup_forks_refused(const struct cgroup *c)
 {
     char text[64];

@@ -51,6 +51,10 @@ struct cgroup_use {
 void cgroup_use(const struct cgroup *c, struct cgroup_use *out);
 /* How often the kernel has ended a process of the VM for its memory. */
 uint64_t cgroup_oom_kills(const struct cgroup *c);
+/* Whether the VM has reached its own memory limit. */
+bool cgroup_reached_limit(const struct cgroup *c);
+/* On v2, sets the CPU weight of the keeper and the VM together. */
+void cgroup_set_weight(const struct cgroup *c, uint32_t weight);
 /* How often it wanted one process more than it may have. */
 uint64_t cgroup_forks_refused(const struct cgroup *c);
 /* Ends what runs in the VM's folders and removes them: what a runtime that was killed left behind.

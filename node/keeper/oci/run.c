@@ -13,8 +13,10 @@
 #include <unistd.h>
 
 #include "node/keeper/base/state.h"
+#include "node/keeper/oci/cgroup_memory.h"
 #include "node/keeper/oci/dev_null.h"
 #include "node/keeper/oci/orphans.h"
+#include "node/keeper/oci/shares.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
@@ -208,6 +210,14 @@ static void on_told_closed(struct loop_watch *watch, uint32_t events)
     run->ending(run);
 }
 
+/* By the agent, or by the kernel while the VM was below its own limit. */
+static bool was_evicted(const struct run *run)
+{
+    return cgroup_memory_take_mark() ||
+           (shares_memory(run->vm) && cgroup_oom_kills(run->cgroup) > 0 &&
+            !cgroup_reached_limit(run->cgroup));
+}
+
 /* What flyinit told is exact; without it, the runtime's process says as much as it can. */
 static void judge(struct run *run, int status)
 {
@@ -236,7 +246,12 @@ static void judge(struct run *run, int status)
     }
     run->end = (struct life_end){.known = true};
     *(told.kind == TOLD_SIGNAL ? &run->end.signal : &run->end.code) = told.number;
-    if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
+    if (told.number != 0 && was_evicted(run)) {
+        fly_size_format(RESERVED(run->vm).memory_bytes, size);
+        run->end.evicted = true;
+        (void)snprintf(run->words, sizeof run->words,
+                       "killed because the host ran out of memory; the VM reserves only %s", size);
+    } else if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
         fly_size_format(run->vm->memory_bytes, size);
         if (run->end.signal == SIGKILL) {
             (void)snprintf(run->words, sizeof run->words, STATE_OVER_MEMORY "%s of memory", size);
@@ -400,6 +415,8 @@ void run_begin(struct run *run)
     run->is_refused = false;
     run->words[0] = '\0';
     run->end = (struct life_end){.known = false};
+    (void)cgroup_memory_take_mark();
+    cgroup_set_weight(run->cgroup, shares_cpu_weight(run->vm->cores, run->vm->reservation));
     if (dev_null_repair()) {
         output_say(run->output,
                    "the host's /dev/null was owned by a VM; ownership was restored to root");

@@ -4,13 +4,22 @@
 #ifndef FLY_KEEPER_SHARES_H
 #define FLY_KEEPER_SHARES_H
 
-#include "node/keeper/base/vm.h"
+#include <jansson.h>
+
+#include "proto/model/reservation.h"
+
+struct vm; /* of base/vm.h */
 
 /* The VM's cpu.weight on cgroup v2, where 100 is the weight of an ordinary service. */
-uint32_t shares_cpu_weight(const struct vm *vm);
-/* The member "cpu" of a bundle's resources. A VM that shares the CPU has no quota. */
-json_t *shares_cpu(const struct vm *vm);
-/* The oom_score_adj of the VM's processes. */
-int shares_oom_score(const struct vm *vm);
+uint32_t shares_cpu_weight(uint32_t cores, struct reservation reservation);
+/* The member "cpu" of a bundle's resources. A VM that shares the CPU has no quota. On v2, the
+ * weight belongs to the cgroup above. */
+json_t *shares_cpu(const struct vm *vm, bool v2);
+/* Whether the VM may use more memory than it reserves. */
+bool shares_memory(const struct vm *vm);
+
+/* The oom_score_adj of such a VM. The agent normally acts first (node/agent/pressure). If the
+ * kernel has to, it prefers these VMs to the node, to etcd and to every other VM. */
+enum { OOM_SCORE_SHARED = 1000 };
 
 #endif
