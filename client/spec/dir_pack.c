@@ -35,11 +35,12 @@ static enum fly_status put_entry(struct packing *p, enum archive_kind kind, cons
 {
     uint8_t head[ARCHIVE_HEAD_SIZE + ARCHIVE_NAME_MAX];
 
-    if (kind != ARCHIVE_UP && ++p->entries > ARCHIVE_ENTRIES_MAX) {
+    if (++p->entries > 2 * ARCHIVE_ENTRIES_MAX) {
         return fly_error_set(
             p->error, FLY_INVALID_ARGUMENT,
-            "the directory has more than %d files: remove files that the program does not need",
-            ARCHIVE_ENTRIES_MAX);
+            "the directory has too many files: the limit is %d, and a subdirectory counts as two; "
+            "remove files that the program does not need",
+            2 * ARCHIVE_ENTRIES_MAX);
     }
     if (p->dir->size + size > ARCHIVE_SIZE_MAX - sizeof head) {
         return fly_error_set(

@@ -19,7 +19,7 @@ disks_ok() {
 mkdir "$host" "$tmp/app"
 small_disk "$host" 750M || { echo "$script: skipped: nothing can be mounted here"; exit 77; }
 cluster_init one --region SIN
-start_member one --host --host-cores 8
+start_member one --host
 use_edges regions,launch,run,read,destroy,exec one
 echo 'worker: sleep 1000' >"$tmp/app/Procfile"
 
@@ -73,6 +73,7 @@ step "something else fills the host: a volume takes writes, and a disk that fail
 fill_disk "$host" || true
 expect_exit 0 inside db 'head -c 5000000 /dev/urandom >/v/more && sync /v/more'
 # Empty files need no blocks of the VM's disk, but their metadata needs blocks of the host.
+# shellcheck disable=SC2016
 works hog1 'for i in $(seq 100); do : >/data/empty$i; done; sync -f /data'
 wait_for 30 "the disk to fail" eval '! works hog1 "touch /data/again && sync /data/again"'
 rm "$host"/filler*

@@ -8,7 +8,7 @@ inside() { flyrpc exec "$1" -- sh -c "$2"; }
 works() { inside "$@" >"$out" 2>"$err" </dev/null; }
 
 cluster_init one --region SIN
-start_member one --host --host-cores 8
+start_member one --host
 use_edges regions,launch,run,read,destroy,exec one
 mkdir -p "$app/lib/deep"
 echo 'worker: echo started >>starts; sleep 1000' >"$app/Procfile"
@@ -29,6 +29,7 @@ expect_exit 0 inside "$second" 'cat text doomed lib/deep/module /app/text'
 expect_equal "$(xargs <"$out")" "original original original original" "the other replica's files"
 
 step "they survive a full disk and a new keeper"
+# shellcheck disable=SC2016
 works "$first" 'cat /dev/zero >filler; i=0; while true >"empty$i"; do i=$((i + 1)); done'
 keeper=$(cat "$(vms_of one)/$first/lock")
 kill "$keeper"

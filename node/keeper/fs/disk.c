@@ -70,7 +70,7 @@ static enum answer make(struct disk *disk)
     while (argv[count] != NULL) {
         count++;
     }
-    if (size >= SMALL_BYTES) { /* the default disk holds all files of an uploaded directory */
+    if (size >= SMALL_BYTES) { /* room for 122,000 files on the default disk */
         argv[count++] = "-i8192";
     }
     if (size >= SMALL_BYTES && size <= LARGE_BYTES) { /* the host stores all of a used journal */
