@@ -37,14 +37,14 @@
 
 #include "node/images/confine.h"
 #include "proto/base/bytes.h"
+#include "proto/base/disk_space.h"
 #include "proto/base/id.h"
 #include "proto/base/parent_death.h"
 
-#define BYTES_MAX (UINT64_C(64) << 30)     /* unpacked */
-#define FREE_BYTES_MIN (UINT64_C(1) << 28) /* the disk keeps so much … */
+#define BYTES_MAX (UINT64_C(64) << 30) /* unpacked */
 
 enum {
-    FREE_FILES_MIN = 20000, /* … and room for so many files: more than come between two looks */
+    FREE_FILES_MIN = 20000, /* more than a layer creates between two checks */
     FILE_BYTES = 4096,      /* that a file takes without having any */
     ENTRIES_MAX = 1000000,
     IDS = 65536, /* users and groups that a VM has; NOBODY stands for others */
@@ -241,10 +241,11 @@ static void check_room(struct layer *l)
         give_up(EXIT_ARCHIVE, "the unpacked layer is larger than %llu GB",
                 (unsigned long long)BYTES_MAX >> 30);
     }
-    if (l->bytes - l->looked_at >= FREE_BYTES_MIN / 4) {
+    if (l->bytes - l->looked_at >= DISK_SPACE_RESERVE_MIN / 4) {
         l->looked_at = l->bytes;
         if (statvfs("/", &disk) == 0 &&
-            ((uint64_t)disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN ||
+            ((uint64_t)disk.f_bavail * disk.f_frsize <
+                 disk_space_reserve((uint64_t)disk.f_blocks * disk.f_frsize) ||
              (disk.f_files != 0 && disk.f_favail < FREE_FILES_MIN))) { /* 0: it has no limit */
             give_up(EXIT_HOST, "not enough disk space on the host for the image");
         }
