@@ -57,9 +57,8 @@ expect_exit 0 inside db 'head -c 10000000 /dev/urandom >/v/table && sync /v/tabl
 table=$(cat "$out")
 
 step "a deploy is refused, and the log still accepts changes"
-run flyrpc deploy "$tmp/app" --name late --memory 100MB
-[ "$code" -ne 0 ] || fail "a full host accepted an app"
-expect_text "$err" "disk"
+expect_exit 2 flyrpc deploy "$tmp/app" --name late --memory 100MB
+expect_text "$err" "not enough disk space on the host"
 expect_exit 0 flyrpc apps destroy hog2
 refuse_text "$host/log" journal.failed
 

@@ -86,7 +86,7 @@ static void explain(struct staging *s, const struct fly_error *error, bool fetch
         explain_lack(f, status == FLY_UNIMPLEMENTED ? HOST_LACKS_PROGRAM : HOST_LACKS_VOLUME,
                      error->text, "", r);
     } else if (status == FLY_RESOURCE_EXHAUSTED) {
-        refusal_set(r, status, FLY__V1__REASON__REASON_REGION_FULL, true,
+        refusal_set(r, status, FLY__V1__REASON__REASON_REGION_FULL, false,
                     "request less with --disk, or free disk space on a host", "machine %s: %s",
                     facts.machine, error->text);
     } else {
