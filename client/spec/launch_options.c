@@ -102,7 +102,7 @@ const struct argp_option launch_options[] = {
      "Let the program reach every TCP and UDP port of this app or VM by name, on any host "
      "(repeatable). NAME:PORT does the same",
      1},
-    {"open", PROGRAM_OPEN, NULL, 0, "Allow links from other users' VMs", 1},
+    {"open", PROGRAM_OPEN, NULL, 0, "Allow links from other users' VMs, to every port", 1},
     {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program exits and will not be restarted",
      1},
     {"useless", PROGRAM_USELESS, NULL, 0,

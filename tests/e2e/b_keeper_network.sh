@@ -8,6 +8,7 @@
 
 port=7000
 traffic=$root/tests/e2e/traffic.py
+datagrams=$root/tests/e2e/private/datagrams.py
 ip link set lo up
 expect_exit 0 ip address add 192.0.2.7/32 dev lo
 expect_exit 0 ip address add 2001:db8::7/128 dev lo nodad
@@ -91,4 +92,25 @@ wait_for 30 "the UDP server" reaches_server
 seen_as 192.0.2.7 192.0.2.7
 in_vm curl -sS "http://192.0.2.7:$port/" # the caller's address is still reachable from inside
 expect_equal "$(cat "$out")" 192.0.2.7
+end_keeper
+
+while read -r listens v4 v6; do
+    step "a program that listens on UDP at $listens sees a published port's clients, and its replies return"
+    start_vm "{command: [\"python3\", \"-c\", $(jq -Rs . "$datagrams"), \"serve\", \"$listens\"], out: true}"
+    expect_log listening
+    expect_exit 0 python3 "$datagrams" ask "$vm" published ::ffff:192.0.2.7 2001:db8::7
+    expect_equal "$(xargs <"$out")" "$v4 $v6" "the clients' addresses"
+    end_keeper
+done <<'END'
+0.0.0.0 192.0.2.7 10.0.3.2
+:: ::ffff:192.0.2.7 2001:db8::7
+::1 fd66:6c79::2 2001:db8::7
+END
+
+step "a datagram wakes a sleeping program, and another VM cannot choose its source address"
+start_vm "{command: [\"python3\", \"-c\", $(jq -Rs . "$datagrams"), \"serve\", \"0.0.0.0\"], sleep_ms: 1000}"
+expect_log "idle: stopping"
+expect_exit 0 python3 "$datagrams" ask "$vm" link ::ffff:192.0.2.7
+expect_equal "$(cat "$out")" 10.0.3.2 "the caller's address"
+expect_log waking
 end_keeper

@@ -94,6 +94,15 @@ done
 prints "${webs[0]}" app-300 "${peer[@]}" udp app-300
 prints app-300 web "${peer[@]}" tcp shop
 
+step "connections wake a sleeping VM, from both hosts"
+expect_exit 0 fly launch --region SIN --cores 1 --memory 100MB --name app-1 --dir "$tmp/eves" --port 7000 --sleep 1s \
+    --wait -- "${peer[@]}" serve app-1
+has_slept() { [ "$(fly logs app-1 </dev/null | grep -c "idle: stopping")" -ge "$1" ]; }
+for i in 0 1; do
+    wait_for 60 "the VM to sleep" has_slept $((i + 1))
+    prints "${webs[i]}" 200 "${peer[@]}" burst app-1 200
+done
+
 step "apps without a link, and other users' apps, are unreachable"
 unknown "${webs[0]}" other.internal
 unknown other shop.internal

@@ -62,7 +62,9 @@ static void take_setting(struct host_resolver *out, char *line)
             out->search[0] = '\0'; /* the last line counts */
         }
         for (; word != NULL; word = strtok_r(NULL, BLANKS, &rest)) {
-            if (strcmp(word, ".") != 0) {
+            /* A VM has one name server, which needs time to try all of the host's. */
+            if (strcmp(word, ".") != 0 && strncmp(word, "timeout:", 8) != 0 &&
+                strncmp(word, "attempts:", 9) != 0) {
                 add_word(search ? out->search : out->options, word);
             }
         }

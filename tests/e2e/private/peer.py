@@ -4,6 +4,7 @@ serve NAME [PEER]   answers with "NAME VM CALLER" on TCP and UDP port 7000, and 
                     line. With PEER, it opens $PORT, and so becomes healthy, only after PEER has answered.
 tcp HOST | udp HOST prints one answer
 crowd HOST COUNT    holds COUNT connections at once, and asks from COUNT UDP ports
+burst HOST COUNT    opens COUNT connections before it reads from any
 """
 import os
 import socket
@@ -67,6 +68,9 @@ elif verb == "tcp":
 elif verb == "udp":
     ask_udp(words[0], 0)
     print(ask_udp(words[0], 60000))
+elif verb == "burst":
+    burst = [socket.create_connection((words[0], PORT), 90) for _ in range(int(words[1]))]
+    print(sum(connection.recv(100) != b"" for connection in burst))
 else:
     crowd = [(ask_tcp(words[0]), ask_udp(words[0], 100)) for _ in range(int(words[1]))]
     print(len(crowd))
