@@ -6,6 +6,7 @@ tcp HOST | udp HOST prints one answer
 crowd HOST COUNT    holds COUNT connections at once, and asks from COUNT UDP ports
 burst HOST COUNT    opens COUNT connections before it reads from any
 """
+import contextlib
 import os
 import socket
 import sys
@@ -28,7 +29,9 @@ def serve_tcp(name, server):
     held = []
     while True:
         connection, caller = server.accept()
-        connection.sendall(line(name, caller))
+        with contextlib.suppress(OSError):  # a health check leaves at once
+            connection.sendall(line(name, caller))
+            connection.shutdown(socket.SHUT_WR)
         held.append(connection)
 
 
