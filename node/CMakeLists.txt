@@ -7,6 +7,7 @@ fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
 fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wire)
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
 fly_library(fly_apps GLOB apps/*.c LINK fly_wire)
+fly_library(fly_domains GLOB domains/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
 set(lan_core lan/mdns.c lan/mdns_packet.c lan/mdns_receive.c lan/mdns_send.c lan/floating.c)
@@ -32,7 +33,7 @@ fly_library(fly_node
         history/*.c join/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
         links/*.c loop/*.c exec/*.c names/*.c ports/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_floating fly_apps fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
+    LINK fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
