@@ -62,7 +62,8 @@ struct settings_args {
 
 #define SETTING_NAMES                                                                              \
     SETTING("names", OPTION_FIRST + 26, "ADDR", "HTTP proxy to VMs [ports 80, 7480], or off"),     \
-        SETTING("names-tls", OPTION_FIRST + 27, "ADDR", "HTTPS proxy to VMs [off]"),               \
+        SETTING("names-tls", OPTION_FIRST + 27, "ADDR",                                            \
+                "HTTPS proxy to VMs [443, for domains], or off"),                                  \
         SETTING("names-hosts", OPTION_FIRST + 30, "ADDR",                                          \
                 "TLS listener for VM traffic from other nodes [7406; off on loopback]"),           \
         SETTING("domain", OPTION_FIRST + 28, "D",                                                  \

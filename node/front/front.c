@@ -17,6 +17,7 @@
 #include "node/front/core/steps.h"
 #include "node/front/deploys/follower.h"
 #include "node/front/deploys/jobs.h"
+#include "node/front/domains/domains.h"
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/launch.h"
 #include "node/front/monitor/monitor.h"
@@ -140,6 +141,7 @@ struct front *front_create(const struct front_config *config)
     f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
     reconciler_create(f, front_call);
+    domains_create(f);
     f->work = front_work_create(f);
     front_issuer_load(f);
     f->deploys = deploy_jobs_create();
@@ -160,6 +162,7 @@ void front_destroy(struct front *f)
         return;
     }
     reconciler_close(f);
+    domains_close(f);
     front_timers_flush(f);
     FLY_CHECK(front_idle(f));
     history_store_destroy(f->history);
@@ -167,6 +170,7 @@ void front_destroy(struct front *f)
     front_work_destroy(f->work);
     front_quota_destroy(f);
     front_failover_destroy(f);
+    domains_destroy(f);
     reconciler_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
@@ -222,6 +226,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = follower_deadline(f) < due_ms ? follower_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
+    due_ms = domains_deadline(f) < due_ms ? domains_deadline(f) : due_ms;
     const int64_t apps_ms = reconciler_deadline(f);
     due_ms = apps_ms < due_ms ? apps_ms : due_ms;
     due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
@@ -248,6 +253,7 @@ void front_turn(struct front *f, struct owner_now now)
     front_sweep_turn(f, now);
     front_failover_turn(f, now);
     reconciler_turn(f, now);
+    domains_turn(f, now);
     if (f->history != NULL) {
         history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
     }
@@ -280,6 +286,7 @@ void front_abandon(struct front *f, struct owner_now now)
     front_query_abandon(f);
     front_work_abandon(f->work);
     reconciler_close(f);
+    domains_close(f);
     release_fetch_abandon(f);
     front_served_abandon(f);
     front_destroy_abandon(f, now);

@@ -4,6 +4,7 @@
 
 #include "proto/base/check.h"
 
+extern const struct front_method domain_methods[];
 extern const struct front_method app_change_methods[], app_read_methods[], builtin_methods[],
     cluster_methods[], cordon_methods[], deploy_methods[], exec_methods[], history_methods[],
     image_methods[], keeper_methods[], launch_methods[], lifecycle_methods[], log_methods[],
@@ -22,7 +23,7 @@ static const struct front_method *const tables[] = {
     release_methods,    retained_log_methods,  setting_methods, sign_in_methods,
     slice_methods,      release_serve_methods, stage_methods,   store_methods,
     token_methods,      trace_methods,         tunnel_methods,  upload_methods,
-    volume_methods,     watch_methods,
+    volume_methods,     watch_methods,         domain_methods,
 };
 
 enum { SLOTS = 512 };

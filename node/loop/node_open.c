@@ -217,6 +217,7 @@ void node_make_ingress(struct node *n)
                                     .apps = node_app_source(n),
                                     .lan = n->lan,
                                     .haproxy = {.dir = n->config->state,
+                                                .settings = n->config,
                                                 .domain_cert = n->config->domain_cert,
                                                 .tls = &n->identity.tls,
                                                 .cluster = n->identity.record.id}};

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/names/domain_proxy_hooks.h"
 #include "node/names/haproxy_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -121,6 +122,7 @@ static void enter(struct haproxy *h, enum haproxy_state state, const char *words
                                      ? h->config.names.hosts_address.port
                                      : 0);
     publish_listeners(h, state == HAPROXY_SERVES);
+    domain_proxy_enter(h->layout.domains, state);
     if ((int)state == atomic_exchange(&h->state, (int)state) || state == HAPROXY_STARTS) {
         return;
     }
@@ -182,10 +184,15 @@ static void start(struct haproxy *h, int64_t now_ms)
     while (h->layout.backends < h->plan->backend_count) {
         h->layout.backends *= 4;
     }
+    enum fly_status status = FLY_OK;
     if (h->config.names.on) {
         haproxy_choose_listeners(&h->config, h->dir, old != 0, &h->layout.listeners);
+        status =
+            domain_proxy_write(h->layout.domains, h->dir, h->plan, &h->layout.listeners, &error);
     }
-    enum fly_status status = haproxy_write(&h->config, h->dir, h->plan, &h->layout, &error);
+    if (status == FLY_OK) {
+        status = haproxy_write(&h->config, h->dir, h->plan, &h->layout, &error);
+    }
     if (status == FLY_OK) {
         status = haproxy_start(&h->process, h->dir, old, &error);
     }
@@ -292,7 +299,9 @@ static void retire(struct haproxy *h)
 
 static bool needs_reload(const struct haproxy *h)
 {
-    return h->process.pid != 0 && h->ready && h->plan->backend_count > h->layout.backends;
+    return h->process.pid != 0 && h->ready &&
+           (h->plan->backend_count > h->layout.backends ||
+            domain_proxy_needs_reload(h->layout.domains));
 }
 
 /* What is due now, and when to go on; -1: after news. */
@@ -324,7 +333,9 @@ static int64_t step(struct haproxy *h)
         return now_ms;
     }
     haproxy_trim_log(h->dir);
+    domain_proxy_tell(h->layout.domains, h->dir, h->plan);
     int64_t due_ms = tell(h);
+    domain_proxy_tell(h->layout.domains, h->dir, h->plan);
     publish(h);
     warn_at_connection_limit(h, now_ms);
     const int64_t probe_ms = haproxy_watch_silent(&h->silent, h->plan, h->dir, fly_clock_boot_ms());
@@ -369,6 +380,11 @@ void haproxy_want(struct haproxy *h, struct plan_copy *copies, uint32_t count)
 enum haproxy_state haproxy_state(const struct haproxy *h)
 {
     return (enum haproxy_state)atomic_load(&h->state);
+}
+
+struct domain_proxy *haproxy_domains(const struct haproxy *h)
+{
+    return h->config.names.on ? h->layout.domains : NULL;
 }
 
 bool haproxy_serves(struct haproxy *h, uint64_t vm)
@@ -427,6 +443,7 @@ static void drop(struct haproxy *h)
     }
     (void)pthread_mutex_destroy(&h->mutex);
     haproxy_forget_silent(&h->silent);
+    domain_proxy_destroy(h->layout.domains);
     free(h->wanted);
     free(h->plan);
     free(h);
@@ -449,6 +466,7 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
     FLY_CHECK(pthread_mutex_init(&h->mutex, NULL) == 0);
     h->dir = open_folder(config->dir);
     h->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    h->layout.domains = domain_proxy_create(&h->config, h->wake);
     if (h->dir < 0 || h->wake < 0) {
         int wrong = errno;
         drop(h);

@@ -13,6 +13,7 @@
 #include "node/config/config.h"
 #include "node/folder/identity.h"
 
+struct domain_proxy;
 struct haproxy;
 struct plan_copy;
 
@@ -28,6 +29,7 @@ enum haproxy_state {
 /* Pointers are borrowed for its life. */
 struct haproxy_config {
     const char *dir; /* the state folder */
+    const struct node_config *settings;
     struct config_names names;
     const char *domain_cert;         /* a file; "": for names it shows the node's own too */
     const struct identity_tls *tls;  /* the node's own */
@@ -57,6 +59,8 @@ uint16_t haproxy_lan_port(const struct haproxy *h);
 int haproxy_http_error(const struct haproxy *h);
 /* Whether some names or VMs exceed the limits of plan.h. */
 bool haproxy_is_full(const struct haproxy *h);
+/* The part that serves the domains of apps. */
+struct domain_proxy *haproxy_domains(const struct haproxy *h);
 /* Whether it asks this VM. */
 bool haproxy_serves(struct haproxy *h, uint64_t vm);
 /* Where it passes on what other nodes ask of VMs here; 0: nowhere. */

@@ -12,6 +12,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "node/names/domain_proxy_hooks.h"
 #include "node/names/haproxy_parts.h"
 #include "proto/base/small_file.h"
 
@@ -101,7 +102,10 @@ static const char names_rules[] =
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
     "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n"
     "  http-request set-var(txn.pool) var(txn.host),field(1,.),map(names.map) if "
-    "{ var(txn.host),field(2,.,0) -m str -f domains }\n"
+    "{ var(txn.host),field(2,.,0) -m str -f domains }\n";
+
+/* Follows the rules for the domains of apps, which may also set txn.pool. */
+static const char names_routes[] =
     "  use_backend gzip if { req.hdr(accept-encoding) -m beg gzip } { var(txn.pool) -m found } "
     "!{ req.hdr(upgrade) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
     "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n"
@@ -346,10 +350,10 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         for (size_t i = 0; i < layout->listeners.count; i++) {
             write_bind(file, &layout->listeners.addresses[i], "");
         }
-        if (c->names.tls) {
-            write_bind(file, &c->names.tls_address, " ssl crt names.pem alpn h2,http/1.1");
-        }
-        (void)fprintf(file, names_rules, spare_connections() / 2, c->cluster);
+        domain_proxy_put_first(layout->domains, file);
+        (void)fprintf(file, names_rules);
+        domain_proxy_put_last(layout->domains, file);
+        (void)fprintf(file, names_routes, spare_connections() / 2, c->cluster);
         (void)fprintf(file, gzip, spare_connections() / 4);
         write_backends(file, plan, layout->backends);
     }

@@ -55,6 +55,7 @@ struct haproxy_layout {
     char socket[HAPROXY_SOCKET_SIZE];
     uint32_t backends; /* HAProxy cannot add one while it runs */
     struct haproxy_listeners listeners;
+    struct domain_proxy *domains;
 };
 /* Writes all that a new HAProxy reads. */
 enum fly_status haproxy_write(const struct haproxy_config *config, int dir, const struct plan *plan,
@@ -72,6 +73,9 @@ pid_t haproxy_find(int dir);
 uint32_t haproxy_connections_max(void);
 /* How many connections the process has refused so far; 0 if it does not answer. */
 uint64_t haproxy_refused(int dir);
+/* Sends a command to the runtime socket. False: no answer. */
+enum { HAPROXY_ANSWER_SIZE = 8192 };
+bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE]);
 /* False: it has not done it. */
 bool haproxy_tell(int dir, const struct plan_step *step);
 /* Marks a replica as down until its next successful check. `aborts`: also ends its requests. False:

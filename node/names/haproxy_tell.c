@@ -12,7 +12,7 @@
 
 #include "node/names/haproxy_parts.h"
 
-enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = 8192 };
+enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = HAPROXY_ANSWER_SIZE };
 enum { DENIED_COLUMN = 81 }; /* "dcon" in the statistics (management.txt 9.1) */
 
 static const char runtime[] = "edge.sock";
@@ -72,6 +72,11 @@ static bool ask(int dir, const char *socket, const char *command, char answer[st
     answer[used] = '\0';
     (void)close(fd);
     return got >= 0;
+}
+
+bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE])
+{
+    return ask(dir, runtime, command, answer);
 }
 
 /* Its socket is there before its other addresses: only an answer says that it has them all. */

@@ -7,6 +7,7 @@
 
 #include "node/apps/ports.h"
 #include "node/lan/lan.h"
+#include "node/names/domain_proxy.h"
 #include "node/names/plan.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -242,6 +243,11 @@ void ingress_members(struct ingress *i)
     }
 }
 
+struct domain_proxy *ingress_domains(const struct ingress *i)
+{
+    return i != NULL ? haproxy_domains(i->haproxy) : NULL;
+}
+
 uint16_t ingress_hosts_port(const struct ingress *i)
 {
     return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
@@ -319,6 +325,7 @@ void ingress_urls(const struct ingress *i, const char *name, const char *subject
         (names->domain_count > 0 || is_localhost(&names->address))) {
         put_url(i, name, out->url, sizeof out->url);
     }
+    (void)domain_proxy_url(ingress_domains(i), name, subject, out->url, sizeof out->url);
     const enum mdns_state mdns = lan_name(i->config.lan, name);
     const uint16_t lan_port = haproxy_lan_port(i->haproxy);
     if (lan_port != 0 && (mdns == MDNS_ANSWERED || mdns == MDNS_PROBING)) {

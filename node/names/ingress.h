@@ -39,6 +39,8 @@ int64_t ingress_deadline(const struct ingress *i);
 
 /* The members changed: hosts may be elsewhere. */
 void ingress_members(struct ingress *i);
+/* As haproxy_domains; NULL: this node serves no names. */
+struct domain_proxy *ingress_domains(const struct ingress *i);
 /* As haproxy_hosts_port. */
 uint16_t ingress_hosts_port(const struct ingress *i);
 /* As haproxy_lan_port. */

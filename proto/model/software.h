@@ -45,6 +45,7 @@ enum {
     SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */
     SOFTWARE_OWNED_PROGRAMS = 13 << 8,   /* only its owner or an admin destroys a program */
     SOFTWARE_FORWARDED_TOKENS = 13 << 8, /* edges forward calls that need the issuer key */
+    SOFTWARE_DOMAINS = 13 << 8,          /* domains of apps, and their certificates */
     SOFTWARE_APPS = 13 << 8,             /* app records, which nodes reconcile */
 };
 
