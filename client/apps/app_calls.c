@@ -128,6 +128,13 @@ int app_get(struct command *command, const char *owner, const char *name, struct
     return code;
 }
 
+enum fly_status app_try_call(struct command *command, const struct rpc_method *method,
+                             const ProtobufCMessage *request, struct rpc_reply *reply,
+                             struct failure *failure)
+{
+    return call(command, method, request, RETRY_MS, reply, failure);
+}
+
 enum fly_status app_try_change(struct command *command, Fly__V1__ChangeAppRequest *request,
                                struct rpc_reply *reply, struct failure *failure)
 {

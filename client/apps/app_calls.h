@@ -28,6 +28,10 @@ enum fly_status app_try_get(struct command *command, const char *owner, const ch
                             struct app_view *view, struct failure *failure);
 int app_get(struct command *command, const char *owner, const char *name, struct app_view *view);
 
+/* Sends any request that is safe to repeat, and repeats it while its outcome is unknown. */
+enum fly_status app_try_call(struct command *command, const struct rpc_method *method,
+                             const ProtobufCMessage *request, struct rpc_reply *reply,
+                             struct failure *failure);
 /* Sends a change, with a random id if request->id is 0, and repeats it while its outcome is
  * unknown. Reset the id before you reuse the request for another change. The reply is a
  * ChangeAppReply. The caller finishes `reply` and `failure`. */

@@ -136,6 +136,12 @@ void api_get_change(struct api *api, struct http_call *call, const char *rest);
 void api_cancel_change(struct api *api, struct http_call *call, const char *rest);
 void api_get_history(struct api *api, struct http_call *call, const char *rest);
 
+void api_list_domains(struct api *api, struct http_call *call, const char *app);
+void api_add_domain(struct api *api, struct http_call *call, const char *app);
+void api_get_domain(struct api *api, struct http_call *call, const char *name);
+void api_renew_domain(struct api *api, struct http_call *call, const char *name);
+void api_remove_domain(struct api *api, struct http_call *call, const char *name);
+
 void api_put_job(struct api *api, struct http_call *call, const char *rest);
 void api_get_job(struct api *api, struct http_call *call, const char *rest);
 void api_get_result(struct api *api, struct http_call *call, const char *rest);

@@ -50,6 +50,7 @@ if(TARGET flynode AND TARGET flyrpc)
     set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" SKIP_RETURN_CODE 77 COST 200
         ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;CHAOS_FAULTS=60")
     set_tests_properties(e2e.d_etcd_size e2e.d_lone_host_agent PROPERTIES LABELS "e2e;slow" COST 150)
+    set_tests_properties(e2e.d_domains e2e.d_domain_renewal PROPERTIES LABELS "e2e;slow" COST 90)
     set_tests_properties(e2e.d_ports PROPERTIES LABELS "e2e;slow" COST 100)
     set_tests_properties(e2e.d_private_network PROPERTIES LABELS "e2e;slow" COST 100)
     # the longest first: they would be waited for at the end

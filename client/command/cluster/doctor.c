@@ -13,6 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -339,6 +340,11 @@ static void put_app_finding(void *user, const char *problem, const char *fix)
     put(user, "apps", problem, fix);
 }
 
+static void put_domain_finding(void *user, const char *text, const char *fix)
+{
+    put(user, "domains", text, fix);
+}
+
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -400,7 +406,7 @@ COMMAND_MAIN(command_doctor)
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
                "Checks nodes, ports, clocks, certificates, versions, runtimes, the disk space of "
-               "hosts, apps and your "
+               "hosts, apps, domains and your "
                "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",
@@ -426,6 +432,7 @@ COMMAND_MAIN(command_doctor)
             look_at_runtimes(&d);
             look_at_apps(&d);
         }
+        domain_findings(&command, put_domain_finding, &d);
         look_at_disk(&d);
         look_at_token(&d, now_ms);
         if (command.json) {

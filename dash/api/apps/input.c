@@ -62,6 +62,8 @@ static bool check(struct http_call *call, const struct input_field *field, json_
         api_refuse_input(call, "",
                          "%s must be a string of 1 to %d bytes that does not begin with -", name,
                          TEXT_MAX);
+    } else if (field->type == INPUT_ANY_TEXT && !json_is_string(value)) {
+        api_refuse_input(call, "", "%s must be a string", name);
     } else if (field->type == INPUT_NUMBER && !is_number(field, value)) {
         api_refuse_input(call, "", "%s must be a whole number from %lld to %lld", name, min, max);
     } else if (field->type == INPUT_BOOLEAN && !json_is_boolean(value)) {

@@ -16,6 +16,7 @@ enum {
 
 enum input_type {
     INPUT_TEXT,
+    INPUT_ANY_TEXT, /* of any length, such as PEM */
     INPUT_NUMBER,
     INPUT_BOOLEAN,
     INPUT_TEXTS,     /* an array of strings */

@@ -4,6 +4,7 @@
  */
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_domain.h"
 #include "dash/api/api.h"
 #include "dash/api/api_internal.h"
 #include "dash/api/apps/progress.h"
@@ -366,6 +367,31 @@ static void test_running(void **state)
     json_decref(doc);
 }
 
+static void test_domains(void **state)
+{
+    Fly__V1__DomainCertificate certificate = FLY__V1__DOMAIN_CERTIFICATE__INIT;
+    Fly__V1__Domain domain = FLY__V1__DOMAIN__INIT;
+    Fly__V1__DomainEdge edge = FLY__V1__DOMAIN_EDGE__INIT;
+    Fly__V1__ListDomainsReply reply = FLY__V1__LIST_DOMAINS_REPLY__INIT;
+    json_t *doc = load();
+    const json_t *schemas = json_object_get(json_object_get(doc, "components"), "schemas");
+
+    (void)state;
+    domain.state = "active";
+    reply.n_domains = reply.n_edges = 1;
+    reply.domains = (Fly__V1__Domain *[]){&domain};
+    reply.edges = (Fly__V1__DomainEdge *[]){&edge};
+    json_t *page = shape_domain_page(&reply.base);
+    domain.certificate = &certificate;
+    domain.ordering_node = "n1";
+    json_t *details = shape_domain_details(&reply.base);
+    check_value(doc, json_object_get(schemas, "Domains"), page, "Domains");
+    check_value(doc, json_object_get(schemas, "Domain"), details, "Domain");
+    json_decref(page);
+    json_decref(details);
+    json_decref(doc);
+}
+
 /* An app with every optional part, and a change. */
 static void test_apps(void **state)
 {
@@ -418,7 +444,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_routes), cmocka_unit_test(test_answers),
         cmocka_unit_test(test_codes),  cmocka_unit_test(test_running),
-        cmocka_unit_test(test_apps),
+        cmocka_unit_test(test_apps),   cmocka_unit_test(test_domains),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,15 @@
+/*
+ * domain_findings - what `flyrpc doctor` reports about domains and their certificates.
+ */
+#ifndef FLY_CLIENT_DOMAINS_DOMAIN_FINDINGS_H
+#define FLY_CLIENT_DOMAINS_DOMAIN_FINDINGS_H
+
+#include "client/cli/command.h"
+
+/* `fix` NULL: all is well. */
+typedef void domain_finding(void *user, const char *text, const char *fix);
+
+/* Reports nothing if the user can see no domain. */
+void domain_findings(struct command *command, domain_finding *report, void *user);
+
+#endif

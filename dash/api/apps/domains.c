@@ -1,0 +1,158 @@
+/* domains - the routes for the domains of apps. Each forwards one call to an edge. */
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/output/shape_domain.h"
+#include "dash/api/apps/input.h"
+#include "dash/api/task.h"
+#include "fly/v1/domains.rpc.h"
+#include "proto/base/check.h"
+#include "proto/wire/validate.h"
+
+enum { NAME_SIZE = 256, APP_SIZE = 64 };
+
+/* The edge validates names, but the wire carries only UTF-8. */
+static bool is_text(struct http_call *call, const char *text)
+{
+    if (!validate_utf8((const uint8_t *)text, strlen(text))) {
+        api_refuse_input(call, "", "the domain is not valid UTF-8");
+        return false;
+    }
+    return true;
+}
+
+/* The parameter `app` chooses among several apps that claim the name. False: answered. */
+static bool take_target(struct http_call *call, const char *name, char app[static APP_SIZE])
+{
+    const struct api_param params[] = {{"app", app, APP_SIZE}};
+
+    return api_params(call, params, FLY_ARRAY_COUNT(params)) && is_text(call, name) &&
+           (app[0] == '\0' || input_app_name(call, app));
+}
+
+void api_list_domains(struct api *api, struct http_call *call, const char *app)
+{
+    Fly__V1__ListDomainsRequest request = FLY__V1__LIST_DOMAINS_REQUEST__INIT;
+    char after[NAME_SIZE] = "";
+    const struct api_param params[] = {{"after", after, sizeof after}};
+
+    if (api_params(call, params, FLY_ARRAY_COUNT(params)) && is_text(call, after) &&
+        (app[0] == '\0' || input_app_name(call, app))) {
+        request.app = (char *)(uintptr_t)app;
+        request.after = after;
+        api_forward(api, call, &rpc_domains_list, &request.base, shape_domain_page);
+    }
+}
+
+void api_get_domain(struct api *api, struct http_call *call, const char *name)
+{
+    Fly__V1__ListDomainsRequest request = FLY__V1__LIST_DOMAINS_REQUEST__INIT;
+    char app[APP_SIZE] = "";
+
+    if (take_target(call, name, app)) {
+        request.app = app;
+        request.name = (char *)(uintptr_t)name;
+        api_forward(api, call, &rpc_domains_list, &request.base, shape_domain_details);
+    }
+}
+
+static void send_change(struct api *api, struct http_call *call,
+                        Fly__V1__ChangeDomainRequest *request)
+{
+    randombytes_buf(&request->id, sizeof request->id);
+    request->id |= 1;
+    api_forward(api, call, &rpc_domains_change, &request->base, shape_domain_change);
+}
+
+static void change_named(struct api *api, struct http_call *call, const char *name,
+                         Fly__V1__DomainChange change)
+{
+    Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
+    char app[APP_SIZE] = "";
+    json_t *body = take_target(call, name, app) ? input_body(call, NULL, 0) : NULL;
+
+    if (body != NULL) {
+        request.change = change;
+        request.app = app;
+        request.name = (char *)(uintptr_t)name;
+        send_change(api, call, &request);
+    }
+    json_decref(body);
+}
+
+void api_renew_domain(struct api *api, struct http_call *call, const char *name)
+{
+    change_named(api, call, name, FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_RENEW);
+}
+
+void api_remove_domain(struct api *api, struct http_call *call, const char *name)
+{
+    change_named(api, call, name, FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_REMOVE);
+}
+
+/* Without `method`, the other fields imply it. False: answered. */
+static bool take_method(struct http_call *call, const json_t *body, Fly__V1__DomainMethod *out)
+{
+    if (input_has(body, "certificate")) {
+        *out = FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_CUSTOM;
+    } else if (input_has(body, "dns_provider")) {
+        *out = FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS;
+    }
+    if (input_has(body, "method") && !shape_domain_method_find(input_text(body, "method"), out)) {
+        api_refuse_input(call, "", "method must be http, dns, custom or none");
+        return false;
+    }
+    return true;
+}
+
+static void add(struct api *api, struct http_call *call, const char *app, const json_t *body)
+{
+    Fly__V1__ChangeDomainRequest request = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
+    json_t *variables = json_object_get(body, "dns_env");
+    char *env[INPUT_ITEMS_MAX];
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    if (!take_method(call, body, &request.method)) {
+        return;
+    }
+    request.change = FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD;
+    request.app = (char *)(uintptr_t)app;
+    request.name = input_text(body, "name");
+    request.dns_provider = input_text(body, "dns_provider");
+    request.certificate = input_text(body, "certificate");
+    request.key = input_text(body, "key");
+    request.dns_env = env;
+    json_object_foreach(variables, name, value)
+    {
+        FLY_CHECK(asprintf(&env[request.n_dns_env++], "%s=%s", name, json_string_value(value)) >=
+                  0);
+    }
+    send_change(api, call, &request);
+    for (size_t i = 0; i < request.n_dns_env; i++) {
+        free(env[i]);
+    }
+}
+
+void api_add_domain(struct api *api, struct http_call *call, const char *app)
+{
+    static const struct input_field fields[] = {{"name", .type = INPUT_TEXT},
+                                                {"method", .type = INPUT_TEXT},
+                                                {"dns_provider", .type = INPUT_TEXT},
+                                                {"dns_env", .type = INPUT_VARIABLES},
+                                                {"certificate", .type = INPUT_ANY_TEXT},
+                                                {"key", .type = INPUT_ANY_TEXT}};
+    json_t *body = input_app_name(call, app) && api_params(call, NULL, 0)
+                       ? input_body(call, fields, FLY_ARRAY_COUNT(fields))
+                       : NULL;
+
+    if (body != NULL && !input_has(body, "name")) {
+        api_refuse_input(call, "for example {\"name\":\"shop.example.org\"}",
+                         "the body must have the field name");
+    } else if (body != NULL) {
+        add(api, call, app, body);
+    }
+    json_decref(body);
+}
