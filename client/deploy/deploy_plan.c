@@ -8,7 +8,6 @@
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
-#include "client/deploy/deploy_size.h"
 #include "client/deploy/deploy_target.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/scratch.h"

@@ -51,4 +51,11 @@ size_t deploy_plan_split(const char *start, char **words);
 /* The program as `launch` has it, for good: builds what is to be built. */
 struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *command);
 
+/* deploy_size.c */
+/* Completes the main process's size in plan->input, as for a first deploy. */
+void deploy_size_fill(struct deploy_plan *plan);
+/* Keeps the earlier size where neither the command line nor a file states one. */
+void deploy_size_inherit(struct deploy_plan *plan, uint32_t cores, uint64_t memory_bytes,
+                         struct reservation reserved);
+
 #endif

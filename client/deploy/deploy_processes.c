@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/deploy/deploy_size.h"
 #include "client/lib/output/shape_size.h"
 #include "client/redeploy/publishing.h"
 #include "proto/base/check.h"

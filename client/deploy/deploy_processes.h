@@ -19,4 +19,10 @@ void deploy_processes_add_release_command(struct deploy_target *t, const struct 
 /* Writes the start scripts again, after t->installs has changed. */
 void deploy_processes_write_scripts(struct deploy_target *t, const struct deploy_plan *plan);
 
+/* deploy_size.c */
+/* Sizes a further process. `declared` is its entry in [processes], `tables` has its [[vm]], and
+ * `live` may be NULL. */
+void deploy_size_other(struct deploy_process *p, const json_t *declared, const struct app *tables,
+                       const Fly__V1__AppProcess *live, const struct deploy_process *first);
+
 #endif

@@ -1,4 +1,9 @@
-#include "client/deploy/deploy_size.h"
+/*
+ * deploy_size - chooses the size of each process: from the command line, the app's files, the live
+ * release, or else a shared CPU and shared memory.
+ */
+#include "client/deploy/deploy_plan.h"
+#include "client/deploy/deploy_processes.h"
 
 enum { SITE_LIMIT = 128000000, LARGE_LIMIT = 1000000000 };
 

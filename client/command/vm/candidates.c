@@ -105,6 +105,7 @@ COMMAND_MAIN(command_candidates)
     request.region = query.input.region;
     request.cores = query.input.cores;
     request.memory_bytes = query.input.memory_bytes;
+    RESERVATION_SET(&request, VM_SIZE_RESERVATION(&query.input));
     request.packing = (Fly__V1__Packing)query.input.packing;
     request.count = query.count;
     request.program = query.program;

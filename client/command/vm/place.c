@@ -209,6 +209,7 @@ static void take_spec(struct ask *ask)
     ask->spec = (struct placing_spec){
         .cores = input.cores,
         .memory_bytes = input.memory_bytes,
+        .reservation = VM_SIZE_RESERVATION(&input),
         .runs = input.program.given || ask->command.program_count > 0 || input.arch != NULL,
         .arch = input.arch,
         .packing = input.packing,
@@ -366,6 +367,7 @@ static const Fly__V1__Vm *ask_vm(struct ask *ask, struct rpc_reply *reply, int *
     }
     ask->spec = (struct placing_spec){.cores = vm->cores,
                                       .memory_bytes = vm->memory_bytes,
+                                      .reservation = RESERVATION_OF(vm),
                                       .runs = vm->want != FLY__V1__VM_WANT__VM_WANT_NONE};
     return vm;
 }

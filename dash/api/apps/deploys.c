@@ -5,6 +5,7 @@
 #include "dash/api/apps/upgrade.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/reservation.h"
 
 struct variables {
     Fly__V1__DeployVariable items[INPUT_ITEMS_MAX];
@@ -104,7 +105,10 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.volumes = volumes;
     request.n_count = input_has(body, "copies");
     request.count = &count;
-    request.cores = (uint32_t)input_number(body, "cores");
+    const uint32_t millicores = input_millicores(body, "cores");
+    request.cores = millicores % MILLICORES == 0 ? millicores / MILLICORES : 0;
+    request.millicores = request.cores == 0 ? millicores : 0;
+    request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
     request.memory_bytes = input_number(body, "memory_mb") * INPUT_MB;
     request.port = (uint32_t)input_number(body, "port");
     request.health = input_text(body, "health");
@@ -129,7 +133,8 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"secrets", .type = INPUT_VARIABLES},
         {"volumes", .type = INPUT_TEXTS},
         {"copies", INPUT_NUMBER, 1, INPUT_COPIES_MAX},
-        {"cores", INPUT_NUMBER, 1, INPUT_CORES_MAX},
+        {"cores", .type = INPUT_CORES},
+        {"allow_downtime", .type = INPUT_BOOLEAN},
         {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
         {"port", INPUT_NUMBER, 1, UINT16_MAX},
         {"health", .type = INPUT_TEXT},
@@ -182,6 +187,7 @@ static void act(struct api *api, struct http_call *call, const char *app,
         request.action = action;
         request.app = (char *)(uintptr_t)app;
         request.release = (uint32_t)input_number(body, "release");
+        request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
         deploys_start(api, call, &request);
     }
     json_decref(body);
@@ -189,9 +195,11 @@ static void act(struct api *api, struct http_call *call, const char *app,
 
 void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
 {
-    static const struct input_field fields[] = {{"release", INPUT_NUMBER, 1, UINT32_MAX}};
+    static const struct input_field fields[] = {{"release", INPUT_NUMBER, 1, UINT32_MAX},
+                                                {"allow_downtime", .type = INPUT_BOOLEAN}};
 
-    act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK, fields, 1);
+    act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK, fields,
+        FLY_ARRAY_COUNT(fields));
 }
 
 void api_restart_app(struct api *api, struct http_call *call, const char *rest)
@@ -202,7 +210,8 @@ void api_restart_app(struct api *api, struct http_call *call, const char *rest)
 static void set_variables(struct api *api, struct http_call *call, const char *app, bool secret)
 {
     static const struct input_field fields[] = {{"set", .type = INPUT_VARIABLES},
-                                                {"unset", .type = INPUT_TEXTS}};
+                                                {"unset", .type = INPUT_TEXTS},
+                                                {"allow_downtime", .type = INPUT_BOOLEAN}};
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     json_t *body = changes_input(call, app, fields, FLY_ARRAY_COUNT(fields));
     struct variables set;
@@ -215,6 +224,7 @@ static void set_variables(struct api *api, struct http_call *call, const char *a
     request.app = (char *)(uintptr_t)app;
     request.n_names = input_texts(body, "unset", names);
     request.names = names;
+    request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
     if (secret) {
         request.action = count > 0 ? FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS
                                    : FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/model/reservation.h"
 
 enum { TEXT_MAX = 1000 };
 
@@ -26,6 +27,16 @@ static bool is_number(const struct input_field *field, const json_t *value)
 {
     return json_is_integer(value) && json_integer_value(value) >= field->min &&
            json_integer_value(value) <= field->max;
+}
+
+/* 0: it is no number of cores. */
+static uint32_t millicores_of(const json_t *value)
+{
+    const double cores = json_number_value(value);
+
+    return cores >= (double)MILLICORES_MIN / MILLICORES && cores <= INPUT_CORES_MAX
+               ? (uint32_t)(cores * MILLICORES + 0.5)
+               : 0;
 }
 
 static bool is_texts(const json_t *array)
@@ -66,6 +77,8 @@ static bool check(struct http_call *call, const struct input_field *field, json_
         api_refuse_input(call, "", "%s must be a string", name);
     } else if (field->type == INPUT_NUMBER && !is_number(field, value)) {
         api_refuse_input(call, "", "%s must be a whole number from %lld to %lld", name, min, max);
+    } else if (field->type == INPUT_CORES && millicores_of(value) == 0) {
+        api_refuse_input(call, "", "%s must be a number from 0.01 to %d", name, INPUT_CORES_MAX);
     } else if (field->type == INPUT_BOOLEAN && !json_is_boolean(value)) {
         api_refuse_input(call, "", "%s must be true or false", name);
     } else if (field->type == INPUT_TEXTS && !is_texts(value)) {
@@ -126,6 +139,11 @@ json_t *input_body(struct http_call *call, const struct input_field *fields, siz
         return NULL;
     }
     return body;
+}
+
+uint32_t input_millicores(const json_t *body, const char *name)
+{
+    return millicores_of(json_object_get(body, name));
 }
 
 bool input_has(const json_t *body, const char *name)

@@ -18,6 +18,7 @@ enum input_type {
     INPUT_TEXT,
     INPUT_ANY_TEXT, /* of any length, such as PEM */
     INPUT_NUMBER,
+    INPUT_CORES, /* a number that may have a fraction */
     INPUT_BOOLEAN,
     INPUT_TEXTS,     /* an array of strings */
     INPUT_VARIABLES, /* an object whose values are strings */
@@ -41,6 +42,7 @@ json_t *input_body(struct http_call *call, const struct input_field *fields, siz
 bool input_has(const json_t *body, const char *name);
 char *input_text(const json_t *body, const char *name);
 uint64_t input_number(const json_t *body, const char *name);
+uint32_t input_millicores(const json_t *body, const char *name);
 /* Returns the number of strings. */
 size_t input_texts(const json_t *body, const char *name, char *out[static INPUT_ITEMS_MAX]);
 

@@ -2,6 +2,7 @@
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
 #include "proto/base/check.h"
+#include "proto/model/reservation.h"
 
 static Fly__V1__ChangeAppRequest request_for(const char *app, Fly__V1__AppChange change)
 {
@@ -101,7 +102,10 @@ static void scale_size(struct api *api, struct http_call *call, const char *app,
     request.app = (char *)(uintptr_t)app;
     request.n_count = input_has(body, "copies");
     request.count = &count;
-    request.cores = (uint32_t)input_number(body, "cores");
+    const uint32_t millicores = input_millicores(body, "cores");
+    request.cores = millicores % MILLICORES == 0 ? millicores / MILLICORES : 0;
+    request.millicores = request.cores == 0 ? millicores : 0;
+    request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
     request.memory_bytes = input_number(body, "memory_mb") * INPUT_MB;
     deploys_start(api, call, &request);
 }
@@ -111,7 +115,8 @@ void api_scale_app(struct api *api, struct http_call *call, const char *rest)
     static const struct input_field fields[] = {{"copies", INPUT_NUMBER, 0, INPUT_COPIES_MAX},
                                                 {"processes", INPUT_COUNTS, 0, INPUT_COPIES_MAX},
                                                 {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
-                                                {"cores", INPUT_NUMBER, 1, INPUT_CORES_MAX}};
+                                                {"cores", .type = INPUT_CORES},
+                                                {"allow_downtime", .type = INPUT_BOOLEAN}};
     json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
 
     if (body == NULL) {

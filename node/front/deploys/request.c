@@ -11,6 +11,7 @@
 #include "proto/model/edge_worker.h"
 #include "proto/model/env.h"
 #include "proto/model/git_source.h"
+#include "proto/model/reservation.h"
 
 enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
 
@@ -18,7 +19,7 @@ enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
-    " region failover command worker "
+    " region failover command worker millicores allow_downtime "
 
 static const struct action {
     const char *command;
@@ -27,13 +28,16 @@ static const struct action {
 } actions[] = {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {"deploy", NULL, SETTINGS "follow "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {"deploy", "--plan", SETTINGS},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] = {"rollback", NULL, " release "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] = {"scale", NULL,
-                                                     " count cores memory_bytes region "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set", " env "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset", " names "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set", " secrets "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset", " names "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] = {"rollback", NULL,
+                                                        " release allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
+        {"scale", NULL, " count cores millicores memory_bytes region allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set", " env allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset", " names allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set",
+                                                           " secrets allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
+                                                             " names allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
 };
 
@@ -76,7 +80,13 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
         if (strstr(actions[q->action].fields, word) == NULL) {
             return INVALID("%s does not apply to this action", field->name);
         }
-        given++;
+        given += strcmp(field->name, "allow_downtime") != 0;
+    }
+    if (q->cores != 0 && q->millicores != 0) {
+        return INVALID("cores and millicores cannot be combined");
+    }
+    if (q->follow && q->allow_downtime) {
+        return INVALID("follow and allow_downtime cannot be combined");
     }
     if (given == 0 && actions[q->action].subcommand != NULL && !has_source(q)) {
         return INVALID("no variables are given");
@@ -301,6 +311,7 @@ struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployReque
 {
     const struct action *action = &actions[q->action];
     struct deploy_arguments a = {0};
+    char cores[CORES_TEXT_SIZE];
 
     deploy_arguments_add(&a, "%s", action->command);
     if (action->subcommand != NULL) {
@@ -309,6 +320,12 @@ struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployReque
     deploy_arguments_add(&a, "--json");
     add_text(&a, "region", q->region);
     add_number(&a, "cores", q->cores, "");
+    if (q->millicores != 0) {
+        deploy_arguments_add(&a, "--cores=%s", millicores_format(q->millicores, cores));
+    }
+    if (q->allow_downtime) {
+        deploy_arguments_add(&a, "--allow-downtime");
+    }
     add_number(&a, "memory", q->memory_bytes, "B");
     if (has_source(q)) {
         add_deploy(&a, q);

@@ -80,6 +80,9 @@ static bool read_request(struct front *f, const struct front_request *in, struct
     if (q->cores == 0 || q->memory_bytes == 0) {
         return refuse(in->call, "cores and memory are required");
     }
+    if (!reservation_ok(q->cores, q->memory_bytes, RESERVATION_OF(q))) {
+        return refuse(in->call, "the reservation does not match the size");
+    }
     if (q->count > CANDIDATES_MAX) {
         return refuse(in->call, "count is limited to 1000");
     }
@@ -88,6 +91,7 @@ static bool read_request(struct front *f, const struct front_request *in, struct
     }
     lookup->spec = (struct placing_spec){.cores = q->cores,
                                          .memory_bytes = q->memory_bytes,
+                                         .reservation = RESERVATION_OF(q),
                                          .runs = q->program || q->arch[0] != '\0',
                                          .arch = q->arch[0] != '\0' ? q->arch : NULL,
                                          .packing = (enum vm_packing)q->packing};

@@ -136,7 +136,8 @@ static struct obstacle obstacle_of(const struct front *f, const struct launch *l
     if (catalog_machine_lookup(f->config.catalog, entry->machine, &machine) == 0) {
         return (struct obstacle){PROSPECT_NEVER, "was removed"};
     }
-    if (machine.cores < spec->cores || machine.memory_bytes < spec->memory_bytes) {
+    if (machine.cores < cores_rounded_up(RESERVED(spec).millicores) ||
+        machine.memory_bytes < launch_memory(spec)) {
         return (struct obstacle){PROSPECT_NEVER, "is too small"};
     }
     if (spec->only != 0 && spec->only != slice) {

@@ -26,29 +26,35 @@ static uint32_t bit(bool lacks, enum placing_lack lack)
 uint32_t placing_lacks(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
     const Fly__V1__Host *host = m->host;
+    const struct reservation needs = RESERVED(spec);
+    const uint64_t cores = cores_rounded_up(needs.millicores); /* a machine reports whole cores */
 
     return bit(strcmp(m->state, "unreachable") == 0, PLACING_UNREACHABLE) |
-           bit(m->cordoned, PLACING_CORDONED) | bit(m->cores < spec->cores, PLACING_CORES) |
-           bit(m->cores >= spec->cores && m->cores_free < spec->cores, PLACING_CORES_FREE) |
-           bit(m->memory_bytes < spec->memory_bytes, PLACING_MEMORY) |
-           bit(m->memory_bytes >= spec->memory_bytes && m->memory_free_bytes < spec->memory_bytes,
+           bit(m->cordoned, PLACING_CORDONED) | bit(m->cores < cores, PLACING_CORES) |
+           bit(m->cores >= cores && m->cores_free < cores, PLACING_CORES_FREE) |
+           bit(m->memory_bytes < needs.memory_bytes, PLACING_MEMORY) |
+           bit(m->memory_bytes >= needs.memory_bytes && m->memory_free_bytes < needs.memory_bytes,
                PLACING_MEMORY_FREE) |
            bit(spec->runs && !m->programs, PLACING_NO_PROGRAMS) |
            bit(spec->runs && spec->arch != NULL && host != NULL &&
                    strcmp(host->arch, spec->arch) != 0,
                PLACING_ARCH) |
            bit(spec->runs && m->programs && host != NULL &&
-                   host->memory_free_bytes < spec->memory_bytes,
+                   host->memory_free_bytes < needs.memory_bytes,
                PLACING_HOST_MEMORY);
 }
 
 uint64_t placing_fits(const Fly__V1__Machine *m, const struct placing_spec *spec)
 {
-    if (placing_lacks(m, spec) != 0 || spec->cores == 0 || spec->memory_bytes == 0) {
+    const struct reservation needs = RESERVED(spec);
+
+    if (placing_lacks(m, spec) != 0 || spec->cores == 0 || needs.memory_bytes == 0) {
         return 0;
     }
-    uint64_t by_cores = m->cores_free / spec->cores;
-    uint64_t by_memory = m->memory_free_bytes / spec->memory_bytes;
+    uint64_t by_cores = needs.millicores == 0
+                            ? UINT64_MAX
+                            : (uint64_t)m->cores_free * MILLICORES / needs.millicores;
+    uint64_t by_memory = m->memory_free_bytes / needs.memory_bytes;
     return by_cores < by_memory ? by_cores : by_memory;
 }
 

@@ -16,6 +16,7 @@
 struct placing_spec {
     uint32_t cores;
     uint64_t memory_bytes;
+    struct reservation reservation;
     bool runs;        /* a program is to run in it */
     const char *arch; /* of its host; NULL: any */
     enum vm_packing packing;
