@@ -93,6 +93,8 @@ static const char names_rules[] =
     "  timeout client 1h\n" /* a gRPC stream may be idle while its request is still open */
     "  http-response return status 503 content-type text/html file 503.html if "
     "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n"
+    /* Retrying on 425 copies every request's buffer, and only another host sends that status. */
+    "  http-request disable-l7-retry if { str(any),map(remote.map) -m str no }\n"
     "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
@@ -328,6 +330,19 @@ static void begin_frontend(FILE *file, const char *name)
                   name, haproxy_connections_max());
 }
 
+static bool has_remote_server(const struct plan *plan)
+{
+    uint32_t count = 0;
+    const struct plan_entry *entries = plan_entries(plan, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (!entries[i].copy.local) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool write_configuration(const struct haproxy_config *c, int dir, const struct plan *plan,
                                 const struct haproxy_layout *layout)
 {
@@ -391,7 +406,9 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
     if (status == FLY_OK &&
         !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
           write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
-          write_map(dir, plan) && write_configuration(config, dir, plan, layout))) {
+          write_map(dir, plan) &&
+          write_text(dir, "remote.map", has_remote_server(plan) ? "any yes\n" : "any no\n") &&
+          write_configuration(config, dir, plan, layout))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;

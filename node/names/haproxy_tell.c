@@ -148,9 +148,9 @@ bool haproxy_tell(int dir, const struct plan_step *s)
         expected = "New server registered";
         haproxy_server(&s->copy, server);
         (void)snprintf(command, sizeof command,
-                       "add server %s %s slowstart 5s; set server %s state ready%s%s\n", name,
-                       server, name, s->copy.local ? "" : "; enable health ",
-                       s->copy.local ? "" : name);
+                       "%sadd server %s %s slowstart 5s; set server %s state ready%s%s\n",
+                       s->copy.local ? "" : "set map remote.map any yes; ", name, server, name,
+                       s->copy.local ? "" : "; enable health ", s->copy.local ? "" : name);
         break;
     case PLAN_REMOVE:
         expected = "Server deleted";

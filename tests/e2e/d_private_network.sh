@@ -88,14 +88,14 @@ step "a one-off run reaches the app's processes, and a link works in both direct
 expect_exit 0 fly run shop -- "${peer[@]}" tcp worker
 expect_text "$out" worker
 for name in app-300 other; do
-    expect_exit 0 fly launch --region SIN --cores 1 --memory 100MB --name "$name" --dir "$tmp/eves" --wait -- \
+    expect_exit 0 fly launch --region SIN --cores shared --memory shared:100MB --name "$name" --dir "$tmp/eves" --wait -- \
         "${peer[@]}" serve "$name"
 done
 prints "${webs[0]}" app-300 "${peer[@]}" udp app-300
 prints app-300 web "${peer[@]}" tcp shop
 
 step "connections wake a sleeping VM, from both hosts"
-expect_exit 0 fly launch --region SIN --cores 1 --memory 100MB --name app-1 --dir "$tmp/eves" --port 7000 --sleep 1s \
+expect_exit 0 fly launch --region SIN --cores shared --memory shared:100MB --name app-1 --dir "$tmp/eves" --port 7000 --sleep 1s \
     --wait -- "${peer[@]}" serve app-1
 has_slept() { [ "$(fly logs app-1 </dev/null | grep -c "idle: stopping")" -ge "$1" ]; }
 for i in 0 1; do
@@ -108,7 +108,7 @@ unknown "${webs[0]}" other.internal
 unknown other shop.internal
 expect_exit 0 at 1 flyrpc invite eve
 expect_exit 0 at 2 flyrpc login "$(cat "$out")"
-expect_exit 0 at 2 flyrpc launch --region SIN --cores 1 --memory 100MB --name eves --dir "$tmp/eves" --link shop --wait -- \
+expect_exit 0 at 2 flyrpc launch --region SIN --cores shared --memory shared:100MB --name eves --dir "$tmp/eves" --link shop --wait -- \
     "${peer[@]}" serve eves
 for name in shop worker.process.shop.internal; do
     run at 2 flyrpc exec eves -- "${peer[@]}" tcp "$name" </dev/null
