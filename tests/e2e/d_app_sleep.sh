@@ -33,7 +33,7 @@ visit() {
     answers shop.localhost 200 || fail "the response: $(cat "$out" "$err")"
     starts=$(cat "$out")
 }
-boot() { start_member a --host --host-cores 8 --names "$at"; }
+boot() { start_member a --host --names "$at"; }
 
 cluster_init a --region SIN
 boot
@@ -130,4 +130,11 @@ expect_exit 0 flyrpc restart shop
 expect_exit 0 flyrpc stop shop --wait
 expect_exit 0 flyrpc start shop --wait
 wait_for 60 "the name" answers shop.localhost 200
+expect_exit 0 flyrpc apps destroy shop
+
+step "a replica outside a rollout begins asleep"
+expect_exit 0 flyrpc deploy "$tmp/site" --name shop
+expect_exit 0 flyrpc scale shop 2
+app_is '.state == "running" and .healthy == 2 and .sleeping == 1' || fail "the new replica is not sleeping"
+wait_for 60 "both replicas to be awake" eval 'answers shop.localhost 200 && app_is ".sleeping == 0"'
 expect_exit 0 flyrpc apps destroy shop
