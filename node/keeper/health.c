@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/keeper/requests.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -247,6 +248,8 @@ static void ask(struct loop_timer *timer)
 
     if (strcmp(h->how, "none") == 0 && health_is_enabled(h)) {
         run_command(h);
+    } else if (!health_is_enabled(h) && requests_udp_bound(h->inside)) {
+        conclude(h, HEALTH_PASSED, "");
     } else {
         dial_port(h, early && h->answered_before != 0 ? h->answered_before : h->port);
     }

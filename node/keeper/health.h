@@ -59,7 +59,7 @@ void health_init(struct health *health, const struct run *run,
 /* Whether the VM has a health check. */
 bool health_is_enabled(const struct health *health);
 /* `wakes`: callers are waiting. A VM without a health check is then checked until its port accepts
- * a connection. */
+ * a connection, or until it binds a UDP port. */
 void health_start(struct health *health, bool wakes);
 void health_stop(struct health *health);
 

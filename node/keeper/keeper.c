@@ -11,9 +11,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "node/keeper/net/name_files.h"
 #include "node/keeper/requests.h"
 #include "node/keeper/status.h"
-#include "node/keeper/net/name_files.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
@@ -81,9 +81,10 @@ static void on_sleep_tick(struct loop_timer *timer)
 {
     struct keeper *k = FLY_CONTAINER(timer, struct keeper, sleep_tick);
     const bool was_awake = k->sleep.phase == SLEEP_AWAKE;
-    const bool in_use = sleep_asks(&k->sleep) &&
-                        (k->relay.count > 0 || gate_holds(&k->gate) || ctl_runs_command(&k->ctl) ||
-                         !run_lives(&k->run) || requests_connected(&k->run.inside));
+    const bool in_use =
+        sleep_asks(&k->sleep) &&
+        (k->relay.count > 0 || k->links.inbound.waiting > 0 || gate_holds(&k->gate) ||
+         ctl_runs_command(&k->ctl) || !run_lives(&k->run) || requests_connected(&k->run.inside));
     const enum life_step step =
         sleep_tick(&k->sleep, &k->life, in_use, k->vm.stop_timeout_ms, fly_clock_boot_ms());
 

@@ -14,15 +14,17 @@
 #include "proto/base/check.h"
 
 /* TCP states as bits. netinet/tcp.h has their numbers, but conflicts with linux/tcp.h. */
-enum { ESTABLISHED = 1 << 1, CLOSE_WAIT = 1 << 8, LISTENING = 1 << 10 };
-enum { BUFFER_SIZE = 32768, PORT_COUNT = 65536 };
+enum { ESTABLISHED = 1 << 1, UNCONNECTED = 1 << 7, CLOSE_WAIT = 1 << 8, LISTENING = 1 << 10 };
+enum { BUFFER_SIZE = 32768, PORT_COUNT = 65536, EPHEMERAL_MIN = 32768 };
 
 struct survey {
     int fd;
+    bool udp; /* lists UDP sockets instead */
     int64_t draining_ms;
     uint8_t listens[PORT_COUNT / 8]; /* one bit per port */
     bool in_flight;
     bool connected;
+    bool bound;
 };
 
 bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
@@ -39,15 +41,30 @@ bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
     return c->received_ms >= draining_ms && (c->unsent || c->sent_ms < REQUEST_QUIET_MS);
 }
 
-static bool is_loopback(uint8_t family, const uint32_t words[static 4])
-{
-    struct in6_addr address;
+/* Links that the program opens lead to other loopback addresses than localhost. */
+enum place { LOCALHOST, OTHER_LOOPBACK, OUTSIDE };
 
-    memcpy(&address, words, sizeof address);
-    if (family == AF_INET6 && !IN6_IS_ADDR_V4MAPPED(&address)) {
-        return IN6_IS_ADDR_LOOPBACK(&address);
+static enum place place_of(uint8_t family, const uint32_t words[static 4])
+{
+    const uint32_t v4 = ntohl(words[family == AF_INET ? 0 : 3]);
+    struct in6_addr v6;
+
+    memcpy(&v6, words, sizeof v6);
+    if (family == AF_INET6 && !IN6_IS_ADDR_V4MAPPED(&v6)) {
+        return IN6_IS_ADDR_LOOPBACK(&v6) ? LOCALHOST : OUTSIDE;
     }
-    return ntohl(words[family == AF_INET ? 0 : 3]) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    return v4 == INADDR_LOOPBACK                      ? LOCALHOST
+           : v4 >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET ? OTHER_LOOPBACK
+                                                      : OUTSIDE;
+}
+
+/* Either end counts: behind a full backlog, only the caller's end exists. */
+static bool is_of_caller(const struct inet_diag_msg *socket)
+{
+    const enum place near = place_of(socket->idiag_family, socket->id.idiag_src);
+    const enum place far = place_of(socket->idiag_family, socket->id.idiag_dst);
+
+    return (near == LOCALHOST && far == OUTSIDE) || (near == OUTSIDE && far == LOCALHOST);
 }
 
 static void inspect(struct survey *survey, const uint8_t *data, size_t size)
@@ -58,16 +75,19 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
 
     memcpy(&socket, data, sizeof socket);
     const uint16_t port = socket.id.idiag_sport;
+    if (survey->udp) { /* the keeper has sockets there too */
+        survey->bound =
+            survey->bound || (ntohs(port) < EPHEMERAL_MIN && socket.idiag_uid != geteuid());
+        return;
+    }
     if (1 << socket.idiag_state == LISTENING) {
         survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
         return;
     }
+    survey->connected = survey->connected || is_of_caller(&socket);
     if ((survey->listens[port / 8] & 1U << port % 8) == 0) {
         return; /* an outgoing connection */
     }
-    survey->connected =
-        survey->connected || (is_loopback(socket.idiag_family, socket.id.idiag_src) &&
-                              !is_loopback(socket.idiag_family, socket.id.idiag_dst));
     for (size_t at = sizeof socket; at + sizeof part <= size; at += RTA_ALIGN(part.rta_len)) {
         memcpy(&part, data + at, sizeof part);
         if (part.rta_len < sizeof part || at + part.rta_len > size) {
@@ -95,7 +115,7 @@ static void list_sockets(struct survey *survey, uint8_t family, uint32_t states)
                   .nlmsg_type = SOCK_DIAG_BY_FAMILY,
                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
                  {.sdiag_family = family,
-                  .sdiag_protocol = IPPROTO_TCP,
+                  .sdiag_protocol = survey->udp ? IPPROTO_UDP : IPPROTO_TCP,
                   .idiag_ext = 1 << (INET_DIAG_INFO - 1),
                   .idiag_states = states}};
     uint8_t buffer[BUFFER_SIZE];
@@ -124,10 +144,12 @@ static void take_survey(struct survey *survey, const struct inside *inside)
     if (survey->fd < 0) {
         return;
     }
-    list_sockets(survey, AF_INET, LISTENING);
-    list_sockets(survey, AF_INET6, LISTENING);
-    list_sockets(survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
-    list_sockets(survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+    list_sockets(survey, AF_INET, survey->udp ? UNCONNECTED : LISTENING);
+    list_sockets(survey, AF_INET6, survey->udp ? UNCONNECTED : LISTENING);
+    if (!survey->udp) {
+        list_sockets(survey, AF_INET, ESTABLISHED | CLOSE_WAIT);
+        list_sockets(survey, AF_INET6, ESTABLISHED | CLOSE_WAIT);
+    }
     (void)close(survey->fd);
 }
 
@@ -137,6 +159,14 @@ bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
 
     take_survey(&survey, inside);
     return survey.in_flight;
+}
+
+bool requests_udp_bound(const struct inside *inside)
+{
+    struct survey survey = {.udp = true};
+
+    take_survey(&survey, inside);
+    return survey.bound;
 }
 
 bool requests_connected(const struct inside *inside)
