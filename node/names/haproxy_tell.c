@@ -129,8 +129,10 @@ void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SI
     if (!c->local) {
         (void)snprintf(check, sizeof check, " check port %u inter 2s fall 2 rise 1", port);
     }
-    (void)snprintf(out, HAPROXY_SERVER_SIZE, "%s:%u%s%s pool-max-conn 100 pool-purge-delay 1s%s",
-                   c->host, port, c->tls_port != 0 ? tls : "", protocol, check);
+    /* A check counts as use of the pool, which only three purges in a row without use empty. */
+    (void)snprintf(out, HAPROXY_SERVER_SIZE, "%s:%u%s%s pool-max-conn 100 pool-purge-delay %s%s",
+                   c->host, port, c->tls_port != 0 ? tls : "", protocol, c->local ? "1s" : "500ms",
+                   check);
 }
 
 bool haproxy_tell(int dir, const struct plan_step *s)

@@ -13,7 +13,7 @@ fs.appendFileSync('/v/starts', '.')
 require('http').createServer((request, response) => {
   response.statusCode = process.env.BROKEN ? 500 : 200
   response.end(String(fs.statSync('/v/starts').size))
-}).listen(process.env.PORT)
+}).listen(process.env.PORT).keepAliveTimeout = 0 // only the proxy closes idle connections
 END
 cat >"$app/flylight.toml" <<'END'
 sleep = "1s"

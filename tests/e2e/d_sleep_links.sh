@@ -25,7 +25,8 @@ while True:
     server.sendto(starts, server.recvfrom(100)[1])'
 sleeps() { wait_for 90 "$1 to sleep" eval "flyrpc status $1 --json | jq -e '.reason == \"sleeping\"' >/dev/null"; }
 two_hosts() {
-    flyrpc rpc call --json fly.v1.Edge/Machines '{}' | jq -e '[.machines[].programs] == [true, true]' >/dev/null
+    flyrpc rpc call --json fly.v1.Edge/Machines '{}' 2>"$err" |
+        jq -e '[.machines[]?.programs] == [true, true]' >/dev/null
 }
 start() { expect_exit 0 flyrpc launch --memory 200MB --cores 1 --wait --name "$@"; }
 
