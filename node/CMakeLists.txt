@@ -33,7 +33,7 @@ fly_library(fly_node
         history/*.c join/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
         links/*.c loop/*.c exec/*.c names/*.c ports/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_door
+    LINK fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)

@@ -58,7 +58,19 @@ struct settings_args {
     SETTING("grpc", OPTION_FIRST + 63, "ADDR", "gRPC listen address [7408], or off")
 
 #define SETTING_NNG                                                                                \
-    SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC listener for nng REQ sockets [7405], or off")
+    SETTING("nng", OPTION_FIRST + 25, "ADDR", "RPC listener for nng REQ sockets [7405], or off"),  \
+        SETTING("events-pub", OPTION_FIRST + 60, "URL",                                            \
+                "publish events on an nng PUB socket at ipc:///PATH [off]")
+
+#define SETTING_TRAFFIC                                                                            \
+    SETTING("placement-transport", OPTION_FIRST + 61, "NAME",                                      \
+            "transport of an edge's calls to slice owners: nng or socket [nng]"),                  \
+        SETTING("flush-interval", OPTION_FIRST + 21, "TIME",                                       \
+                "interval between event batches [50ms]"),                                          \
+        SETTING("reads-per-second", OPTION_FIRST + 52, "N",                                        \
+                "read rate limit per user [0: no limit]"),                                         \
+        SETTING("changes-per-second", OPTION_FIRST + 53, "N",                                      \
+                "write rate limit per user [0: no limit]")
 
 #define SETTING_NAMES                                                                              \
     SETTING("names", OPTION_FIRST + 26, "ADDR", "HTTP proxy to VMs [ports 80, 7480], or off"),     \
@@ -232,12 +244,7 @@ static int run_run(int argc, char **argv)
         SETTING("etcd-cert", OPTION_FIRST + 35, "FILE", "client certificate for --etcd, PEM"),
         SETTING("etcd-key", OPTION_FIRST + 36, "FILE", "private key for --etcd-cert, PEM"),
         SETTING_AGENT,
-        SETTING("flush-interval", OPTION_FIRST + 21, "TIME",
-                "interval between event batches [50ms]"),
-        SETTING("reads-per-second", OPTION_FIRST + 52, "N",
-                "read rate limit per user [0: no limit]"),
-        SETTING("changes-per-second", OPTION_FIRST + 53, "N",
-                "write rate limit per user [0: no limit]"),
+        SETTING_TRAFFIC,
         SETTING("log-requests", OPTION_FIRST + 51, NULL, "log every request"),
         SETTING("status", OPTION_FIRST + 50, "ADDR:PORT",
                 "listen address for /livez, /readyz and /metrics [off]"),

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+enum { IPC_PATH_MAX = 107 };
+
 static enum fly_status take(const char *name, const char *value, uint16_t default_port,
                             const struct config_address *rpc, struct config_nng *out,
                             struct fly_error *error)
@@ -27,9 +29,31 @@ static enum fly_status take(const char *name, const char *value, uint16_t defaul
     return FLY_OK;
 }
 
+static enum fly_status check_transports(const struct node_config *c, struct fly_error *error)
+{
+    if (strcmp(c->placement_transport, "nng") != 0 &&
+        strcmp(c->placement_transport, "socket") != 0) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid placement-transport '%.32s': must be nng or socket",
+                             c->placement_transport);
+    }
+    if (strcmp(c->events_pub, "off") != 0 &&
+        (strncmp(c->events_pub, "ipc:///", strlen("ipc:///")) != 0 ||
+         strlen(c->events_pub) > strlen("ipc://") + IPC_PATH_MAX)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid events-pub '%.64s': must be off, or ipc:// and an absolute "
+                             "path of at most %d bytes, such as ipc:///run/flynode/events",
+                             c->events_pub, IPC_PATH_MAX);
+    }
+    return FLY_OK;
+}
+
 enum fly_status config_take_nng(const struct node_config *c, const struct config_address *rpc,
                                 struct config_nng *out, struct fly_error *error)
 {
+    if (check_transports(c, error) != FLY_OK) {
+        return error->status;
+    }
     return take("nng", c->nng, CONFIG_NNG_PORT, rpc, out, error);
 }
 

@@ -320,6 +320,9 @@ enum fly_status config_check_roles(const struct node_config *c, uint32_t roles,
     if ((roles & NODE_ROLE_EDGE) == 0 && c->nng[0] != '\0' && strcmp(c->nng, "off") != 0) {
         return needs_role("nng", "edge", roles, error);
     }
+    if ((roles & NODE_ROLE_EDGE) == 0 && strcmp(c->events_pub, "off") != 0) {
+        return needs_role("events-pub", "edge", roles, error);
+    }
     if ((roles & NODE_ROLE_EDGE) == 0 && c->names[0] != '\0' && strcmp(c->names, "off") != 0) {
         return needs_role("names", "edge", roles, error);
     }

@@ -152,6 +152,7 @@ static void link_open(struct links *l, struct link *k, int64_t now_ms)
                                 .verify_peer = true};
     const struct rpc_channel_config config = {.url = a->url,
                                               .tls = k->tls ? &tls : NULL,
+                                              .dialer = l->config.dialer,
                                               .user = a,
                                               .hello_make = link_hello_make,
                                               .hello_check = link_hello_check,
@@ -215,10 +216,11 @@ static void link_failed(struct links *l, struct link *k, const struct fly_error 
                   : 2 * k->pause_ms < LINK_PAUSE_MAX_MS ? 2 * k->pause_ms
                                                         : LINK_PAUSE_MAX_MS;
     k->retry_ms = now_ms + k->pause_ms;
-    if (!l->closing) {
-        if (first) {
-            fly_log_info("link.down", F_STR("url", k->url), F_STR("reason", error->text));
-        }
+    if (!l->closing && first) {
+        fly_log_info(l->config.dialer != NULL ? "placement.disconnected" : "link.down",
+                     F_STR("url", k->url), F_STR("reason", error->text));
+    }
+    if (!l->closing && l->config.dialer == NULL) {
         l->config.down(l->config.user, &k->id);
     }
 }
@@ -239,22 +241,24 @@ static void attempt_free(struct links *l, struct attempt *a)
     free(a);
 }
 
-void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now_ms)
+void links_deliver(enum mail_kind kind, void *what, int64_t now_ms)
 {
     if (kind == MAIL_LINK_REPLY) {
         struct link_call *c = what;
-        l->calls--;
+        c->links->calls--;
         c->done(c->user, c->context, &c->reply);
         free(c);
         return;
     }
     struct attempt *a = what;
+    struct links *l = a->links;
     struct link *k = link_of(l, a);
     if (kind == MAIL_LINK_OPENED) {
         if (k != NULL) {
             k->state = LINK_OPEN;
             k->pause_ms = 0;
-            fly_log_info("link.up", F_STR("url", k->url));
+            fly_log_info(l->config.dialer != NULL ? "placement.connected" : "link.up",
+                         F_STR("url", k->url));
         }
         open_queued(l, now_ms);
         return;

@@ -39,6 +39,7 @@ struct links_config {
     /* A link broke or could not be opened: gossip should look at that node. */
     void (*down)(void *user, const struct node_id *id);
     void *user;
+    const struct transport_dialer *dialer; /* not NULL: placement links, which never call `down` */
 };
 
 /* Runs on the loop's thread. `reply` is finished by the caller of it. */
@@ -79,7 +80,7 @@ void links_stream_close(struct links_stream *s);
  * behind it name its hash. False: not connected. */
 bool links_present(struct links *l, const struct node_id *id, const char *token,
                    const uint8_t hash[static TOKEN_HASH_SIZE], int64_t now_ms);
-/* Letters MAIL_LINK and MAIL_REPLY of the mailbox. */
-void links_deliver(struct links *l, enum mail_kind kind, void *what, int64_t now_ms);
+/* Letters MAIL_LINK and MAIL_REPLY of the mailbox, for any set of links. */
+void links_deliver(enum mail_kind kind, void *what, int64_t now_ms);
 
 #endif

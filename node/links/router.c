@@ -7,7 +7,12 @@
 #include "node/links/slice_wire.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
+#include "proto/nng/transport_nng.h"
 #include "proto/wire/validate.h"
+
+/* A node accepts 1,024 connections. In a larger cluster, second links would take those of clients.
+ */
+enum { NNG_MEMBERS_MAX = 256 };
 
 /* A call on its way to another node. */
 struct flight {
@@ -16,6 +21,7 @@ struct flight {
     bool under_way;
     bool given_up; /* its outcome was told */
     struct node_id node;
+    struct links *links;
     enum owner_call_kind kind;
     uint32_t next_free;
     bool has_token;
@@ -37,6 +43,9 @@ struct router {
     uint32_t fresh_flight; /* flights from here on were never used: their pages are not there */
     uint32_t free_flight;  /* + 1, of those given back */
     uint32_t flight_count;
+    struct links *nng_links; /* or NULL */
+    uint64_t nng_calls;
+    uint64_t socket_calls;
     uint64_t moves; /* of the directory, that were looked at */
 };
 
@@ -48,13 +57,36 @@ struct router *router_create(const struct router_config *config)
     r->config = *config;
     r->flights = calloc(ROUTER_FLIGHTS_MAX, sizeof *r->flights);
     FLY_CHECK(r->flights != NULL);
+    if (config->identity != NULL) {
+        r->nng_links = links_create(&(struct links_config){.identity = config->identity,
+                                                           .mailbox = config->mailbox,
+                                                           .dialer = &transport_nng_dialer});
+    }
     return r;
+}
+
+void router_close(struct router *r)
+{
+    if (r != NULL && r->nng_links != NULL) {
+        links_close(r->nng_links);
+    }
+}
+
+bool router_idle(const struct router *r)
+{
+    return r == NULL || r->nng_links == NULL || links_idle(r->nng_links);
+}
+
+uint64_t router_calls_sent(const struct router *r, bool nng)
+{
+    return nng ? r->nng_calls : r->socket_calls;
 }
 
 void router_destroy(struct router *r)
 {
     if (r != NULL) {
         FLY_CHECK(r->flight_count == 0);
+        links_destroy(r->nng_links);
         free(r->flights);
         free(r);
     }
@@ -189,8 +221,25 @@ static void call_done(void *user, uint64_t context, struct rpc_reply *reply)
     rpc_reply_fini(reply);
 }
 
+/* Opens the libnng links before the first launch needs them. */
+static void connect_to_owners(struct router *r, int64_t now_ms)
+{
+    const struct directory *d = r->config.directory;
+
+    links_update(r->nng_links, d);
+    for (uint32_t i = 0; i < d->slice_count && d->member_count <= NNG_MEMBERS_MAX; i++) {
+        const struct gossip_member *owner = directory_member(d, &d->slices[i].owner);
+        if (owner != NULL && !owner->self && owner->state == GOSSIP_ALIVE) {
+            links_want(r->nng_links, &owner->credential.id, now_ms);
+        }
+    }
+}
+
 void router_members(struct router *r, struct owner_now now)
 {
+    if (r->nng_links != NULL) {
+        connect_to_owners(r, now.boot_ms);
+    }
     if (r->moves == r->config.directory->moves) {
         return;
     }
@@ -236,8 +285,22 @@ static enum fly_status send_call(struct router *r, uint32_t to, const struct own
     run.workload = (ProtobufCBinaryData){.len = call->description.size,
                                          .data = (uint8_t *)call->description.data};
     run.env = (ProtobufCBinaryData){.len = call->env.size, .data = (uint8_t *)call->env.data};
-    return links_call(r->config.links, &f->node, runs ? &rpc_slice_run : &rpc_slice_call,
+    return links_call(f->links, &f->node, runs ? &rpc_slice_run : &rpc_slice_call,
                       runs ? &run.base : &message.pb.base, options, now.boot_ms, call_done, r, i);
+}
+
+static struct links *links_to(struct router *r, const struct node_id *owner, int64_t now_ms)
+{
+    if (r->nng_links == NULL) {
+        return r->config.links;
+    }
+    if (links_open(r->nng_links, owner)) {
+        return r->nng_links;
+    }
+    if (r->config.directory->member_count <= NNG_MEMBERS_MAX) {
+        links_want(r->nng_links, owner, now_ms);
+    }
+    return r->config.links;
 }
 
 static bool call_away(struct router *r, uint32_t to, const struct owner_call *call,
@@ -257,12 +320,13 @@ static bool call_away(struct router *r, uint32_t to, const struct owner_call *ca
     *f = (struct flight){.ticket = call->ticket,
                          .to = to,
                          .node = owner->credential.id,
+                         .links = links_to(r, &owner->credential.id, now.boot_ms),
                          .kind = call->kind,
                          .next_free = next_free,
                          .has_token = token != NULL};
     if (token != NULL) {
         peer_token_hash(token, f->token_hash);
-        if (!links_present(r->config.links, &f->node, token, f->token_hash, now.boot_ms)) {
+        if (!links_present(f->links, &f->node, token, f->token_hash, now.boot_ms)) {
             return false;
         }
     }
@@ -276,6 +340,8 @@ static bool call_away(struct router *r, uint32_t to, const struct owner_call *ca
     }
     f->under_way = true;
     r->flight_count++;
+    r->nng_calls += f->links == r->nng_links;
+    r->socket_calls += f->links != r->nng_links;
     return true;
 }
 

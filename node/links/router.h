@@ -4,7 +4,10 @@
  *
  * Says of every call what became of it, once: an answer, that it certainly did not get there, or
  * that nobody knows (DESIGN 4.8). Answers come back this way too, whoever gave them. The user's
- * token goes before the first call that needs it on a link. Shell; the loop's thread.
+ * token goes before the first call that needs it on a link.
+ *
+ * An edge sends these calls over a second link to each owner, which libnng carries. While that link
+ * is not open, the calls use the ordinary link. Shell; the loop's thread.
  */
 #ifndef FLY_NODE_ROUTER_H
 #define FLY_NODE_ROUTER_H
@@ -29,6 +32,9 @@ struct router_config {
     uint32_t tag; /* the node's own slice; 0: none */
     const struct directory *directory;
     struct links *links; /* NULL: no other nodes (dev) */
+    /* For the libnng links; `identity` NULL: there are none. */
+    const struct identity *identity;
+    struct mailbox *mailbox;
     const struct seen
         *seen; /* which slices were declared lost: nobody is asked there; NULL: none */
     /* Takes a call for the owner here that has a `description`, or `succeeds`: it is kept before
@@ -44,6 +50,11 @@ enum {
 };
 
 struct router *router_create(const struct router_config *config);
+/* Like links_close and links_idle, for the libnng links. NULL is fine. */
+void router_close(struct router *r);
+bool router_idle(const struct router *r);
+/* Calls that were sent to other nodes, over libnng or over the ordinary links. */
+uint64_t router_calls_sent(const struct router *r, bool nng);
 /* No flight may be left. NULL is fine. */
 void router_destroy(struct router *r);
 /* Before the first call. */

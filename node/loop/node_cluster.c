@@ -12,6 +12,7 @@
 #include "gossip/packet.h"
 #include "node/front/admin/admin.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/watch/event_pub.h"
 #include "node/links/answer.h"
 #include "node/links/hearsay.h"
 #include "node/loop/node_parts.h"
@@ -111,6 +112,9 @@ static void on_event(void *user, const struct event *event)
     struct node *n = user;
 
     registry_event(n->registry, event);
+    if (n->events_pub != NULL) {
+        event_pub_send(n->events_pub, event);
+    }
     node_dash_observer(n).event(n, event);
 }
 

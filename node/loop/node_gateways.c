@@ -111,7 +111,12 @@ enum fly_status node_gateways_open(struct node *n, const char *server, const str
     bool grpc_first = n->config->grpc[0] != '\0';
     enum fly_status status = (grpc_first ? open_grpc : open_nng)(n, server, tls, error);
 
-    return status == FLY_OK ? (grpc_first ? open_nng : open_grpc)(n, server, tls, error) : status;
+    status = status == FLY_OK ? (grpc_first ? open_nng : open_grpc)(n, server, tls, error) : status;
+    if (status == FLY_OK && is_enabled(n, n->config->events_pub) &&
+        feed_publisher_create_local(&n->events_pub, n->config->events_pub, error) != FLY_OK) {
+        return fly_error_wrap(error, "events-pub");
+    }
+    return status;
 }
 
 const char *node_gateways_grpc_url(const struct node *n)
@@ -130,4 +135,8 @@ void node_gateways_close(struct node *n)
     n->grpc = NULL;
     door_destroy(n->door);
     n->door = NULL;
+    if (n->events_pub != NULL) {
+        feed_publisher_destroy(n->events_pub);
+        n->events_pub = NULL;
+    }
 }

@@ -39,7 +39,7 @@ static void deliver(struct node *n, const struct mail *letter, struct owner_now 
     case MAIL_LINK_FAILED:
     case MAIL_LINK_CLOSED:
     case MAIL_LINK_REPLY:
-        links_deliver(n->links, letter->kind, letter->what, now.boot_ms);
+        links_deliver(letter->kind, letter->what, now.boot_ms);
         break;
     case MAIL_FEED:
         node_take_feed(n, letter->what, now);

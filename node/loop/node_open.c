@@ -247,7 +247,11 @@ void node_make_ingress(struct node *n)
 
 void node_make_front(struct node *n, front_lead *lead)
 {
+    const bool nng = n->links != NULL && (n->roles & NODE_ROLE_EDGE) != 0 &&
+                     strcmp(n->config->placement_transport, "nng") == 0;
     const struct router_config router = {.tag = n->tag,
+                                         .identity = nng ? &n->identity : NULL,
+                                         .mailbox = &n->mailbox,
                                          .directory = &n->directory,
                                          .links = n->links,
                                          .seen = n->seen,

@@ -183,7 +183,8 @@ struct node {
     bool inventory_applied;
     struct descriptor_shares shares;
     struct rpc_server *server;
-    struct door *door; /* NULL: none */
+    struct feed_publisher *events_pub; /* --events-pub; or NULL */
+    struct door *door;                 /* NULL: none */
 
     struct grpc_listener *grpc; /* NULL: none */
     struct node_builtin builtin;

@@ -53,7 +53,7 @@ void node_let_go(struct node *n)
 {
     empty_mailbox(n);
     if ((n->server != NULL && !rpc_server_idle(n->server)) ||
-        (n->links != NULL && !links_idle(n->links))) {
+        (n->links != NULL && !links_idle(n->links)) || !router_idle(n->router)) {
         node_turn_in(n, LET_GO_MS);
         return;
     }
@@ -130,6 +130,7 @@ void node_begin_close(struct node *n)
     if (n->links != NULL) {
         links_close(n->links);
     }
+    router_close(n->router);
     if (n->server != NULL) {
         rpc_server_close(n->server);
     }

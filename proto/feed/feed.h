@@ -29,6 +29,8 @@ enum {
     FEED_CONNECTIONS_MAX = 256, /* of one publisher; more are turned away */
     FEED_DESCRIPTORS_MAX = FEED_URLS_MAX + 3 * FEED_CONNECTIONS_MAX, /* of both */
     FEED_SEND_QUEUE_MAX = 128, /* messages that wait for one slow subscriber; more are dropped */
+    FEED_LOCAL_QUEUE_MAX =
+        8192, /* the same for a local publisher, whose messages are single events */
 };
 
 struct feed_publisher;
@@ -48,6 +50,10 @@ struct feed_counters {
 enum fly_status feed_publisher_create(struct feed_publisher **out, const char *url,
                                       const struct seal_ring *ring, uint64_t seed,
                                       struct fly_error *error);
+/* A publisher for programs on this host, at ipc://PATH. It seals nothing, so the socket's file
+ * permissions guard the messages. UNAVAILABLE: in use, or the socket cannot be created. */
+enum fly_status feed_publisher_create_local(struct feed_publisher **out, const char *url,
+                                            struct fly_error *error);
 uint16_t feed_publisher_port(const struct feed_publisher *p);
 /* Seals and publishes one message; copies it. Never waits. One thread at a time. (nng 1.5.2 loses
  * the memory of a message that is being sent when its connection breaks: #1713.) */

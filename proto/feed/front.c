@@ -44,6 +44,7 @@ struct line {
 
 struct feed_front {
     uint16_t port;
+    struct sockaddr_un file; /* of the listener, once it is bound; zero: TCP */
     struct feed_counts *counts;
     pthread_t thread;
     int wake;
@@ -137,8 +138,9 @@ static bool wants_in(const struct line *line)
     return line->outer >= 0 && line->inner < 0 && line->greeting_size == SP_GREETING_SIZE;
 }
 
-/* nng's bytes become those of the wire, in place: no greeting, and no types. Returns their size. */
-static size_t translate(struct line *line, uint8_t *data, size_t size)
+/* nng's bytes become those of the wire, in place: no greeting, and types only for IPC. Returns
+ * their size. */
+static size_t translate(struct line *line, bool ipc, uint8_t *data, size_t size)
 {
     size_t out = 0;
 
@@ -153,7 +155,7 @@ static size_t translate(struct line *line, uint8_t *data, size_t size)
             out += part;
         } else {
             line->inner_length = line->inner_length << 8 | data[in];
-            if (line->inner_head++ > 0) {
+            if (line->inner_head++ > 0 || ipc) {
                 data[out++] = data[in];
             }
             if (line->inner_head == INNER_HEAD) {
@@ -211,7 +213,8 @@ static bool carry(struct feed_front *f, struct line *line)
             line->inner = -1;
             return false;
         }
-        size_t out = line->outer >= 0 ? translate(line, f->bytes, (size_t)size) : 0;
+        const bool ipc = f->file.sun_family == AF_UNIX;
+        size_t out = line->outer >= 0 ? translate(line, ipc, f->bytes, (size_t)size) : 0;
         ssize_t sent = out > 0 ? send(line->outer, f->bytes, out, MSG_NOSIGNAL) : 0;
         if (sent < 0 && !sp_later()) {
             return false;
@@ -368,6 +371,13 @@ static bool open_outside(struct feed_front *f, const struct sp_address *at)
     struct sp_address bound = {.size = sizeof bound.kernel};
     const int on = 1;
 
+    if (at->kernel.ss_family == AF_UNIX) {
+        f->listener = sp_listen_ipc(at, BACKLOG);
+        if (f->listener >= 0) {
+            memcpy(&f->file, &at->kernel, sizeof f->file);
+        }
+        return f->listener >= 0;
+    }
     f->listener = socket(at->kernel.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (f->listener < 0 || setsockopt(f->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         bind(f->listener, (const struct sockaddr *)&at->kernel, at->size) != 0 ||
@@ -399,6 +409,9 @@ static void discard(struct feed_front *f)
         if (line->inner >= 0) {
             (void)close(line->inner);
         }
+    }
+    if (f->file.sun_family == AF_UNIX) {
+        (void)unlink(f->file.sun_path);
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(fds); i++) {
         if (fds[i] >= 0) {

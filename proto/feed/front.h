@@ -17,7 +17,9 @@
 
 struct feed_front;
 
-/* Listens at `at`. `door`: where nng listens, open for as long as this stands; `counts` gets
+/* Listens at `at`. A Unix socket gets the mode 0660, replaces a socket that nobody listens on, and
+ * is removed at the end; its wire is SP over IPC.
+ * `door`: where nng listens, open for as long as this stands; `counts` gets
  * refused, opened and closed. Returns 0 or an errno. */
 int feed_front_create(struct feed_front **out, const struct sp_address *at, int door,
                       struct feed_counts *counts);

@@ -17,6 +17,7 @@ struct feed_publisher {
     nng_socket socket;
     int door; /* the file that nng listens at; its name is gone */
     struct feed_front *front;
+    bool sealed;
     struct seal_ring ring;
     struct fly_rng rng;
     struct feed_counts counts;
@@ -43,10 +44,11 @@ static int open_nng(struct feed_publisher *p)
 {
     char folders[][32] = {"/tmp/flynode.XXXXXX", "/dev/shm/flynode.XXXXXX",
                           "/var/tmp/flynode.XXXXXX"};
+    const int queue_max = p->sealed ? FEED_SEND_QUEUE_MAX : FEED_LOCAL_QUEUE_MAX;
     int rv = 0;
 
     if ((rv = nng_socket_set_size(p->socket, NNG_OPT_RECVMAXSZ, 1)) != 0 ||
-        (rv = nng_socket_set_int(p->socket, NNG_OPT_SENDBUF, FEED_SEND_QUEUE_MAX)) != 0) {
+        (rv = nng_socket_set_int(p->socket, NNG_OPT_SENDBUF, queue_max)) != 0) {
         return rv;
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(folders); i++) {
@@ -71,33 +73,58 @@ static void discard(struct feed_publisher *p)
     free(p);
 }
 
+/* `ring` NULL: messages are not sealed. */
+static enum fly_status create(struct feed_publisher **out, const char *url,
+                              const struct sp_address *at, const struct seal_ring *ring,
+                              struct fly_error *error)
+{
+    int code = 0;
+    int rv = 0;
+    struct feed_publisher *p = calloc(1, sizeof *p);
+
+    if (p == NULL || nng_pub0_open(&p->socket) != 0) {
+        free(p);
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s: out of memory", url);
+    }
+    p->door = -1;
+    p->sealed = ring != NULL;
+    if (ring != NULL) {
+        p->ring = *ring;
+    }
+    if ((rv = open_nng(p)) != 0 ||
+        (code = feed_front_create(&p->front, at, p->door, &p->counts)) != 0) {
+        discard(p);
+        return fly_error_set(error, FLY_UNAVAILABLE, "%s%s: %s", ring != NULL ? "feed " : "", url,
+                             rv != 0 ? nng_strerror(rv) : strerror(code));
+    }
+    *out = p;
+    return FLY_OK;
+}
+
 enum fly_status feed_publisher_create(struct feed_publisher **out, const char *url,
                                       const struct seal_ring *ring, uint64_t seed,
                                       struct fly_error *error)
 {
     struct sp_address at;
-    int code = 0;
-    int rv = 0;
 
     if (!sp_address_parse(url, &at)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "feed %.64s: not a numeric address", url);
     }
-    struct feed_publisher *p = calloc(1, sizeof *p);
-    if (p == NULL || nng_pub0_open(&p->socket) != 0) {
-        free(p);
-        return fly_error_set(error, FLY_UNAVAILABLE, "feed %s: out of memory", url);
+    const enum fly_status status = create(out, url, &at, ring, error);
+    if (status == FLY_OK) {
+        fly_rng_seed(&(*out)->rng, seed);
     }
-    p->door = -1;
-    p->ring = *ring;
-    fly_rng_seed(&p->rng, seed);
-    if ((rv = open_nng(p)) != 0 ||
-        (code = feed_front_create(&p->front, &at, p->door, &p->counts)) != 0) {
-        discard(p);
-        return fly_error_set(error, FLY_UNAVAILABLE, "feed %s: %s", url,
-                             rv != 0 ? nng_strerror(rv) : strerror(code));
-    }
-    *out = p;
-    return FLY_OK;
+    return status;
+}
+
+enum fly_status feed_publisher_create_local(struct feed_publisher **out, const char *url,
+                                            struct fly_error *error)
+{
+    struct sp_address at;
+
+    return sp_address_parse_ipc(url, &at)
+               ? create(out, url, &at, NULL, error)
+               : fly_error_set(error, FLY_INVALID_ARGUMENT, "%.64s: expected ipc:///PATH", url);
 }
 
 uint16_t feed_publisher_port(const struct feed_publisher *p)
@@ -107,21 +134,26 @@ uint16_t feed_publisher_port(const struct feed_publisher *p)
 
 void feed_publish(struct feed_publisher *p, struct fly_bytes message)
 {
-    nng_msg *sealed = NULL;
+    const size_t size = message.size + (p->sealed ? SEAL_OVERHEAD : 0);
+    nng_msg *copy = NULL;
 
     FLY_CHECK(message.size <= FEED_MESSAGE_MAX - SEAL_OVERHEAD);
-    if (nng_msg_alloc(&sealed, message.size + SEAL_OVERHEAD) != 0) {
+    if (nng_msg_alloc(&copy, size) != 0) {
         feed_count(&p->counts.dropped, 1); /* a gap like any other */
         return;
     }
-    (void)seal_close(&p->ring, &p->rng, message.data, message.size, nng_msg_body(sealed));
-    if (nng_sendmsg(p->socket, sealed, NNG_FLAG_NONBLOCK) != 0) {
-        nng_msg_free(sealed);
+    if (p->sealed) {
+        (void)seal_close(&p->ring, &p->rng, message.data, message.size, nng_msg_body(copy));
+    } else {
+        memcpy(nng_msg_body(copy), message.data, message.size);
+    }
+    if (nng_sendmsg(p->socket, copy, NNG_FLAG_NONBLOCK) != 0) {
+        nng_msg_free(copy);
         feed_count(&p->counts.dropped, 1);
         return;
     }
     feed_count(&p->counts.messages, 1);
-    feed_count(&p->counts.bytes, message.size + SEAL_OVERHEAD);
+    feed_count(&p->counts.bytes, size);
 }
 
 void feed_publisher_counters(struct feed_publisher *p, struct feed_counters *out)

@@ -34,6 +34,11 @@ struct sp_address {
 
 /* tcp://ADDRESS:PORT with a numeric address. False: it is none. */
 bool sp_address_parse(const char *url, struct sp_address *out);
+/* The same for ipc://PATH. */
+bool sp_address_parse_ipc(const char *url, struct sp_address *out);
+/* A listening Unix socket with the mode 0660, or -1 with errno. It replaces a stale socket, but no
+ * live socket and no other file. */
+int sp_listen_ipc(const struct sp_address *at, int backlog);
 uint16_t sp_address_port(const struct sp_address *at);
 
 void sp_greeting(uint16_t protocol, uint8_t out[static SP_GREETING_SIZE]);

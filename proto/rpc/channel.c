@@ -152,6 +152,7 @@ struct transport_config channel_transport_config(const struct rpc_channel *chann
     struct transport_config config = rpc_link_transport_config(channel->config.out_max, false);
 
     config.unacknowledged_ms = channel->config.unacknowledged_ms;
+    config.dialer = channel->config.dialer;
     return config;
 }
 

@@ -63,6 +63,8 @@ struct rpc_stream;
 enum { RPC_HELLO_MAX = 8 * 1024 };
 
 /* Copied, with what it points to, before the opening function returns. */
+struct transport_dialer;
+
 struct rpc_channel_config {
     const char *url;           /* [tls+]tcp://ADDRESS:PORT, ipc:///path or inproc://name */
     const struct rpc_tls *tls; /* for tls+tcp:// */
@@ -98,6 +100,7 @@ struct rpc_channel_config {
     uint32_t stream_window;  /* bytes a stream may send ahead of its reader; 0: 64 KiB */
     uint32_t conn_window;    /* the same, of all streams together; 0: 1 MiB */
     uint32_t bulk_calls_max; /* in flight besides calls_max; at most the server's bulk_calls_max */
+    const struct transport_dialer *dialer; /* what carries the bytes; NULL: a socket of ours */
 };
 
 struct rpc_call_options {

@@ -27,6 +27,7 @@
 
 struct transport;
 struct transport_dial;
+struct transport_dialer;
 struct transport_listener;
 
 enum {
@@ -77,6 +78,7 @@ void transport_budget_fini(struct transport_budget *budget);
 
 struct transport_config {
     const struct transport_events *events;
+    const struct transport_dialer *dialer; /* of transport_dial; NULL: a socket of ours */
     size_t out_max;
     struct transport_budget *budget; /* NULL: only out_max */
     int64_t unacknowledged_ms; /* RFC 5482: the wire is cut when what was sent is not acknowledged,

@@ -33,8 +33,11 @@ enum fly_status transport_dial(struct transport_dial **out, const char *url,
     if (status == FLY_OK && address.secure) {
         status = tls_context_make(&context, url, tls, false, error);
     }
-    return status == FLY_OK ? transport_socket_dial(out, &address, context, &common, error)
-                            : status;
+    if (status != FLY_OK) {
+        return status;
+    }
+    return config->dialer != NULL ? config->dialer->begin(out, &address, context, &common, error)
+                                  : transport_socket_dial(out, &address, context, &common, error);
 }
 
 void transport_dial_stop(struct transport_dial *dial)

@@ -1,5 +1,5 @@
 /*
- * transport_internal - what the transport*.c files share. Nobody else includes it.
+ * transport_internal - what the transport*.c files share, here and in proto/nng.
  *
  * transport.c is every connection's life, transport_write.c its writer; behind transport_ops is
  * what moves the bytes: transport_socket.c, with transport_tls.c between socket and frames if it is
@@ -175,7 +175,13 @@ enum fly_status transport_socket_dial(struct transport_dial **out,
                                       const struct transport_address *address,
                                       struct tls_context *tls, const struct transport_dial *common,
                                       struct fly_error *error);
-/* The same; the first accept may come before they return. */
+/* An alternative to transport_socket_dial. */
+struct transport_dialer {
+    enum fly_status (*begin)(struct transport_dial **out, const struct transport_address *address,
+                             struct tls_context *tls, const struct transport_dial *common,
+                             struct fly_error *error);
+};
+/* Like transport_socket_dial; the first accept may come before they return. */
 enum fly_status transport_socket_listen(struct transport_listener **out,
                                         const struct transport_address *address,
                                         struct tls_context *tls,

@@ -469,3 +469,25 @@ enum tls_push tls_session_write(struct tls_session *s, int fd, const uint8_t *da
     (void)pthread_mutex_unlock(&s->lock);
     return pushed;
 }
+
+enum tls_push tls_session_encrypt(struct tls_session *s, const uint8_t *data, size_t size,
+                                  struct transport_buffer *out)
+{
+    size_t written = 0;
+
+    (void)pthread_mutex_lock(&s->lock);
+    ERR_clear_error();
+    /* Only the first step is taken here: the reader takes the others, and reports a failure. */
+    const bool first = SSL_in_before(s->ssl) == 1;
+    int result = first ? SSL_do_handshake(s->ssl) : SSL_is_init_finished(s->ssl);
+    const bool shaking =
+        result != 1 && (!first || SSL_get_error(s->ssl, result) == SSL_ERROR_WANT_READ);
+    for (size_t at = 0; result == 1 && at < size; at += written) {
+        result = SSL_write_ex(s->ssl, data + at, size - at, &written);
+    }
+    *out = s->out;
+    s->out = (struct transport_buffer){0};
+    ERR_clear_error();
+    (void)pthread_mutex_unlock(&s->lock);
+    return result == 1 ? TLS_PUSH_DONE : shaking ? TLS_PUSH_WAITS : TLS_PUSH_BROKEN;
+}

@@ -40,4 +40,9 @@ enum tls_push tls_session_push(struct tls_session *session, int fd);
 enum tls_push tls_session_write(struct tls_session *session, int fd, const uint8_t *data,
                                 size_t size, size_t *taken);
 
+/* For a writer without a descriptor. Continues the handshake, then encrypts all of data[size], and
+ * moves all pending ciphertext into the empty *out. WAITS: for the handshake; no data was taken. */
+enum tls_push tls_session_encrypt(struct tls_session *session, const uint8_t *data, size_t size,
+                                  struct transport_buffer *out);
+
 #endif

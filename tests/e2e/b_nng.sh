@@ -46,13 +46,15 @@ KEY=shell-key-00001 expect_exit 0 bash "$examples/call.sh"
 expect_text "$out" Singapore
 one_vm shell-key-00001
 
-step "flyrpc itself, for all that does not stream"
+step "flyrpc itself, for unary methods and watch"
 FLYRPC_ADDR=nng+$EDGE
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json
 expect_exit 0 flyrpc destroy "$(json_get .id)"
 expect_exit 0 flyrpc members --json
 expect_json ".[0].nng == \"nng+$EDGE\""
-expect_exit 1 flyrpc watch
+expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --name awaited
+FLYRPC_TOKEN=$(token_of a read,watch) expect_exit 0 flyrpc watch --for name=awaited --timeout 60s
+FLYRPC_TOKEN=$(token_of a read,run) expect_exit 1 flyrpc logs awaited
 expect_text "$err" "RPC address"
 FLYRPC_TOKEN=none expect_exit 77 flyrpc list
 

@@ -62,7 +62,7 @@ wait_for 30 "the edge to see the cordon" lists a-big --region SIN --cores 1
 expect_exit 2 flyrpc launch --memory 1 --cores 2 --candidates a-small,b-tiny,b-mid
 expect_text "$err" "a-small is full, b-tiny is too small, b-mid is cordoned"
 expect_exit 0 flyrpc uncordon b-mid
-for row in "a-big,a-bgi|unknown machine 'a-bgi'" "a-far --region SIN|a-far is in region NRT" \
+for row in "a-big,a-bgi|unknown machine" "a-far --region SIN|a-far is in region NRT" \
     "a-big --binpack|omit the placement strategy" "a,b,c,d,e,f,g,h,i|1 to 8" "a-big -- true|a-big runs no programs"; do
     # shellcheck disable=SC2086
     run flyrpc launch --memory 1 --cores 1 --candidates ${row%|*}

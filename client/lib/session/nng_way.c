@@ -1,30 +1,33 @@
 #include "client/lib/session/nng_way.h"
 
-#include <errno.h>
 #include <nng/nng.h>
 #include <nng/protocol/reqrep0/req.h>
-#include <nng/supplemental/tls/tls.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "fly/v1/edge.pb-c.h"
+#include "client/lib/session/nng_req.h"
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/nng.pb-c.h"
 #include "proto/base/arena.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/events/poll_cursor.h"
 #include "proto/feed/sp.h"
 #include "proto/rpc/methods.h"
 #include "proto/rpc/server.h"
 #include "proto/wire/trace.h"
 #include "proto/wire/validate.h"
 
-enum { URL_SIZE = 48, ARENA_MAX = 16 << 20 };
+enum {
+    URL_SIZE = 48,
+    POLL_WAIT_MS = 4000,     /* the edge answers a poll for events within this time */
+    POLL_SILENCE_MS = 10000, /* after this time without an answer, the edge counts as lost */
+};
 
 struct nng_way {
     nng_socket socket;
@@ -70,7 +73,7 @@ static ProtobufCMessage *unpack(const ProtobufCMessageDescriptor *type, struct f
     size_t size = 0;
 
     *memory = NULL;
-    if (validate_message(type, bytes, ARENA_MAX, &size, &error) != FLY_OK) {
+    if (validate_message(type, bytes, NNG_REQ_REPLY_MAX, &size, &error) != FLY_OK) {
         return NULL;
     }
     *memory = aligned_alloc(16, (size + 31) & ~(size_t)15);
@@ -143,7 +146,128 @@ static void on_event(void *user)
     finish(q);
 }
 
+/* --- Edge.Watch, as a series of calls to Edge.Events --- */
+
+struct watch {
+    struct question question; /* first: `finish` frees the watch */
+    char cursor[POLL_CURSOR_TEXT_SIZE];
+};
+
+static nng_msg *pack_poll(struct watch *w)
+{
+    const Fly__V1__WatchRequest *q = (const void *)rpc_call_request(w->question.call);
+    Fly__V1__EventsRequest events = FLY__V1__EVENTS_REQUEST__INIT;
+    Fly__V1__NngRequest request = FLY__V1__NNG_REQUEST__INIT;
+    char *token = rpc_call_peer(w->question.call);
+    nng_msg *message = NULL;
+
+    events.since = w->cursor[0] != '\0' ? w->cursor : q->since;
+    events.region = q->region;
+    events.types = q->types;
+    events.n_types = q->n_types;
+    events.policy = q->policy;
+    events.wait_ms = POLL_WAIT_MS;
+    request.method = (char *)(uintptr_t)rpc_edge_events.name;
+    request.token = token != NULL ? token : request.token;
+    request.body.data = malloc(fly__v1__events_request__get_packed_size(&events));
+    FLY_CHECK(request.body.data != NULL);
+    request.body.len = fly__v1__events_request__pack(&events, request.body.data);
+    FLY_CHECK(nng_msg_alloc(&message, fly__v1__nng_request__get_packed_size(&request)) == 0);
+    (void)fly__v1__nng_request__pack(&request, nng_msg_body(message));
+    free(request.body.data);
+    return message;
+}
+
+/* False: the body is invalid, or the watcher has left. */
+static bool pass_events(struct watch *w, struct fly_bytes body)
+{
+    Fly__V1__WatchReply out = FLY__V1__WATCH_REPLY__INIT;
+    void *memory = NULL;
+    const Fly__V1__EventsReply *in = (const void *)unpack(rpc_edge_events.reply, body, &memory);
+    bool passed = in != NULL && !rpc_call_cancelled(w->question.call);
+
+    if (passed && (in->n_events > 0 || in->reset || strcmp(in->cursor, w->cursor) != 0)) {
+        out.events = in->events;
+        out.n_events = in->n_events;
+        out.cursor = in->reset_continues ? out.cursor : in->cursor;
+        out.reset = in->reset;
+        out.reset_reason = in->reset_reason;
+        out.vms = in->vms;
+        out.n_vms = in->n_vms;
+        passed = fly_copy_string(w->cursor, sizeof w->cursor, in->cursor) &&
+                 rpc_call_send_wait(w->question.call, &out.base, -1) == FLY_OK;
+    }
+    free(memory);
+    return passed;
+}
+
+/* False: the watch has ended. */
+static bool poll_events(struct watch *w)
+{
+    const struct question *q = &w->question;
+    nng_msg *message = pack_poll(w);
+    void *memory = NULL;
+
+    nng_aio_set_msg(q->aio, message);
+    nng_ctx_send(q->context, q->aio);
+    nng_aio_wait(q->aio);
+    if (nng_aio_result(q->aio) == 0) {
+        nng_ctx_recv(q->context, q->aio);
+        nng_aio_wait(q->aio);
+    } else {
+        nng_msg_free(message);
+    }
+    message = nng_aio_result(q->aio) == 0 ? nng_aio_get_msg(q->aio) : NULL;
+    const Fly__V1__NngReply *reply =
+        message == NULL
+            ? NULL
+            : (const void *)unpack(&fly__v1__nng_reply__descriptor,
+                                   (struct fly_bytes){nng_msg_body(message), nng_msg_len(message)},
+                                   &memory);
+    const bool refused = reply != NULL && reply->status != FLY_OK;
+    const bool passed = reply != NULL && !refused &&
+                        pass_events(w, (struct fly_bytes){reply->body.data, reply->body.len});
+    if (refused) {
+        refuse(q, (enum fly_status)reply->status,
+               reply->status == FLY_UNIMPLEMENTED
+                   ? "this edge is too old to send events over nng: use its RPC address"
+                   : reply->message,
+               (struct fly_bytes){reply->refusal.data, reply->refusal.len}, false);
+    } else if (!passed) {
+        refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",
+               (struct fly_bytes){.size = 0}, false);
+    }
+    free(memory);
+    nng_msg_free(message);
+    return passed;
+}
+
+static void *run_watch(void *user)
+{
+    struct watch *w = user;
+    const Fly__V1__WatchRequest *q = (const void *)rpc_call_request(w->question.call);
+
+    while (poll_events(w)) {
+        (void)poll(NULL, 0, (int)(q->pace_ms < POLL_WAIT_MS ? q->pace_ms : POLL_WAIT_MS));
+    }
+    finish(&w->question);
+    return NULL;
+}
+
 /* --- questions --- */
+
+/* False: refused here. */
+static bool open_context(const struct nng_way *way, struct question *q)
+{
+    if (nng_ctx_open(&q->context, way->socket) != 0) {
+        refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",
+               (struct fly_bytes){.size = 0}, true);
+        return false;
+    }
+    /* never again by itself: whether a call may be made twice, its caller knows */
+    FLY_CHECK(nng_ctx_set_ms(q->context, NNG_OPT_REQ_RESENDTIME, NNG_DURATION_INFINITE) == 0);
+    return true;
+}
 
 static void ask(struct nng_way *way, Fly__V1__NngRequest *request, struct rpc_hello *hello,
                 struct rpc_call *call)
@@ -153,20 +277,32 @@ static void ask(struct nng_way *way, Fly__V1__NngRequest *request, struct rpc_he
 
     FLY_CHECK(q != NULL);
     *q = (struct question){.hello = hello, .call = call};
-    if (nng_ctx_open(&q->context, way->socket) != 0) {
-        refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",
-               (struct fly_bytes){.size = 0}, true);
+    if (!open_context(way, q)) {
         free(q);
         return;
     }
-    /* never again by itself: whether a call may be made twice, its caller knows */
-    FLY_CHECK(nng_ctx_set_ms(q->context, NNG_OPT_REQ_RESENDTIME, NNG_DURATION_INFINITE) == 0 &&
-              nng_aio_alloc(&q->aio, on_event, q) == 0 &&
+    FLY_CHECK(nng_aio_alloc(&q->aio, on_event, q) == 0 &&
               nng_msg_alloc(&message, fly__v1__nng_request__get_packed_size(request)) == 0);
     (void)fly__v1__nng_request__pack(request, nng_msg_body(message));
     nng_aio_set_timeout(q->aio, NNG_DURATION_INFINITE);
     nng_aio_set_msg(q->aio, message);
     nng_ctx_send(q->context, q->aio);
+}
+
+static void start_watch(const struct nng_way *way, struct rpc_call *call)
+{
+    struct watch *w = calloc(1, sizeof *w);
+    pthread_t thread;
+
+    FLY_CHECK(w != NULL);
+    w->question.call = call;
+    if (!open_context(way, &w->question)) {
+        free(w);
+        return;
+    }
+    FLY_CHECK(nng_aio_alloc(&w->question.aio, NULL, NULL) == 0);
+    nng_aio_set_timeout(w->question.aio, POLL_SILENCE_MS);
+    FLY_CHECK(sp_thread_start(&thread, "nng-watch", run_watch, w) && pthread_detach(thread) == 0);
 }
 
 static void on_hello(void *user, struct rpc_hello *hello)
@@ -181,6 +317,17 @@ static void on_hello(void *user, struct rpc_hello *hello)
     fly__v1__hello__free_unpacked(said, NULL);
 }
 
+/* Without a Refusal, flyrpc would report that the edge is too old. */
+static void refuse_stream(struct rpc_call *call)
+{
+    Fly__V1__Refusal refusal = FLY__V1__REFUSAL__INIT;
+    uint8_t packed[128];
+
+    refusal.message = (char *)"nng does not support streaming calls: use the edge's RPC address";
+    rpc_call_turn_away(call, FLY_UNIMPLEMENTED, refusal.message,
+                       (struct fly_bytes){packed, fly__v1__refusal__pack(&refusal, packed)});
+}
+
 static void on_call(void *user, struct rpc_call *call)
 {
     const struct rpc_method *method = rpc_call_method(call);
@@ -190,10 +337,12 @@ static void on_call(void *user, struct rpc_call *call)
     int64_t until_ms = rpc_call_deadline_ms(call);
     int64_t left_ms = until_ms != 0 ? until_ms - fly_clock_boot_ms() : 0;
 
+    if (method == &rpc_edge_watch) {
+        start_watch(user, call);
+        return;
+    }
     if ((method->flags & (RPC_STREAM | RPC_CLIENT_STREAM)) != 0) {
-        rpc_call_turn_away(call, FLY_UNIMPLEMENTED,
-                           "nng does not support streaming calls: use the edge's RPC address",
-                           (struct fly_bytes){.size = 0});
+        refuse_stream(call);
         return;
     }
     if (frame_trace_present(rpc_call_trace(call))) {
@@ -220,95 +369,6 @@ static void on_peer_gone(void *user, void *peer)
 
 /* --- the way --- */
 
-static void *close_socket(void *user)
-{
-    nng_socket *socket = user;
-
-    (void)nng_close(*socket);
-    free(socket);
-    return NULL;
-}
-
-/* libnng 1.5's nng_close may never return while a message is being received. The questions have
- * ended by then, so nobody has to wait with it. */
-static void close_aside(nng_socket socket)
-{
-    nng_socket *copy = malloc(sizeof *copy);
-    pthread_t thread;
-
-    FLY_CHECK(copy != NULL);
-    *copy = socket;
-    FLY_CHECK(pthread_create(&thread, NULL, close_socket, copy) == 0);
-    FLY_CHECK(pthread_detach(thread) == 0);
-}
-
-static int dial_tls(nng_socket socket, const char *url, const char *ca_pem, const char *name)
-{
-    nng_tls_config *tls = NULL;
-    nng_dialer dialer;
-    int error = nng_tls_config_alloc(&tls, NNG_TLS_MODE_CLIENT);
-
-    error = error == 0 ? nng_tls_config_ca_chain(tls, ca_pem, NULL) : error;
-    error = error == 0 ? nng_tls_config_server_name(tls, name) : error;
-    error = error == 0 ? nng_tls_config_auth_mode(tls, NNG_TLS_AUTH_MODE_REQUIRED) : error;
-    error = error == 0 ? nng_dialer_create(&dialer, socket, url) : error;
-    error = error == 0 ? nng_dialer_set_ptr(dialer, NNG_OPT_TLS_CONFIG, tls) : error;
-    error = error == 0 ? nng_dialer_start(dialer, 0) : error;
-    if (tls != NULL) {
-        nng_tls_config_free(tls);
-    }
-    return error;
-}
-
-/* nng's own dialling ends with the kernel's patience, or says nothing: 0, or an errno. */
-static int reach(const char *url, int64_t timeout_ms)
-{
-    struct pollfd fd = {.fd = -1, .events = POLLOUT};
-    struct sp_address at;
-    int failure = EINVAL;
-    socklen_t size = sizeof failure;
-
-    if (!sp_address_parse(url, &at)) {
-        return failure;
-    }
-    fd.fd = socket(at.kernel.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    failure = connect(fd.fd, (const struct sockaddr *)&at.kernel, at.size) == 0 ? 0 : errno;
-    if (failure == EINPROGRESS) {
-        failure = poll(&fd, 1, (int)timeout_ms) != 1 ? ETIMEDOUT : 0;
-        if (failure == 0 && getsockopt(fd.fd, SOL_SOCKET, SO_ERROR, &failure, &size) != 0) {
-            failure = errno;
-        }
-    }
-    if (fd.fd >= 0) {
-        (void)close(fd.fd);
-    }
-    return failure;
-}
-
-static enum fly_status connect_to(struct nng_way *way, const struct nng_way_config *config,
-                                  struct fly_error *error)
-{
-    const char *url = config->url + strlen("nng+");
-    bool tls = strncmp(url, "tls+", 4) == 0;
-    int failure = reach(tls ? url + 4 : url, config->timeout_ms);
-
-    if (failure != 0) {
-        return fly_error_set(error, FLY_UNAVAILABLE, "%s: %s", config->url, strerror(failure));
-    }
-    failure = nng_req0_open(&way->socket);
-    if (failure != 0) {
-        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "nng: %s", nng_strerror(failure));
-    }
-    (void)nng_socket_set_size(way->socket, NNG_OPT_RECVMAXSZ, ARENA_MAX);
-    failure = tls ? dial_tls(way->socket, url, config->ca_pem, config->server_name)
-                  : nng_dial(way->socket, url, NULL, 0);
-    if (failure != 0) {
-        close_aside(way->socket);
-        return fly_error_set(error, FLY_UNAVAILABLE, "%s: %s", config->url, nng_strerror(failure));
-    }
-    return FLY_OK;
-}
-
 enum fly_status nng_way_open(struct nng_way **out, const struct nng_way_config *config,
                              struct fly_error *error)
 {
@@ -328,11 +388,11 @@ enum fly_status nng_way_open(struct nng_way **out, const struct nng_way_config *
                                              .on_hello = on_hello,
                                              .on_call = on_call,
                                              .on_peer_gone = on_peer_gone};
-    enum fly_status status = connect_to(way, config, error);
+    enum fly_status status = nng_req_connect(&way->socket, config, error);
     if (status == FLY_OK) {
         status = rpc_server_create(&way->server, &server, error);
         if (status != FLY_OK) {
-            close_aside(way->socket);
+            nng_req_close(way->socket);
         }
     }
     if (status != FLY_OK) {
@@ -351,7 +411,7 @@ const char *nng_way_url(const struct nng_way *way)
 void nng_way_close(struct nng_way *way)
 {
     if (way != NULL) {
-        close_aside(way->socket); /* its questions end, and with them the server's calls */
+        nng_req_close(way->socket); /* its questions end, and with them the server's calls */
         rpc_server_destroy(way->server);
         free(way);
     }

@@ -1,6 +1,6 @@
 /*
  * nng_way - an edge that is called over nng's REQ sockets, as a server of this very process: what
- * calls through a channel need not know. Unary methods only. Shell.
+ * calls through a channel need not know. Unary methods and Edge.Watch only. Shell.
  */
 #ifndef FLY_CLIENT_NNG_WAY_H
 #define FLY_CLIENT_NNG_WAY_H

@@ -123,6 +123,13 @@ static void put_self(FILE *t, const struct front *f, bool ready, struct owner_no
     one(t, "flynode_launches_active", "gauge", "Launches in progress on this edge.",
         f->running_count);
     one(t, "flynode_watchers", "gauge", "Open event streams to clients.", f->watcher_count);
+    name(t, "flynode_placement_calls_total", "counter",
+         "Calls sent to the owners of other nodes' slices, by transport.");
+    (void)fprintf(t,
+                  "flynode_placement_calls_total{transport=\"nng\"} %" PRIu64
+                  "\nflynode_placement_calls_total{transport=\"socket\"} %" PRIu64 "\n",
+                  router_calls_sent(f->config.router, true),
+                  router_calls_sent(f->config.router, false));
 }
 
 enum fly_status front_watch_node(struct front *f, const char *address, struct rpc_server *server,
