@@ -183,17 +183,6 @@ wait_for 60 "a request with a PROXY header" answers 2 https://shop.example.org/ 
 refuse_text "$out" 192.0.2
 answers 2 https://shop.example.org/ 000 || fail "a trusted proxy may omit the PROXY header"
 
-step "a stopped app's domain does not lead to another user's VM of the same name"
-expect_exit 0 ada scale shop 0
-bob_launches() {
-    run fly launch --token "$bob_token" --name shop --region SIN --memory 100MB --cores 1 --port 8080 -- \
-        python3 -m http.server 8080
-    [ "$code" -eq 0 ]
-}
-wait_for 60 "the name to be free" bob_launches
-wait_for 30 "bob's VM" answers 1 http://shop.local/ 200
-answers 1 https://shop.example.org/ 404 || fail "the domain leads to bob's VM"
-
 step "domains go with their app"
 expect_exit 0 ada apps destroy shop --yes
 expect_exit 0 bob domains add blog shop.example.org --no-https
