@@ -5,7 +5,7 @@
 . "$root/tests/e2e/domains.sh"
 
 domain=shop.example.org
-lifetime_s=$((${FLY_SLOW:-1} * 54))
+lifetime_s=$((${FLY_SLOW:-1} * 66))
 declare -A loader
 
 # start_load NAME URL
@@ -34,6 +34,7 @@ domain_hosts_up 3 "$lifetime_s"
 add_host 2
 add_host 3
 wait_for 60 "3 hosts" has_hosts 3
+sign_in
 expect_exit 0 fly members --json
 orderer=$(json_get 'min_by(.id).name')
 orderer=${orderer#host}

@@ -35,7 +35,8 @@ api() {
 
 step "one node, two users"
 domain_hosts_up 2 7776000
-ada_token=$(token_for ada) && bob_token=$(token_for bob) || fail "no tokens"
+ada_token=$(token_for ada) || fail "no token"
+bob_token=$(token_for bob) || fail "no token"
 mkdir "$tmp/shop"
 cat >"$tmp/shop/app.py" <<'PYTHON'
 import http.server, os
@@ -184,10 +185,10 @@ refuse_text "$out" 192.0.2
 answers 2 https://shop.example.org/ 000 || fail "a trusted proxy may omit the PROXY header"
 
 step "domains go with their app"
-expect_exit 0 ada apps destroy shop --yes
+expect_exit 0 ada apps destroy shop
 expect_exit 0 bob domains add blog shop.example.org --no-https
 shows 1 http://shop.example.org/ "this is blog" || fail "the domain is not free"
-expect_exit 0 bob apps destroy blog --yes
+expect_exit 0 bob apps destroy blog
 expect_exit 0 admin domains list --json
 expect_json '. == []'
 for i in 1 2; do

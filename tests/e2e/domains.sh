@@ -52,6 +52,12 @@ configure() {
     jq ". + $2" "$file" >"$file.new" && mv "$file.new" "$file"
 }
 
+# The laptop remembers the edges that exist when it signs in.
+sign_in() {
+    expect_exit 0 at 1 flyrpc invite ada
+    expect_exit 0 fly login "$(cat "$out")"
+}
+
 domain_hosts_up() {
     local i
     laptop=$(($1 + 1))
@@ -65,8 +71,7 @@ domain_hosts_up() {
     expect_exit 0 at 1 flynode init --host --region SIN --advertise 10.74.0.1 --json
     join_token=$(json_get .join_token)
     start_host 1
-    expect_exit 0 at 1 flyrpc invite ada
-    expect_exit 0 fly login "$(cat "$out")"
+    sign_in
     wait_for 60 "the first host" has_hosts 1
 }
 

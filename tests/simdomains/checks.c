@@ -88,8 +88,7 @@ static void check_node(struct world *w, const struct node *n)
 static bool all_agree(const struct world *w)
 {
     for (size_t i = 0; i <= w->peers; i++) {
-        if (w->nodes[i].digest != w->nodes[0].digest ||
-            memcmp(w->nodes[i].apps, w->apps, sizeof w->apps) != 0) {
+        if (w->nodes[i].digest != w->nodes[0].digest || !cluster_knows_apps(&w->nodes[i])) {
             return false;
         }
     }

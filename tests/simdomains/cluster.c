@@ -77,6 +77,16 @@ static void push(struct node *from, const Fly__V1__DomainRecord *r)
     drop(&sent);
 }
 
+bool cluster_knows_apps(const struct node *n)
+{
+    for (size_t i = 0; i < APPS; i++) {
+        if (n->apps[i].revision != n->world->apps[i].revision) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void sync_records(struct node *n)
 {
     struct world *w = n->world;
@@ -88,8 +98,7 @@ static void sync_records(struct node *n)
             merge(n, peer->entries[k].record);
         }
     }
-    if (memcmp(n->apps, w->apps, sizeof n->apps) != 0 &&
-        (!w->faulty || fly_rng_chance(&w->rng, 100))) {
+    if (!cluster_knows_apps(n) && (!w->faulty || fly_rng_chance(&w->rng, 100))) {
         memcpy(n->apps, w->apps, sizeof n->apps);
         domain_resolve(&n->set, find_app, n);
     }

@@ -74,6 +74,8 @@ void cluster_fini(struct world *w);
 void cluster_crash(struct node *n);
 /* NULL: no peer on this side runs. */
 struct node *cluster_coordinator(struct world *w, unsigned side);
+/* Whether its copies of the apps are current. */
+bool cluster_knows_apps(const struct node *n);
 /* Every node syncs, and works on orders. */
 void cluster_turn(struct world *w);
 /* False: refused. */

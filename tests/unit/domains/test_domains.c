@@ -167,6 +167,34 @@ static void another_user_cannot_add_a_related_name(void **state)
     }
 }
 
+static const Fly__V1__App *no_app(const void *user, const char *owner, const char *name)
+{
+    (void)user;
+    (void)owner;
+    (void)name;
+    return NULL;
+}
+
+static void the_older_claim_wins_after_a_partition(void **state)
+{
+    static char *const pairs[][2] = {{"*.example.org", "*.example.org"},
+                                     {"*.example.org", "a.b.example.org"},
+                                     {"*.example.org", "example.org"},
+                                     {"a.example.org", "example.org"}};
+
+    (void)state;
+    for (size_t i = 0; i < 2 * FLY_ARRAY_COUNT(pairs); i++) {
+        Fly__V1__DomainRecord records[] = {record_of(pairs[i / 2][0], "ada"),
+                                           record_of(pairs[i / 2][1], "bob")};
+        struct domain_entry entries[] = {{.record = &records[0]}, {.record = &records[1]}};
+        const size_t newer = i % 2;
+        records[newer].claimed_ms = 1;
+        domain_resolve(&(struct domain_set){entries, 2}, no_app, NULL);
+        assert_true(domain_in_effect(&entries[1 - newer]));
+        assert_ptr_equal(entries[newer].overruled_by, &records[1 - newer]);
+    }
+}
+
 static void failures_back_off_and_success_resets(void **state)
 {
     static const int64_t pauses_min[] = {2, 4, 8, 16, 32, 64, 128, 256, 360, 360};
@@ -205,6 +233,7 @@ int main(void)
         cmocka_unit_test(users_give_only_credentials),
         cmocka_unit_test(the_last_message_hides_credentials),
         cmocka_unit_test(another_user_cannot_add_a_related_name),
+        cmocka_unit_test(the_older_claim_wins_after_a_partition),
         cmocka_unit_test(failures_back_off_and_success_resets),
     };
 
