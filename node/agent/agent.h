@@ -15,7 +15,8 @@
  *   folders/HEX/    what workloads name as their folder, and who may (folders.c)
  *   images/         layers of images (layers.c)
  *   volumes/        disks that outlive VMs (volumes.c)
- *   links           the socket at which keepers ask the node for a link (node/keeper/net/links.h)
+ *   links           the socket at which keepers ask the node for a link
+ * (node/keeper/private/links.h)
  *
  * Shell. The functions below never wait for a disk, and any thread may call them.
  *

@@ -1,6 +1,6 @@
 /*
- * link_socket - where keepers ask for links (node/keeper/net/link_wire.h). The node answers them:
- * here each connection is only handed on.
+ * link_socket - where keepers ask for links (node/keeper/private/link_wire.h). The node answers
+ * them: here each connection is only handed on.
  */
 #include <errno.h>
 #include <fcntl.h>

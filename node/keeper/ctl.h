@@ -11,7 +11,7 @@
  * since counts from the end, and finds a line's beginning
  *   {"do":"delete_log"}                              {"from":BYTE}: the next line's first
  *   {"do":"dial"}                                    the answer carries a socket to the VM's port
- *   {"do":"link",…}  {"do":"link_udp",…}             for the private network (net/link_wire.h)
+ *   {"do":"link",…}  {"do":"link_udp",…}             for the private network (private/link_wire.h)
  *   {"do":"exec","command":[…],"terminal":"xterm"}   with one terminal, and its TERM; or without,
  *                                                    and with descriptors 0, 1 and 2. When the
  *                                                    program has ended, {"exit_code":N} follows
@@ -39,9 +39,9 @@
 #include "node/keeper/base/vm.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
-#include "node/keeper/net/inbound.h"
 #include "node/keeper/net/inside.h"
 #include "node/keeper/oci/stats.h"
+#include "node/keeper/private/inbound.h"
 
 enum { CTL_LINE_MAX = 65536, CTL_CLIENTS_MAX = 1000, CTL_FDS = 3 };
 

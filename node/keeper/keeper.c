@@ -11,7 +11,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "node/keeper/net/name_files.h"
+#include "node/keeper/private/name_files.h"
 #include "node/keeper/requests.h"
 #include "node/keeper/status.h"
 #include "proto/base/check.h"

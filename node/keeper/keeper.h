@@ -31,12 +31,12 @@
 #include "node/keeper/health.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
-#include "node/keeper/net/links.h"
 #include "node/keeper/net/relay.h"
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/cgroup.h"
 #include "node/keeper/oci/run.h"
 #include "node/keeper/oci/stats.h"
+#include "node/keeper/private/links.h"
 #include "proto/base/status.h"
 
 enum { KEEPER_STORE_AGAIN_MS = 5000, KEEPER_LOOK_MS = 10000, KEEPER_OVER_SIZE = 80 };
@@ -63,7 +63,7 @@ struct keeper {
     struct stats stats;
     struct lease lease;
     struct loop_watch signals;
-    struct loop_timer tick;  /* life's */
+    struct loop_timer tick; /* life's */
     struct loop_timer publish;
     struct loop_timer store; /* state.json could not be written */
     struct loop_timer look;  /* whether it is at its limits */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "node/apps/record.h"
-#include "node/keeper/net/link_wire.h"
+#include "node/keeper/private/link_wire.h"
 #include "proto/base/check.h"
 #include "proto/model/process_key.h"
 

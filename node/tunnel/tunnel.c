@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "node/keeper/base/packet.h"
-#include "node/keeper/net/link_wire.h"
 #include "node/keeper/net/relay.h"
+#include "node/keeper/private/link_wire.h"
 #include "node/links/answer.h"
 #include "node/tunnel/tunnel_parts.h"
 #include "proto/base/bytes.h"

@@ -1,6 +1,7 @@
 /*
- * tunnel - connections between VMs: what the keepers here ask for (node/keeper/net/link_wire.h),
- * what other nodes ask for theirs, and the clients of published ports.
+ * tunnel - connections between VMs: what the keepers here ask for
+ * (node/keeper/private/link_wire.h), what other nodes ask for theirs, and the clients of published
+ * ports.
  *
  * The keeper of the VM that is meant makes the connection, in that VM's network. If both VMs are on
  * this host, the keeper that asked gets it, and lives on without the node. Otherwise the two nodes

@@ -29,7 +29,7 @@ enum fly_status where_knows(const struct tunnels_config *node, uint64_t from,
 /* Sets target->owner from target->vm. */
 enum fly_status where_runs(const struct tunnels_config *node, struct tunnel_target *target,
                            struct fly_error *error);
-/* What the VM's keeper tells its neighbors (node/keeper/net/neighbors.h). NULL: see `error`. */
+/* What the VM's keeper tells its neighbors (node/keeper/private/neighbors.h). NULL: see `error`. */
 json_t *where_identity(const struct tunnels_config *node, uint64_t vm, struct fly_error *error);
 /* Whether the VM is here; `stranger`: it is not the subject's. */
 enum fly_status where_is(const struct tunnels_config *node, uint64_t vm, const char *subject,

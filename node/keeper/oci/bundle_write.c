@@ -8,8 +8,8 @@
 
 #include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/app_share.h"
-#include "node/keeper/net/name_files.h"
 #include "node/keeper/oci/bundle.h"
+#include "node/keeper/private/name_files.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 

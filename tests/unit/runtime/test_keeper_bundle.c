@@ -12,8 +12,8 @@
 #include "node/guest/user.h"
 #include "node/keeper/base/state.h"
 #include "node/keeper/fs/root.h"
-#include "node/keeper/net/link_names.h"
 #include "node/keeper/oci/bundle.h"
+#include "node/keeper/private/link_names.h"
 
 static const char *const least = "{\"id\":\"a1\",\"cores\":2,\"memory_bytes\":64000000,"
                                  "\"command\":[\"true\"],\"ids\":1879048192%s}";

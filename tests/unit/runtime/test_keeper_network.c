@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "node/keeper/net/datagram.h"
-#include "node/keeper/net/host_resolver.h"
 #include "node/keeper/net/subnet.h"
+#include "node/keeper/private/host_resolver.h"
 #include "proto/base/check.h"
 
 static void test_subnet(void **state)

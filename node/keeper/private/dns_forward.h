@@ -8,7 +8,7 @@
 #define FLY_KEEPER_DNS_FORWARD_H
 
 #include "node/keeper/base/loop.h"
-#include "node/keeper/net/host_resolver.h"
+#include "node/keeper/private/host_resolver.h"
 
 struct dns_forward;
 

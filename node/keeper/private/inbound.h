@@ -10,7 +10,7 @@
 #include "node/keeper/base/life.h"
 #include "node/keeper/base/vm.h"
 #include "node/keeper/net/relay.h"
-#include "node/keeper/net/udp_in.h"
+#include "node/keeper/private/udp_in.h"
 
 struct inbound {
     struct loop *loop;

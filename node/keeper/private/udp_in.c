@@ -1,4 +1,4 @@
-#include "node/keeper/net/udp_in.h"
+#include "node/keeper/private/udp_in.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "node/keeper/net/neighbors.h"
+#include "node/keeper/private/neighbors.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
-#include "node/keeper/net/name_files.h"
+#include "node/keeper/private/name_files.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/keeper/net/host_resolver.h"
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/private/host_resolver.h"
+#include "node/keeper/private/link_names.h"
 
 #define TEMPORARY "bundle/root/etc/.new" /* bundle/root is a mount of its own */
 

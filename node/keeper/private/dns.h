@@ -6,7 +6,7 @@
 #define FLY_KEEPER_DNS_H
 
 #include "node/keeper/net/datagram.h"
-#include "node/keeper/net/link_ask.h"
+#include "node/keeper/private/link_ask.h"
 
 struct dns {
     struct link_asker *asker;

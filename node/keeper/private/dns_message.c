@@ -1,4 +1,4 @@
-#include "node/keeper/net/dns_message.h"
+#include "node/keeper/private/dns_message.h"
 
 #include <string.h>
 

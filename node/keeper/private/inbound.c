@@ -1,4 +1,4 @@
-#include "node/keeper/net/inbound.h"
+#include "node/keeper/private/inbound.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "node/keeper/base/packet.h"
-#include "node/keeper/net/link_wire.h"
+#include "node/keeper/private/link_wire.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"

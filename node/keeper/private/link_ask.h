@@ -11,8 +11,8 @@
 
 #include "node/keeper/log/output.h"
 #include "node/keeper/net/inside.h"
-#include "node/keeper/net/link_names.h"
-#include "node/keeper/net/neighbors.h"
+#include "node/keeper/private/link_names.h"
+#include "node/keeper/private/neighbors.h"
 
 /* The members before `names` are set, and the others are zero. */
 struct link_asker {

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/private/link_names.h"
 
 /* Initially all zero. */
 struct neighbors {

@@ -1,4 +1,4 @@
-#include "node/keeper/net/host_resolver.h"
+#include "node/keeper/private/host_resolver.h"
 
 #include <arpa/inet.h>
 #include <net/if.h>
@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/private/link_names.h"
 #include "proto/base/check.h"
 
 #define BLANKS " \t\r\n"

@@ -1,4 +1,4 @@
-#include "node/keeper/net/dns.h"
+#include "node/keeper/private/dns.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/keeper/net/dns_forward.h"
-#include "node/keeper/net/steer.h"
+#include "node/keeper/private/dns_forward.h"
+#include "node/keeper/private/steer.h"
 #include "proto/base/check.h"
 
 #define INTERNAL ".internal"

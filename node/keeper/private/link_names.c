@@ -1,4 +1,4 @@
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/private/link_names.h"
 
 #include <stdio.h>
 #include <stdlib.h>

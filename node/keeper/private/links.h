@@ -9,11 +9,11 @@
 #ifndef FLY_KEEPER_LINKS_H
 #define FLY_KEEPER_LINKS_H
 
-#include "node/keeper/net/dns.h"
-#include "node/keeper/net/inbound.h"
-#include "node/keeper/net/link_ask.h"
 #include "node/keeper/net/relay.h"
-#include "node/keeper/net/udp_out.h"
+#include "node/keeper/private/dns.h"
+#include "node/keeper/private/inbound.h"
+#include "node/keeper/private/link_ask.h"
+#include "node/keeper/private/udp_out.h"
 
 struct links {
     const struct vm *vm;

@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
-#include "node/keeper/net/dns_message.h"
 #include "node/keeper/net/source.h"
+#include "node/keeper/private/dns_message.h"
 
 #define HOST_RESOLV_CONF "/etc/resolv.conf"
 #define HOST_HOSTS "/etc/hosts"

@@ -1,4 +1,4 @@
-#include "node/keeper/net/link_ask.h"
+#include "node/keeper/private/link_ask.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "node/keeper/base/packet.h"
-#include "node/keeper/net/link_wire.h"
+#include "node/keeper/private/link_wire.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

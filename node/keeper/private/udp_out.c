@@ -1,9 +1,9 @@
-#include "node/keeper/net/udp_out.h"
+#include "node/keeper/private/udp_out.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/keeper/net/steer.h"
+#include "node/keeper/private/steer.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"

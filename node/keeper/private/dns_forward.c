@@ -1,4 +1,4 @@
-#include "node/keeper/net/dns_forward.h"
+#include "node/keeper/private/dns_forward.h"
 
 #include <errno.h>
 #include <stdlib.h>

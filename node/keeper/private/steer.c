@@ -1,4 +1,4 @@
-#include "node/keeper/net/steer.h"
+#include "node/keeper/private/steer.h"
 
 #include <arpa/inet.h>
 #include <linux/bpf.h>
@@ -10,7 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "node/keeper/net/link_names.h"
+#include "node/keeper/private/link_names.h"
 #include "proto/base/check.h"
 
 enum { KEY = -4 }; /* where the map's key lies on the program's stack */

@@ -1,12 +1,12 @@
-#include "node/keeper/net/links.h"
+#include "node/keeper/private/links.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "node/keeper/net/dns_message.h"
-#include "node/keeper/net/steer.h"
+#include "node/keeper/private/dns_message.h"
+#include "node/keeper/private/steer.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
