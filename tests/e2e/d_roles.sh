@@ -50,6 +50,13 @@ same_over_nng() {
         fail "$who: over nng another answer"
 }
 
+# same_over_grpc WHO TOKEN - for each method in $tmp/rpc, a gRPC client gets the same status and reason
+same_over_grpc() {
+    cut -d' ' -f1 "$tmp/rpc" | python3 "$root/tests/e2e/grpc_caller.py" "$grpc" "$2" >"$out" 2>"$err" ||
+        fail "$1: no gRPC calls"
+    cut -d' ' -f1-3 "$tmp/rpc" | diff - "$out" >&2 || fail "$1: another answer over gRPC"
+}
+
 open=(Health/Check Health/Watch Join/Begin Join/Admit Edge/Authority Edge/Login)
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
@@ -86,7 +93,9 @@ step "a cluster, and another"
 cluster_init p1 --region SIN --roles-for-join peer,edge,dash,admit
 free_port
 door=$port
-start_member p1 --machines "$tmp/machines.csv" --nng "127.0.0.1:$door"
+free_port
+grpc=127.0.0.1:$port
+start_member p1 --machines "$tmp/machines.csv" --nng "127.0.0.1:$door" --grpc "$grpc"
 for role in edge peer dash; do
     cluster_join "$role" --roles "$role"
 done
@@ -111,6 +120,8 @@ answers nobody '*' '*' "${open[@]}"
 # the RPC layer says so, before a node looks
 answers nobody 16 NONE "${known[@]}" "${!scope_of[@]}" "${!roles_of[@]}"
 expect_text "$out" "needs a token"
+cp "$out" "$tmp/rpc"
+same_over_grpc nobody ""
 
 for scope in regions launch run exec read destroy watch admin; do
     step "a user with $scope"
@@ -125,6 +136,7 @@ for scope in regions launch run exec read destroy watch admin; do
     answers "$scope" 7 ROLE "${!roles_of[@]}"
     answers "$scope" '*' '*' "${known[@]}"
     same_over_nng "$scope" --token "$(token_of p1 "$scope")"
+    same_over_grpc "$scope" "$(token_of p1 "$scope")"
 done
 
 for role in edge peer dash; do
