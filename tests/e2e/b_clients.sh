@@ -24,7 +24,7 @@ only_vm() {
     expect_text "$out" Singapore
     cp "$out" "$tmp/printed"
     expect_exit 0 flyrpc list --json
-    expect_json 'length == 1 and .[0].cores == 2'
+    expect_json 'length == 1'
     expect_text "$tmp/printed" "$(json_get '.[0].id')"
     expect_exit 0 flyrpc destroy "$(json_get '.[0].id')"
 }

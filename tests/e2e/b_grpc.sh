@@ -24,8 +24,10 @@ step "the configuration file sets the address"
 free_port
 export GRPC_EDGE=127.0.0.1:$port
 unset FLYNODE_GRPC
-echo "{\"grpc\": \"$GRPC_EDGE\"}" >"$tmp/node.json"
-FLYNODE_CONFIG=$tmp/node.json start_node a
+mkdir -p "$XDG_CONFIG_HOME/flylight"
+echo "{\"grpc\": \"$GRPC_EDGE\"}" >"$XDG_CONFIG_HOME/flylight/flynode.json"
+start_node a
+rm "$XDG_CONFIG_HOME/flylight/flynode.json"
 expect_equal "$(grpc_of a)" "$GRPC_EDGE" "the listener"
 use a regions,launch,read,watch,admin
 

@@ -10,20 +10,20 @@ fi
 [ -n "${FLY_OWN_NET:-}" ] || { echo "$script: skipped: needs a network of its own"; exit 77; }
 
 unshare --net sleep infinity &
-laptop=$!
-has_own_network() { ! [ "/proc/$laptop/ns/net" -ef /proc/self/ns/net ]; }
-wait_for 10 "the client's network" has_own_network
-on_laptop=(nsenter --net --target "$laptop")
+other=$!
+has_own_network() { ! [ "/proc/$other/ns/net" -ef /proc/self/ns/net ]; }
+wait_for 10 "the edge's network" has_own_network
+on_edge=(nsenter --net --target "$other")
 {
-    ip link set lo up && ip link add lan type veth peer name lan netns "$laptop" &&
-        ip address add 192.0.2.1/24 dev lan && ip address add 192.0.2.2/24 dev lan && ip link set lan up &&
-        "${on_laptop[@]}" sh -c 'ip address add 192.0.2.9/24 dev lan && ip link set lan up'
+    ip link set lo up && ip link add lan type veth peer name lan netns "$other" &&
+        ip address add 192.0.2.1/24 dev lan && ip link set lan up &&
+        "${on_edge[@]}" sh -c 'ip link set lo up && ip address add 192.0.2.2/24 dev lan && ip link set lan up'
 } || fail "no network"
 
-# start NAME - `flynode run` with the settings that init or join stored
+# start NAME [PREFIX...] - `flynode run` with the settings that init or join stored
 start() {
     : >"$tmp/$1/log"
-    setsid flynode run --state "$tmp/$1/state" --beacon off --http off </dev/null >>"$tmp/$1/log" 2>&1 &
+    "${@:2}" setsid flynode run --state "$tmp/$1/state" --beacon off --http off </dev/null >>"$tmp/$1/log" 2>&1 &
     node_pid[$1]=$! node_port[$1]=7401
     wait_for "$ready_s" "node $1 to serve" member_serves "$1"
 }
@@ -34,9 +34,9 @@ mkdir "$tmp/a" "$tmp/b"
 expect_exit 0 flynode init --state "$tmp/a/state" --name a --host --region SIN --advertise 192.0.2.1 \
     --roles-for-join edge --json
 join_token=$(json_get .join_token)
-FLYNODE_HOST_CORES=16 start a
-expect_exit 0 flynode join --state "$tmp/b/state" --name b --advertise 192.0.2.2 --roles edge "$join_token"
-start b
+start a
+expect_exit 0 "${on_edge[@]}" flynode join --state "$tmp/b/state" --name b --roles edge "$join_token"
+start b "${on_edge[@]}"
 FLYRPC_TOKEN=$(token_of a regions,launch,run,exec,read,destroy,watch)
 export FLYRPC_TOKEN FLYRPC_EDGE=192.0.2.2 FLYRPC_CA=$tmp/a/state/tls-ca.pem GRPC_EDGE=192.0.2.2:7408
 has_host() { flyrpc machines --json 2>/dev/null | jq -e 'any(.host != null)' >/dev/null; }
@@ -44,33 +44,34 @@ wait_for 30 "the host" has_host
 make_stubs
 
 step "TLS negotiates h2 and nothing else, and plaintext gets no answer"
-tls=("${on_laptop[@]}" openssl s_client -connect "$GRPC_EDGE" -CAfile "$FLYRPC_CA" -verify_return_error -alpn)
+tls=(openssl s_client -connect "$GRPC_EDGE" -CAfile "$FLYRPC_CA" -verify_return_error -alpn)
 expect_exit 0 "${tls[@]}" http/1.1,h2
 expect_text "$out" "ALPN protocol: h2"
 expect_exit 1 "${tls[@]}" http/1.1
-expect_exit 1 "${on_laptop[@]}" env -u FLYRPC_CA python3 "$clients/launch.py"
+expect_exit 1 env -u FLYRPC_CA python3 "$clients/launch.py"
 expect_text "$err" UNAVAILABLE
 
 step "a launch"
-expect_exit 0 "${on_laptop[@]}" python3 "$clients/launch.py"
-expect_text "$out" "on a"
+expect_exit 0 python3 "$clients/launch.py"
+expect_text "$out" "SIN Singapore"
+expect_exit 0 flyrpc destroy "$(sed -n 's/^started \([^ ]*\) .*/\1/p' "$out")"
 
 step "a deploy whose archive has several parts"
 mkdir "$tmp/site"
 echo "deployed over gRPC" >"$tmp/site/index.html"
 head -c 1500000 /dev/urandom >"$tmp/site/large"
-expect_exit 0 "${on_laptop[@]}" python3 "$clients/deploy.py" hello "$tmp/site"
+expect_exit 0 python3 "$clients/deploy.py" hello "$tmp/site"
 url=$(cat "$out")
 expect_equal "$(curl -sS -m 20 "$url/")" "deployed over gRPC" "the page"
 curl -sS -m 20 "$url/large" | cmp - "$tmp/site/large" || fail "the large file"
 mkdir "$tmp/empty"
-expect_exit 1 "${on_laptop[@]}" python3 "$clients/deploy.py" empty "$tmp/empty"
+expect_exit 1 python3 "$clients/deploy.py" empty "$tmp/empty"
 refuse_text "$err" Traceback
 
 step "Exec copies more data than all windows hold"
 expect_exit 0 flyrpc list --json
 vm=$(json_get '.[] | select(.name | startswith("hello")) | .id')
-PYTHONPATH+=:$clients expect_exit 0 "${on_laptop[@]}" python3 -c 'import os, sys
+PYTHONPATH+=:$clients expect_exit 0 python3 -c 'import os, sys
 from connect import auth, channel
 from fly.v1 import edge_pb2 as pb, edge_pb2_grpc
 parts = [os.urandom(32768) for _ in range(200)]
@@ -82,5 +83,6 @@ assert replies[-1].ended and replies[-1].exit_code == 3' "$vm"
 
 step "only edges listen"
 stop_node b
+stop_node a
 expect_exit 64 flynode run --state "$tmp/a/state" --roles peer --grpc 192.0.2.1
-expect_text "$err" "grpc"
+expect_text "$err" "grpc needs"

@@ -6,7 +6,7 @@ edge = edge_pb2_grpc.EdgeStub(channel)
 for region in edge.Regions(edge_pb2.RegionsRequest(), metadata=auth, timeout=30).regions:
     print(region.code, region.city, region.cores_free)
 
-size = {"region": "SIN", "cores": 2, "memory_bytes": 10**9}
+size = {"region": "SIN", "cores": 1, "memory_bytes": 10**9}
 found = edge.Candidates(edge_pb2.CandidatesRequest(count=3, **size), metadata=auth, timeout=30)
 
 batches = edge.Watch(edge_pb2.WatchRequest(types=[common_pb2.EVENT_VM_STARTED]), metadata=auth)

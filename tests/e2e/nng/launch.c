@@ -1,4 +1,4 @@
-/* cc launch.c fly/v1/*.c google/protobuf/*.c -lnng -lprotobuf-c (protoc-c made these) */
+/* cc -I. launch.c fly/v1/*.c google/protobuf/*.c -lnng -lprotobuf-c (protoc-c made these) */
 #include <nng/nng.h>
 #include <nng/protocol/reqrep0/req.h>
 #include <stdio.h>
