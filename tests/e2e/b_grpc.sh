@@ -42,8 +42,8 @@ run flynode dev --state "$tmp/none" --rpc "127.0.0.1:$port" --http off --machine
     --grpc "$GRPC_EDGE"
 [ "$code" -ne 0 ] || fail "the node started"
 expect_text "$err" "grpc: "
-node_port[b]=$((${GRPC_EDGE##*:} - 7))
-if lock_port "${node_port[b]}"; then
+node_port["b"]=$((${GRPC_EDGE##*:} - 7))
+if lock_port "${node_port["b"]}"; then
     start_node b
     expect_text "$tmp/b/log" grpc.refused
     stop_node b
