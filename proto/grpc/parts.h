@@ -155,8 +155,10 @@ void grpc_buffer_clear(struct grpc_call *call, struct grpc_buffer *buffer);
 
 static inline struct fly_bytes grpc_buffer_bytes(const struct grpc_buffer *buffer)
 {
-    return (struct fly_bytes){buffer->data != NULL ? buffer->data + buffer->start : NULL,
-                              buffer->size - buffer->start};
+    if (buffer->data == NULL) {
+        return (struct fly_bytes){.size = 0};
+    }
+    return (struct fly_bytes){buffer->data + buffer->start, buffer->size - buffer->start};
 }
 
 /* response.c. All of these do nothing once the call is finished or gone. */
