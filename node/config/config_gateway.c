@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/check.h"
+
 enum { IPC_PATH_MAX = 107 };
 
 static enum fly_status take(const char *name, const char *value, uint16_t default_port,
@@ -57,10 +59,27 @@ enum fly_status config_take_nng(const struct node_config *c, const struct config
     return take("nng", c->nng, CONFIG_NNG_PORT, rpc, out, error);
 }
 
+/* An operator who has moved the RPC port may use any port near it for something else. */
+static bool default_grpc_port_is_free(const struct node_config *c, const struct config_address *rpc)
+{
+    const char *const listeners[] = {c->http,        c->nng, c->names, c->names_tls,
+                                     c->names_hosts, c->pub, c->status};
+    struct config_address address;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(listeners); i++) {
+        if (config_address_parse(listeners[i], 0, &address) && address.port == CONFIG_GRPC_PORT) {
+            return false;
+        }
+    }
+    return rpc->port == CONFIG_RPC_PORT;
+}
+
 enum fly_status config_take_grpc(const struct node_config *c, const struct config_address *rpc,
                                  struct config_nng *out, struct fly_error *error)
 {
-    return take("grpc", c->grpc, CONFIG_GRPC_PORT, rpc, out, error);
+    bool off = c->grpc[0] == '\0' && !default_grpc_port_is_free(c, rpc);
+
+    return take("grpc", off ? "off" : c->grpc, CONFIG_GRPC_PORT, rpc, out, error);
 }
 
 enum fly_status config_check_grpc(const struct node_config *c, const struct config_address *rpc,

@@ -1,6 +1,7 @@
 /*
  * config_gateway - where an edge listens for nng and gRPC clients. By default, a listener uses the
- * RPC address, and its port moves with the RPC port.
+ * RPC address. The nng port moves with the RPC port. gRPC is on by default only if the RPC port is
+ * the default one and no other setting names the gRPC port.
  */
 #ifndef FLY_NODE_CONFIG_GATEWAY_H
 #define FLY_NODE_CONFIG_GATEWAY_H

@@ -15,21 +15,6 @@ static bool is_enabled(const struct node *n, const char *setting)
     return (n->roles & NODE_ROLE_EDGE) != 0 && strcmp(setting, "off") != 0;
 }
 
-uint32_t node_gateways_descriptors(const struct node *n)
-{
-    return (is_enabled(n, n->config->nng) ? DOOR_DESCRIPTORS_MAX : 0U) +
-           (is_enabled(n, n->config->grpc) ? GRPC_DESCRIPTORS_MAX : 0U);
-}
-
-/* One enabled listener's part of the descriptors that both have got. */
-static uint32_t share_of(const struct node *n, uint32_t wanted)
-{
-    uint32_t total = node_gateways_descriptors(n);
-    uint32_t share = total > 0 ? n->shares.door * wanted / total : 0;
-
-    return share > 0 ? share : 1;
-}
-
 static struct config_address rpc_address(const struct node *n)
 {
     struct config_address rpc = {.host = "127.0.0.1", .port = CONFIG_RPC_PORT, .loopback = true};
@@ -39,6 +24,30 @@ static struct config_address rpc_address(const struct node *n)
     }
     (void)config_address_parse(n->config->rpc, CONFIG_RPC_PORT, &rpc); /* false: ipc */
     return rpc;
+}
+
+static bool has_grpc(const struct node *n)
+{
+    const struct config_address rpc = rpc_address(n);
+    struct config_nng grpc;
+
+    return is_enabled(n, n->config->grpc) &&
+           config_take_grpc(n->config, &rpc, &grpc, NULL) == FLY_OK && grpc.on;
+}
+
+uint32_t node_gateways_descriptors(const struct node *n)
+{
+    return (is_enabled(n, n->config->nng) ? DOOR_DESCRIPTORS_MAX : 0U) +
+           (has_grpc(n) ? GRPC_DESCRIPTORS_MAX : 0U);
+}
+
+/* One enabled listener's part of the descriptors that both have got. */
+static uint32_t share_of(const struct node *n, uint32_t wanted)
+{
+    uint32_t total = node_gateways_descriptors(n);
+    uint32_t share = total > 0 ? n->shares.door * wanted / total : 0;
+
+    return share > 0 ? share : 1;
 }
 
 static void url_of(const struct config_address *address, char out[static URL_SIZE])
@@ -83,7 +92,7 @@ static enum fly_status open_grpc(struct node *n, const char *server, const struc
     struct config_nng grpc;
     enum fly_status status = config_take_grpc(n->config, &rpc, &grpc, error);
 
-    if (status != FLY_OK || !is_enabled(n, n->config->grpc)) {
+    if (status != FLY_OK || !has_grpc(n)) {
         return status;
     }
     url_of(&grpc.address, url);

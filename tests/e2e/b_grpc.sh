@@ -36,18 +36,17 @@ expect_exit 0 python3 "$root/tests/e2e/grpc_checks.py"
 expect_exit 0 curl -sS "http://$GRPC_EDGE/"
 expect_text "$out" "serves gRPC"
 
-step "a port in use stops a node only if the operator chose that port"
+step "a port in use stops the node"
 free_port
 run flynode dev --state "$tmp/none" --rpc "127.0.0.1:$port" --http off --machines "$root/data/machines.csv" \
     --grpc "$GRPC_EDGE"
 [ "$code" -ne 0 ] || fail "the node started"
 expect_text "$err" "grpc: "
-node_port["b"]=$((${GRPC_EDGE##*:} - 7))
-if lock_port "${node_port["b"]}"; then
-    start_node b
-    expect_text "$tmp/b/log" grpc.refused
-    stop_node b
-fi
+
+step "a node with its own RPC port takes no further port by default"
+start_node b
+expect_text "$tmp/b/log" grpc=off
+stop_node b
 
 step "a stopping node ends its streams, and a channel reconnects after the restart"
 python3 - >"$tmp/client" 2>&1 <<'PYTHON' &

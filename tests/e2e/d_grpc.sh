@@ -81,6 +81,11 @@ replies = list(edge_pb2_grpc.EdgeStub(channel).Exec(iter(requests), metadata=aut
 assert b"".join(reply.output for reply in replies) == b"".join(parts)
 assert replies[-1].ended and replies[-1].exit_code == 3' "$vm"
 
+step "the default port yields to another setting"
+stop_node b
+FLYNODE_NAMES=127.0.0.1:7408 start b "${on_edge[@]}"
+expect_text "$tmp/b/log" grpc=off
+
 step "only edges listen"
 stop_node b
 stop_node a

@@ -19,7 +19,7 @@ def status_of(method, path, token):
 
 
 routes = [(method.upper(), path, operation["x-scope"].split()) for path, methods in paths.items()
-          for method, operation in methods.items() if "x-scope" in operation]
+          for method, operation in methods.items() if "x-scope" in operation and path != "/v1/live"]  # a WebSocket
 assert len(routes) > 40
 wrong = []
 for method, path, needed in routes:
