@@ -332,8 +332,9 @@ void ingress_urls(const struct ingress *i, const char *name, const char *subject
         format_url(out->lan_url, sizeof out->lan_url, false, name, "local", lan_port);
     }
     /* a name that has only just got a replica is not yet published */
-    out->lan_waits = lan_port != 0 && i->config.lan != NULL &&
-                     (mdns == MDNS_PROBING || (mdns == MDNS_ABSENT && is_outdated(i)));
+    const bool soon = state == HAPROXY_STARTS || (lan_port != 0 && is_outdated(i));
+    out->lan_waits =
+        i->config.lan != NULL && (mdns == MDNS_PROBING || (mdns == MDNS_ABSENT && soon));
     if (mdns == MDNS_CONFLICT) {
         (void)snprintf(out->warning, sizeof out->warning,
                        "another device on the network has the name %s.local", name);

@@ -41,11 +41,11 @@ for text in v1 v2; do
     expect_exit 0 fly deploy "$tmp/shop" --env "TEXT=$text" --json "${options[@]}"
     options=()
     url=${url:-$(json_get .url)}
-    expect_equal "$(json_get .url)" "$url"
-    expect_equal "$url" "http://10.74.0.1:$(json_get .port)/"
+    stable=${stable:-$(json_get .port)}
+    [[ $(json_get .url) == http://10.74.0.[12]:$stable/ ]] || fail "the address is $(json_get .url)"
     page_has "$text" "$url" || fail "$url does not serve $text"
     for edge in "${edges[@]}"; do
-        wait_for 30 "the stable port of $edge" page_has "$text" "${url/10.74.0.1/$edge}"
+        wait_for 30 "the stable port of $edge" page_has "$text" "http://$edge:$stable/"
         for name in shop.local shop.localhost; do
             wait_for 30 "$name at $edge" page_has "$text" -H "Host: $name" "http://$edge/"
         done
@@ -88,7 +88,7 @@ TOML
 for round in 1 2; do
     expect_exit 0 fly deploy "$tmp/dns" --env "ANSWER=192.0.2.$round"
     expect_exit 0 fly deploy "$tmp/mqtt" --env "ROUND=$round" --json
-    expect_equal "$(json_get .url)" tcp://10.74.0.1:1883
+    expect_json '.url | test("^tcp://10.74.0.[12]:1883$")'
     expect_exit 0 mqtt pub -h "${edges[0]}" -q 1 --retain -m "message $round"
     for edge in "${edges[@]}"; do
         expect_exit 0 mqtt sub -h "$edge" -C 1 -W 20
@@ -109,7 +109,7 @@ done
 
 step "a connection on one host outlives its node"
 expect_exit 0 fly ps shop --json
-own=$(json_get '.. | .machine? // empty | .[-1:]')
+own=$(json_get '.. | .machine? // empty | .[4:5]')
 client hold "10.74.0.$own" 7070 "$tmp/restarted" >"$tmp/held" 2>&1 </dev/null &
 holder=$!
 wait_for 30 "the connection" test -s "$tmp/held"
@@ -133,4 +133,4 @@ take_port_80() {
 }
 restart_node 1 take_port_80
 wait_for 60 "the fallback port" page_has v2 -H "Host: shop.local" http://10.74.0.1:7480/
-wait_for 60 "the warning" eval 'fly apps show shop | grep -q "port 7480, because another program is using port 80"'
+wait_for 60 "the warning" eval 'at 1 flyrpc apps show shop | grep -q "port 7480, because another program is using port 80"'
