@@ -4,12 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_calls.h"
 #include "client/cli/print.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
 #include "client/lib/session/address.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/model/failover.h"
 #include "proto/model/published.h"
 
 enum { RESOLVE_S = 2, HOST_SIZE = 264 };
@@ -106,6 +108,21 @@ void app_address(struct command *command, const Fly__V1__AppStatus *status,
     } else if (!shape_address_port_url(status, host, out, APP_ADDRESS_SIZE)) {
         replica_address(command, vm, out);
     }
+}
+
+void app_address_of_vm(struct command *command, const Fly__V1__Vm *vm,
+                       char out[static APP_ADDRESS_SIZE])
+{
+    struct app_view view = {0};
+    struct failure failure = {0};
+
+    out[0] = '\0';
+    if (vm->port != 0 && failover_release(vm->labels) != 0 &&
+        app_try_get(command, vm->subject, vm->name, &view, &failure) == FLY_OK) {
+        app_address(command, view.status, out);
+    }
+    failure_fini(&failure);
+    app_view_fini(&view);
 }
 
 bool app_address_waits(const struct command *command, const Fly__V1__AppStatus *status)

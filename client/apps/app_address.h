@@ -9,6 +9,10 @@
 /* Where a client on this machine finds the app, by name if it can. "": nowhere. */
 void app_address(struct command *command, const Fly__V1__AppStatus *status,
                  char out[static APP_ADDRESS_SIZE]);
+/* The same for the app of which `vm` is a replica with a port. "": it is none, or the app cannot be
+ * read. */
+void app_address_of_vm(struct command *command, const Fly__V1__Vm *vm,
+                       char out[static APP_ADDRESS_SIZE]);
 /* Whether the address may become NAME.local in a moment. */
 bool app_address_waits(const struct command *command, const Fly__V1__AppStatus *status);
 /* Why the app has no address, to follow "none: ". */

@@ -18,7 +18,7 @@ struct command_about {
     const char *doc;
     Fly__V1__VmWant want; /* NONE: only asks how it is */
     /* Shows the VM, and says the exit code; NULL: command_show_vm. */
-    int (*show)(const struct command *command, const Fly__V1__Vm *vm);
+    int (*show)(struct command *command, const Fly__V1__Vm *vm);
     /* For the copies of an app, of which `command` has the ids; NULL: it takes one VM. */
     int (*copies)(struct command *command);
 };

@@ -103,6 +103,8 @@ const struct argp_option launch_options[] = {
      "(repeatable). NAME:PORT does the same",
      1},
     {"open", PROGRAM_OPEN, NULL, 0, "Allow links from other users' VMs, to every port", 1},
+    {"private", PROGRAM_PRIVATE, NULL, 0, "Publish no name and no port; only links reach the VM",
+     1},
     {"rm", PROGRAM_RM, NULL, 0, "Destroy the VM when the program exits and will not be restarted",
      1},
     {"useless", PROGRAM_USELESS, NULL, 0,
@@ -280,6 +282,9 @@ static unsigned needed_minor(const struct launch_input *input)
     }
     if (w->check != NULL) {
         return SOFTWARE_HEALTH_SETTINGS >> 8;
+    }
+    if (w->unpublished) {
+        return SOFTWARE_PORTS >> 8;
     }
     return w->stop_timeout_ms != 0 || w->stop_signal != 0 ? SOFTWARE_GRACEFUL_STOP >> 8
            : failover_seconds(input->labels) != 0         ? SOFTWARE_FAILOVER >> 8

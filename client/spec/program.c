@@ -116,6 +116,9 @@ void program_take(struct program *program, int key, const char *value)
     case PROGRAM_OPEN:
         program->workload.open = true;
         break;
+    case PROGRAM_PRIVATE:
+        program->workload.unpublished = true;
+        break;
     case PROGRAM_STOP_TIMEOUT:
         vm_stop_take_timeout(&program->workload, value);
         break;
@@ -278,6 +281,7 @@ void program_put_options(const struct program *program)
     vm_volumes_put_options(&program->volumes);
     vm_links_put_options(&program->links);
     (void)fputs(workload->open ? " --open" : "", stderr);
+    (void)fputs(workload->unpublished ? " --private" : "", stderr);
     (void)fputs(workload->remove && !workload->useless ? " --rm" : "", stderr);
 }
 

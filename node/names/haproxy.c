@@ -28,7 +28,6 @@ enum {
     GOOD_MS = 60000,  /* pauses begin anew */
     COUNT_EVERY_MS = 10000,
     BACKENDS_MIN = 1024, /* then four times as many with each reload */
-    RETIRED_MAX = 8,
 };
 
 struct haproxy {
@@ -54,7 +53,7 @@ struct haproxy {
     /* the thread's */
     struct plan *plan;
     struct haproxy_process process;
-    struct haproxy_process retired[RETIRED_MAX]; /* they finish their connections after a reload */
+    struct haproxy_retired retired;
     struct haproxy_layout layout;
     struct silent_hosts silent;
     bool begun; /* something was wanted */
@@ -187,6 +186,11 @@ static void start(struct haproxy *h, int64_t now_ms)
     enum fly_status status = FLY_OK;
     if (h->config.names.on) {
         haproxy_choose_listeners(&h->config, h->dir, old != 0, &h->layout.listeners);
+        if (h->layout.listeners.overlaps) {
+            haproxy_end_previous(old);
+            pause_first(h, now_ms);
+            return;
+        }
         status =
             domain_proxy_write(h->layout.domains, h->dir, h->plan, &h->layout.listeners, &error);
     }
@@ -287,16 +291,6 @@ static void warn_at_connection_limit(struct haproxy *h, int64_t now_ms)
     h->refused = refused;
 }
 
-/* The next start takes over the sockets of the running process, so no request fails. */
-static void retire(struct haproxy *h)
-{
-    haproxy_end(&h->retired[RETIRED_MAX - 1]);
-    memmove(&h->retired[1], &h->retired[0], (RETIRED_MAX - 1) * sizeof h->retired[0]);
-    h->retired[0] = h->process;
-    h->process = (struct haproxy_process){.pid = 0};
-    h->start_ms = 0;
-}
-
 static bool needs_reload(const struct haproxy *h)
 {
     return h->process.pid != 0 && h->ready &&
@@ -309,13 +303,10 @@ static int64_t step(struct haproxy *h)
 {
     int64_t now_ms = fly_clock_boot_ms();
 
-    for (size_t i = 0; i < RETIRED_MAX; i++) {
-        if (h->retired[i].pid != 0) {
-            (void)haproxy_ended(&h->retired[i]);
-        }
-    }
-    if (needs_reload(h)) {
-        retire(h);
+    haproxy_reap(&h->retired);
+    if (needs_reload(h)) { /* the next start takes over the sockets, so no request fails */
+        haproxy_retire(&h->retired, &h->process);
+        h->start_ms = 0;
     }
     if (h->process.pid == 0 && h->begun && now_ms >= h->start_ms) {
         start(h, now_ms);
@@ -492,8 +483,8 @@ void haproxy_destroy(struct haproxy *h, bool for_good)
     (void)pthread_join(h->thread, NULL);
     void (*const release)(struct haproxy_process *) = for_good ? haproxy_end : haproxy_leave;
     release(&h->process);
-    for (size_t i = 0; i < RETIRED_MAX; i++) {
-        release(&h->retired[i]);
+    for (size_t i = 0; i < HAPROXY_RETIRED_MAX; i++) {
+        release(&h->retired.processes[i]);
     }
     drop(h);
 }

@@ -283,7 +283,8 @@ bool haproxy_was_bound(int dir, const struct config_address *at)
 
     config_address_format(at->host, at->port, address);
     while (file != NULL && !found && fgets(line, sizeof line, file) != NULL) {
-        found = sscanf(line, " bind %63s", word) == 1 && strcmp(word, address) == 0;
+        found = sscanf(line, " bind %63s", word) == 1 && strchr(word, ':') != NULL &&
+                strcmp(at->host[0] != '\0' ? word : strrchr(word, ':'), address) == 0;
     }
     if (file != NULL) {
         (void)fclose(file);

@@ -33,6 +33,17 @@ static int add(struct haproxy_listeners *out, int dir, bool takes_over, const ch
     return 0;
 }
 
+/* HAProxy would pause all sockets of its predecessor to get this address, including those that it
+ * has just taken over. */
+static bool overlaps(int dir, const char *host, uint16_t port)
+{
+    struct config_address at = {.port = port};
+    const bool had_port = haproxy_was_bound(dir, &at);
+
+    (void)fly_copy_string(at.host, sizeof at.host, host);
+    return had_port && !haproxy_was_bound(dir, &at) && haproxy_try_bind(&at) == EADDRINUSE;
+}
+
 void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
                               struct haproxy_listeners *out)
 {
@@ -43,6 +54,7 @@ void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool
     *out = (struct haproxy_listeners){.count = 0};
     if (lan[0] == '\0' || config->names.told) {
         out->addresses[out->count++] = *own;
+        out->overlaps = takes_over && overlaps(dir, own->host, own->port);
         out->lan_port = lan[0] != '\0' && (is_wildcard(own->host) || strcmp(own->host, lan) == 0)
                             ? own->port
                             : 0;
@@ -53,6 +65,7 @@ void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool
         out->addresses[out->count++] = *own;
         error = add(out, dir, takes_over, lan, own->port);
     }
+    out->overlaps = takes_over && overlaps(dir, any, HTTP_PORT);
     out->http_error = add(out, dir, takes_over, any, HTTP_PORT);
     out->lan_port = out->http_error == 0 ? HTTP_PORT : error == 0 ? own->port : 0;
 }

@@ -40,11 +40,12 @@ struct haproxy_listeners {
     size_t count;
     uint16_t lan_port; /* as haproxy_lan_port */
     int http_error;    /* as haproxy_http_error */
+    bool overlaps;     /* the running HAProxy has one of the ports at another address */
 };
 /* `takes_over`: a running HAProxy will hand its sockets to the new one. */
 void haproxy_choose_listeners(const struct haproxy_config *config, int dir, bool takes_over,
                               struct haproxy_listeners *out);
-/* Whether the last configuration that was written has this address. */
+/* Whether the last configuration that was written has this address. An empty host matches any. */
 bool haproxy_was_bound(int dir, const struct config_address *at);
 
 /* What differs between the processes that one node starts. */
@@ -120,8 +121,20 @@ void haproxy_trim_log(int dir);
 /* Why it did not start, as it said itself; "": it did not say. */
 void haproxy_first_alert(int dir, char *out, size_t max);
 void haproxy_end(struct haproxy_process *p);
+/* Ends the HAProxy that an earlier node has left. */
+void haproxy_end_previous(pid_t old);
 /* It goes on for HAPROXY_LEFT_S, or until another one has taken it over and it has no connection:
  * as after this node's sudden death. */
 void haproxy_leave(struct haproxy_process *p);
+
+/* Processes that finish their connections after a reload, newest first. Starts as all zero. */
+enum { HAPROXY_RETIRED_MAX = 8 };
+struct haproxy_retired {
+    struct haproxy_process processes[HAPROXY_RETIRED_MAX];
+};
+/* Moves *p there. If there is no room, the oldest process ends. */
+void haproxy_retire(struct haproxy_retired *retired, struct haproxy_process *p);
+/* Forgets those that have exited. */
+void haproxy_reap(struct haproxy_retired *retired);
 
 #endif

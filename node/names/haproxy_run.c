@@ -199,9 +199,43 @@ void haproxy_end(struct haproxy_process *p)
     forget_ended(p);
 }
 
+void haproxy_end_previous(pid_t old)
+{
+    struct pollfd end = {.fd = pidfd_open(old, 0), .events = POLLIN};
+
+    if (end.fd >= 0) {
+        (void)pidfd_send_signal(end.fd, SIGTERM, NULL, 0);
+        (void)poll(&end, 1, END_MS);
+        (void)close(end.fd);
+    }
+}
+
 void haproxy_leave(struct haproxy_process *p)
 {
     if (p->pid != 0) {
         forget(p);
+    }
+}
+
+void haproxy_retire(struct haproxy_retired *retired, struct haproxy_process *p)
+{
+    struct haproxy_process *all = retired->processes;
+    size_t last = 0;
+
+    while (last < HAPROXY_RETIRED_MAX - 1 && all[last].pid != 0) {
+        last++;
+    }
+    haproxy_end(&all[last]);
+    memmove(&all[1], &all[0], last * sizeof all[0]);
+    all[0] = *p;
+    *p = (struct haproxy_process){.pid = 0};
+}
+
+void haproxy_reap(struct haproxy_retired *retired)
+{
+    for (size_t i = 0; i < HAPROXY_RETIRED_MAX; i++) {
+        if (retired->processes[i].pid != 0) {
+            (void)haproxy_ended(&retired->processes[i]);
+        }
     }
 }

@@ -7,6 +7,8 @@
 #include "node/keeper/net/source.h"
 #include "node/ports/listener.h"
 
+enum { EARLY_FDS = 256 };
+
 static int bind_to(const char *host, struct app_claim claim)
 {
     union ip_address at = {.v4 = {.sin_family = AF_INET, .sin_port = htons(claim.port)}};
@@ -57,4 +59,22 @@ int listen_bind(const struct ports_config *config, struct app_claim claim)
     }
     (void)close(fd);
     return bind_to(config->address, claim);
+}
+
+bool listen_is_own(struct app_claim claim)
+{
+    for (int fd = 0; fd < EARLY_FDS; fd++) {
+        union ip_address at = {.v6 = {.sin6_family = AF_UNSPEC}};
+        socklen_t size = sizeof at;
+        int type = 0;
+        socklen_t type_size = sizeof type;
+        if (getsockname(fd, &at.any, &size) == 0 &&
+            (at.any.sa_family == AF_INET || at.any.sa_family == AF_INET6) &&
+            ntohs(at.v4.sin_port) == claim.port && /* at the same offset in both families */
+            getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &type_size) == 0 &&
+            (type == SOCK_DGRAM) == claim.udp) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -30,6 +30,8 @@ struct listener {
 
 /* A bound, non-blocking socket. -1: errno. */
 int listen_bind(const struct ports_config *config, struct app_claim claim);
+/* Whether one of this process's first sockets, which it opened at its start, has the port. */
+bool listen_is_own(struct app_claim claim);
 
 struct route {
     uint64_t vm;

@@ -62,12 +62,13 @@ static void explain(const struct ports *p, struct app_claim claim, int error,
 {
     bool own = !claim.udp && claim.port == ingress_lan_port(p->config.ingress);
 
-    for (size_t i = 0; i < PORTS_OWN_MAX && p->config.own[i].port != 0; i++) {
-        own = own || key_of(p->config.own[i]) == key_of(claim);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(p->config.proxy_ports); i++) {
+        own = own || (!claim.udp && claim.port == p->config.proxy_ports[i]);
     }
     if (error == EADDRINUSE) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE, "%s on node %s is using it",
-                       own ? "Flylight" : "another program", p->config.node);
+                       own || listen_is_own(claim) ? "Flylight" : "another program",
+                       p->config.node);
     } else if (error == EACCES) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE, "node %s lacks the capability CAP_NET_BIND_SERVICE",
                        p->config.node);

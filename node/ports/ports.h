@@ -18,7 +18,7 @@
 struct ports;
 struct tunnels;
 
-enum { PORTS_OWN_MAX = 16, PORTS_CAUSE_SIZE = 256 };
+enum { PORTS_CAUSE_SIZE = 256 };
 
 /* Pointers are borrowed for its life. */
 struct ports_config {
@@ -28,12 +28,11 @@ struct ports_config {
     const struct directory *directory;
     const struct ingress *ingress; /* may be NULL */
     struct app_source apps;
-    const char *node;    /* its name */
-    const char *address; /* its advertised address */
-    bool loopback;       /* that is a loopback address, and nothing listens elsewhere */
-    bool stable;         /* it also serves stable ports */
-    /* Ports of this node, to name it in a conflict. Port 0 ends the list. */
-    struct app_claim own[PORTS_OWN_MAX];
+    const char *node;        /* its name */
+    const char *address;     /* its advertised address */
+    bool loopback;           /* that is a loopback address, and nothing listens elsewhere */
+    bool stable;             /* it also serves stable ports */
+    uint16_t proxy_ports[3]; /* to name Flylight in a conflict; 0: none */
 };
 
 struct ports *ports_create(const struct ports_config *config);

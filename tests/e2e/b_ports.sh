@@ -81,7 +81,9 @@ wait_for 30 "the stable port to close" is_closed 127.0.0.2 "$stable_port"
 wait_for 30 "the published port to close" is_closed 127.0.0.1 "$second"
 expect_exit 0 flyrpc status shop --json
 expect_json '.url == null and (.port // 0) == 0'
-expect_exit 0 flyrpc launch --region SIN --name user --memory 100MB --cores 1 --link shop:8080 --wait -- sleep 1000
+expect_exit 0 flyrpc launch --region SIN --name user --memory 100MB --cores 1 --link shop:8080 --wait --json \
+    --private --port 8080 -- python3 -m http.server 8080
+expect_json '.health == "healthy" and .url == null'
 expect_exit 0 flyrpc exec user -- curl -sSf http://shop:8080/
 expect_text "$out" v4
 

@@ -57,6 +57,11 @@ for text in v1 v2; do
     done
 done
 expect_exit 0 at 1 curl -sSf http://shop.localhost:7480/
+for command in "status shop" "open shop" apps; do
+    # shellcheck disable=SC2086
+    expect_exit 0 fly $command
+    expect_text "$out" ":$stable/"
+done
 
 step "a UDP reply comes from the address that was asked"
 ip -n "$(space 1)" addr add 10.74.0.101/24 dev eth0
@@ -72,6 +77,8 @@ kill "$occupier"
 occupy 2 127.0.0.53 53 udp
 expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 80:53
 expect_text "$err" "port 80/tcp: Flylight on node"
+expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 7400:53/udp
+expect_text "$err" "port 7400/udp: Flylight on node"
 
 step "dnsmasq and mosquitto serve the laptop at their standard ports, before and after a deploy"
 if [ "$mqtt" != /usr ]; then cp -a "$mqtt/sbin/mosquitto" "$mqtt"/lib/*/lib{dlt,wrap}.so* "$tmp/mqtt"; fi
@@ -120,6 +127,12 @@ expect_text "$tmp/held" "still here"
 wait_for 30 "the published port" sees v2 tcp "10.74.0.$own" 7070
 wait_for 30 "port 80 after the restart" page_has v2 -H "Host: shop.local" "http://10.74.0.$own/"
 refuse_text "$tmp/h$own/log" names.port_80_refused
+
+step "--names moves a running proxy back to loopback"
+printf '{"state": "%s", "names": "127.0.0.1:7480"}\n' "$tmp/home2/state" >"$tmp/home2/.config/flylight/flynode.json"
+restart_node 2 true
+wait_for 60 "the proxy's new addresses" eval \
+    '[ "$(at 2 ss -Hltnp | awk "/haproxy/ { print \$4 }" | sort | xargs)" = "10.74.0.2:7406 127.0.0.1:7480" ]'
 
 step "an edge whose port 80 is taken falls back, and says so"
 # shellcheck disable=SC2317

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/apps/app_address.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -41,9 +42,10 @@ static bool has_screen(void)
     return getenv("DISPLAY") != NULL || getenv("WAYLAND_DISPLAY") != NULL;
 }
 
-static int show(const struct command *command, const Fly__V1__Vm *vm)
+static int show(struct command *command, const Fly__V1__Vm *vm)
 {
     char url[ADDRESS_URL_SIZE];
+    char stable[APP_ADDRESS_SIZE] = "";
     char words[SHAPE_VM_WORDS_SIZE];
     const struct running running = running_of_vm(vm);
 
@@ -55,6 +57,11 @@ static int show(const struct command *command, const Fly__V1__Vm *vm)
         return EXIT_ERROR;
     }
     const char *place = command_place(command, vm);
+    if (place == NULL) {
+        app_address_of_vm(command, vm, stable);
+        place = strncmp(stable, "http", strlen("http")) == 0 && strcmp(stable, url) != 0 ? stable
+                                                                                         : NULL;
+    }
     if (command->json) {
         command_put_json(json_pack("{s:s,s:s?}", "url", url, "name_url", place));
     } else {

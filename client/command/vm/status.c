@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "client/apps/app_address.h"
 #include "client/apps/app_lifecycle.h"
 #include "client/apps/app_word.h"
 #include "client/cli/command.h"
@@ -135,6 +136,19 @@ static bool change_app(struct command *command, Fly__V1__VmWant want, bool waits
     return done;
 }
 
+/* For a replica whose name does not work from this machine. */
+static void put_app_address(struct command *command, const Fly__V1__Vm *vm)
+{
+    char address[APP_ADDRESS_SIZE] = "";
+
+    if (command_place(command, vm) == NULL) {
+        app_address_of_vm(command, vm, address);
+    }
+    if (address[0] != '\0') {
+        command_put_line("address", address);
+    }
+}
+
 int command_about_vm(int argc, char **argv, const struct command_about *about)
 {
     static const struct argp_option options[] = {
@@ -183,9 +197,10 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
             command_did(&command, "VM %s was asked to %s", told->id, strrchr(about->name, ' ') + 1);
         }
         /* of an answer without a VM the latter says what is wrong */
-        code =
-            (told != NULL && about->show != NULL ? about->show : command_show_vm)(&command, told);
+        code = told != NULL && about->show != NULL ? about->show(&command, told)
+                                                   : command_show_vm(&command, told);
         if (asks && about->show == NULL && code == EXIT_DONE && !command.json) {
+            put_app_address(&command, told);
             command_put_volumes(&command, told);
         }
     }

@@ -50,6 +50,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
                           : env || workload->disk_bytes != 0 ? SOFTWARE_DISKS
                           : workload->folder.len > 0         ? SOFTWARE_FOLDERS
                                                              : SOFTWARE_RUNS;
+        needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
