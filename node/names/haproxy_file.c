@@ -93,8 +93,6 @@ static const char names_rules[] =
     "  timeout client 1h\n" /* a gRPC stream may be idle while its request is still open */
     "  http-response return status 503 content-type text/html file 503.html if "
     "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n"
-    /* Retrying on 425 copies every request's buffer, and only another host sends that status. */
-    "  http-request disable-l7-retry if { str(any),map(remote.map) -m str no }\n"
     "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
@@ -150,6 +148,8 @@ static const char copies[] =
     "  timeout connect %dms\n"
     "  timeout server 1h\n"         /* exports take their time, and streams of events rest */
     "  retry-on conn-failure 425\n" /* not on an empty response: the request may have crashed it */
+    /* Retrying on 425 copies every request, and only another host's proxy needs it. */
+    "  http-request disable-l7-retry unless { be_name,map(remote.map) -m found }\n"
     "  http-send-name-header x-flylight-copy\n"
     "  http-error status 502 content-type text/html file 503.html\n"
     "  http-error status 503 content-type text/html file 503.html\n"
@@ -228,13 +228,29 @@ static bool write_map(int dir, const struct plan *plan)
     return end(file);
 }
 
+static bool write_remote_map(int dir, const struct plan *plan)
+{
+    FILE *file = begin(dir, "remote.map");
+    uint32_t count = 0;
+    const struct plan_entry *entries = plan_entries(plan, &count);
+    uint32_t last = PLAN_NAMES_MAX;
+
+    for (uint32_t i = 0; i < count && file != NULL; i++) {
+        if (entries[i].copy.tls_port != 0 && entries[i].backend != last) {
+            last = entries[i].backend;
+            (void)fprintf(file, "b%u 1\n", last);
+        }
+    }
+    return end(file);
+}
+
 static void write_backend(FILE *file, uint32_t number, const struct plan_entry *entries,
                           uint32_t count)
 {
     char name[HAPROXY_SERVER_NAME_SIZE];
     char server[HAPROXY_SERVER_SIZE];
 
-    (void)fprintf(file, "backend b%u\n", number);
+    (void)fprintf(file, "backend b%u from copies\n", number);
     for (uint32_t i = 0; i < count && entries[i].backend == number; i++) {
         if (entries[i].told == PLAN_SERVES) {
             haproxy_server_name(entries[i].server, &entries[i].copy, name);
@@ -331,19 +347,6 @@ static void begin_frontend(FILE *file, const char *name)
                   name, haproxy_connections_max());
 }
 
-static bool has_remote_server(const struct plan *plan)
-{
-    uint32_t count = 0;
-    const struct plan_entry *entries = plan_entries(plan, &count);
-
-    for (uint32_t i = 0; i < count; i++) {
-        if (!entries[i].copy.local) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool write_configuration(const struct haproxy_config *c, int dir, const struct plan *plan,
                                 const struct haproxy_layout *layout)
 {
@@ -407,8 +410,7 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
     if (status == FLY_OK &&
         !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
           write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
-          write_map(dir, plan) &&
-          write_text(dir, "remote.map", has_remote_server(plan) ? "any yes\n" : "any no\n") &&
+          write_map(dir, plan) && write_remote_map(dir, plan) &&
           write_configuration(config, dir, plan, layout))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }

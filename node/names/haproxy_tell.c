@@ -135,6 +135,20 @@ void haproxy_server(const struct plan_copy *c, char out[static HAPROXY_SERVER_SI
                    check);
 }
 
+/* The entry stays when the backend has no such server any more, which costs only some speed. */
+static bool mark_remote(int dir, uint32_t backend)
+{
+    char command[COMMAND_SIZE];
+    char answer[ANSWER_SIZE];
+
+    (void)snprintf(command, sizeof command, "get map remote.map b%u\n", backend);
+    if (ask(dir, runtime, command, answer) && strstr(answer, "found=yes") != NULL) {
+        return true;
+    }
+    (void)snprintf(command, sizeof command, "add map remote.map b%u 1\n", backend);
+    return ask(dir, runtime, command, answer);
+}
+
 bool haproxy_tell(int dir, const struct plan_step *s)
 {
     char command[COMMAND_SIZE];
@@ -147,12 +161,15 @@ bool haproxy_tell(int dir, const struct plan_step *s)
     (void)snprintf(name, sizeof name, "b%u/%.*s", s->backend, HAPROXY_SERVER_NAME_SIZE, server);
     switch (s->action) {
     case PLAN_ADD:
+        if (s->copy.tls_port != 0 && !mark_remote(dir, s->backend)) {
+            return false;
+        }
         expected = "New server registered";
         haproxy_server(&s->copy, server);
         (void)snprintf(command, sizeof command,
-                       "%sadd server %s %s slowstart 5s; set server %s state ready%s%s\n",
-                       s->copy.local ? "" : "set map remote.map any yes; ", name, server, name,
-                       s->copy.local ? "" : "; enable health ", s->copy.local ? "" : name);
+                       "add server %s %s slowstart 5s; set server %s state ready%s%s\n", name,
+                       server, name, s->copy.local ? "" : "; enable health ",
+                       s->copy.local ? "" : name);
         break;
     case PLAN_REMOVE:
         expected = "Server deleted";
