@@ -13,7 +13,7 @@
 
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 enum { APP_TEXT_SIZE = 4096, APP_WORD_SIZE = 512, APP_FILE_MAX = 1 << 20 };
 enum { APP_PORT = 8080 }; /* if neither a file nor an option names one */

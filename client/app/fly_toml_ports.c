@@ -7,7 +7,7 @@
 
 #include "client/app/app_parts.h"
 #include "proto/base/check.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 enum { PORT_MAX = 65535 };
 

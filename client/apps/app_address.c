@@ -12,7 +12,7 @@
 #include "client/lib/session/address.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/failover.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 enum { RESOLVE_S = 2, HOST_SIZE = 264 };
 

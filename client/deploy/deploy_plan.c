@@ -83,21 +83,6 @@ static void guess_worker(struct deploy_plan *plan)
     }
 }
 
-/* A program with published ports need not listen on $PORT as well. The rollout finds that out. */
-static void guess_port(struct deploy_plan *plan, bool image)
-{
-    const Fly__V1__Workload *workload = &plan->input.program.workload;
-
-    if (workload->n_publish > 0 && workload->port == 0 && plan->app.port == 0 &&
-        workload->health[0] == '\0' && plan->app.health[0] == '\0' && !plan->app.worker &&
-        (plan->app.kind != APP_SITE || plan->app.command != NULL) &&
-        json_object_get(plan->options, "worker") == NULL &&
-        strstr(plan->app.command != NULL ? plan->app.command : plan->app.start, "PORT") == NULL &&
-        (!image || publishing_first_target(workload) == 0)) {
-        plan->worker_after_ms = image ? DEPLOY_START_MS : LIKELY_WORKER_MS;
-    }
-}
-
 /* What nobody said, by what the files say, and else by what most apps want. */
 static void fill(struct deploy_plan *plan)
 {
@@ -473,7 +458,9 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
     publishing_apply(plan->options, app, &plan->input.program.workload);
     if (first) {
         guess_worker(plan);
-        guess_port(plan, image);
+    }
+    if (first && publishing_port_is_unknown(plan->options, app, &plan->input.program.workload)) {
+        plan->worker_after_ms = image ? DEPLOY_START_MS : LIKELY_WORKER_MS;
     }
     if (app->command != NULL && !image) { /* with an image it replaces the CMD */
         take_words(plan);

@@ -203,6 +203,19 @@ void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workl
     set_ports(workload, &list);
 }
 
+bool publishing_port_is_unknown(const json_t *options, const struct app *app,
+                                const Fly__V1__Workload *workload)
+{
+    const bool image = app->kind == APP_IMAGE || app->kind == APP_BUILD;
+    const bool told = workload->port != 0 || app->port != 0 || workload->health[0] != '\0' ||
+                      app->health[0] != '\0' || app->worker || has(options, "worker") ||
+                      strstr(app->command != NULL ? app->command : app->start, "PORT") != NULL;
+
+    /* an image uses the port that it exposes, or else its first published TCP port */
+    return workload->n_publish > 0 && !told && (app->kind != APP_SITE || app->command != NULL) &&
+           (!image || publishing_first_target(workload) == 0);
+}
+
 json_t *publishing_list(const struct published *ports)
 {
     json_t *list = json_array();

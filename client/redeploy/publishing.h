@@ -21,6 +21,9 @@ void publishing_check(const json_t *given);
 void publishing_inherit(json_t *given, json_t *earlier, bool resets, json_t *kept);
 /* Sets the main workload from the options and the app's files. Options take precedence. */
 void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workload);
+/* Whether the program has published ports, and nothing says that it also listens on $PORT. */
+bool publishing_port_is_unknown(const json_t *options, const struct app *app,
+                                const Fly__V1__Workload *workload);
 
 /* The ports as an array of texts, which the caller frees. */
 json_t *publishing_list(const struct published *ports);

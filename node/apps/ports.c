@@ -1,6 +1,6 @@
 #include "node/apps/ports.h"
 
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 
 static size_t add_claim(struct app_claim *claims, size_t count, struct app_claim claim)
 {

@@ -8,7 +8,7 @@
 #define FLY_NODE_APPS_PORTS_H
 
 #include "node/apps/record.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 struct app_claim {
     uint16_t port;

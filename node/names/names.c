@@ -4,7 +4,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 #include "proto/model/vmid.h"
 
 struct names {

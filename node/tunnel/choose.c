@@ -5,7 +5,7 @@
 #include "node/apps/record.h"
 #include "node/keeper/private/link_wire.h"
 #include "proto/base/check.h"
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 
 /* The VMs that a wish means. */
 struct group {

@@ -5,7 +5,7 @@
 
 #include "node/apps/record.h"
 #include "proto/base/bytes.h"
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 #include "proto/model/run_label.h"
 #include "proto/model/vmid.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

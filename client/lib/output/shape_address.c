@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 bool shape_address_is_url(const char *url)
 {

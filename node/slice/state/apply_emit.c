@@ -5,7 +5,7 @@
 
 #include "node/slice/state/apply_parts.h"
 #include "proto/base/bytes.h"
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 
 struct event *step_emit(struct step *t, enum event_type type)
 {

@@ -1,5 +1,5 @@
 #include "node/apps/ports_claim.h"
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 #include "tests/unit/apps/fixture.h"
 
 /* An app with one web process in its current release, and one in its rollout. */

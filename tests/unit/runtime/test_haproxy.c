@@ -88,8 +88,10 @@ static void test_growth(void **state)
 {
     static const uint32_t counts[] = {1024, 1025, 4097};
     static struct identity_tls tls;
+    static struct node_config settings;
     char dir[SCRATCH_PATH_SIZE];
     struct haproxy_config config = {.dir = dir,
+                                    .settings = &settings,
                                     .names = {.on = true, .address.host = "127.0.0.1"},
                                     .domain_cert = "",
                                     .tls = &tls,
@@ -105,6 +107,7 @@ static void test_growth(void **state)
     }
     const int app = listen_anywhere(&port);
     (void)close(listen_anywhere(&config.names.address.port));
+    assert_int_equal(config_load(&settings, &error), FLY_OK);
     make_certificate(&tls);
     assert_true(scratch_folder(dir));
     assert_int_equal(haproxy_create(&h, &config, &error), FLY_OK);

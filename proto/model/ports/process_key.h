@@ -3,8 +3,8 @@
  *
  * Events are too small for a VM's labels, so they carry this key instead. Pure.
  */
-#ifndef FLY_PROTO_MODEL_PROCESS_KEY_H
-#define FLY_PROTO_MODEL_PROCESS_KEY_H
+#ifndef FLY_PROTO_MODEL_PORTS_PROCESS_KEY_H
+#define FLY_PROTO_MODEL_PORTS_PROCESS_KEY_H
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "proto/model/published.h"
+#include "proto/model/ports/published.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "proto/model/process_key.h"
+#include "proto/model/ports/process_key.h"
 
 #include "proto/model/failover.h"
 

@@ -1,8 +1,8 @@
 /*
  * published - published ports as text ("1883:1883", "53/udp", "7000-7009"), and their limits. Pure.
  */
-#ifndef FLY_PROTO_MODEL_PUBLISHED_H
-#define FLY_PROTO_MODEL_PUBLISHED_H
+#ifndef FLY_PROTO_MODEL_PORTS_PUBLISHED_H
+#define FLY_PROTO_MODEL_PORTS_PUBLISHED_H
 
 #include <stdbool.h>
 #include <stddef.h>
