@@ -327,17 +327,6 @@ static void on_want(struct ctl *ctl, enum ctl_want want, int64_t grace_ms, int64
     }
 }
 
-static void on_disk_blocked(struct disk *disk, bool restart)
-{
-    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
-
-    status_check_limits_soon(k);
-    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
-        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
-        on_want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
-    }
-}
-
 static void on_lease_over(struct lease *lease)
 {
     struct keeper *k = FLY_CONTAINER(lease, struct keeper, lease);
@@ -399,7 +388,7 @@ static bool open_parts(struct keeper *k)
                             .vm = vm,
                             .opened = on_disk,
                             .refused = on_no_disk,
-                            .blocked = on_disk_blocked};
+                            .blocked = status_disk_blocked};
     k->run = (struct run){.vm = vm,
                           .cgroup = &k->cgroup,
                           .loop = &k->loop,

@@ -97,12 +97,23 @@ void status_check_limits(struct keeper *k)
     k->forks_refused = refused;
 }
 
-/* Whoever comes to a limit mostly says so; a keeper of an idle VM never wakes up. */
+/* A program that reaches a limit usually prints an error, so its output prompts the check. */
 void status_check_limits_soon(struct keeper *k)
 {
     if (k->stats.started_ms != 0 && !k->looking) {
         k->looking = true;
         loop_set(&k->loop, &k->look, KEEPER_LOOK_MS);
+    }
+}
+
+void status_disk_blocked(struct disk *disk, bool restart)
+{
+    struct keeper *k = FLY_CONTAINER(disk, struct keeper, disk);
+
+    status_check_limits_soon(k);
+    if (restart && k->life.state != LIFE_STOPPING && k->vm.restart != LIFE_NEVER) {
+        output_say(&k->output, "the disk is read-only after a write error on the host: restarting");
+        k->ctl.want(&k->ctl, CTL_RESTART, k->vm.stop_timeout_ms, -1);
     }
 }
 

@@ -14,5 +14,7 @@ void status_publish_soon(struct keeper *k);
 void status_check_limits(struct keeper *k);
 /* The same a little later, and then status_publish. */
 void status_check_limits_soon(struct keeper *k);
+/* For `blocked` of struct disk: reports the full disk, and restarts the program if asked to. */
+void status_disk_blocked(struct disk *disk, bool restart);
 
 #endif
