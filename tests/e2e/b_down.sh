@@ -21,7 +21,7 @@ trap finish EXIT
 
 # launch NAME OPTION...
 launch() {
-    expect_exit 0 flyrpc launch --region SIN --memory 0.1 --cores 1 --port 8080 --volume "$1:/data:16MB" --wait \
+    expect_exit 0 flyrpc launch --region SIN --memory 0.1 --cores 0.25 --port 8080 --volume "$1:/data:16MB" --wait \
         --stop-timeout 60 --name "$@" -- perl -e "$(cat "$root/tests/e2e/shutdown_app.pl")"
 }
 

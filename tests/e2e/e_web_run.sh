@@ -9,7 +9,7 @@
 step "a node that runs programs, and one in a VM"
 free_port
 http=$port
-start_node a --host --region SIN --http "127.0.0.1:$http"
+start_node a --host --host-cores 8 --region SIN --http "127.0.0.1:$http"
 use a regions,launch,run,read,destroy,watch
 export DASH_URL=http://127.0.0.1:$http DASH_TOKEN=$FLYRPC_TOKEN
 DASH_LAUNCH_TOKEN=$(token_of a regions,launch,read) || fail "no token for launch"
