@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/app/app_parts.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 enum { CORES_MAX = 1024 };
 

@@ -6,7 +6,7 @@
 #include "client/app/app_parts.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 enum { CORES_MAX = 1024, COUNT_MAX = 1000 };
 

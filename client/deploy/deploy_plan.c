@@ -189,9 +189,7 @@ static void put_process(const json_t *process)
 {
     const char *start = json_string_value(json_object_get(process, "start"));
     const char *image = json_string_value(json_object_get(process, "image"));
-    const struct reservation reservation = {
-        (uint32_t)json_integer_value(json_object_get(process, "reserved_millicores")),
-        (uint64_t)json_integer_value(json_object_get(process, "reserved_memory_bytes"))};
+    const struct reservation reservation = shape_reservation_of(process);
     char size[COMMAND_SIZE_TEXT];
     char text[RPC_TEXT_SIZE];
 

@@ -8,7 +8,7 @@
 #define FLY_CLIENT_VM_SIZE_H
 
 #include "fly/v1/common.pb-c.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 enum {
     VM_SIZE_LIMIT = 512000000,   /* the default memory limit of a program */

@@ -398,7 +398,8 @@ bool agent_want(struct agent *a, const struct agent_vm *vm)
     lock(a);
     bool ok = agent_core_want(a->core, vm, fly_clock_boot_ms());
     unlock_and_wake(a);
-    pressure_track(a->pressure, vm);
+    pressure_track(a->pressure, vm->id, RESERVED(vm).memory_bytes, vm->memory_bytes,
+                   vm->machine_memory_bytes);
     return ok;
 }
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "fly/v1/apps.pb-c.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 enum {
     APP_PROCESSES_MAX = 32,

@@ -11,9 +11,9 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/reservation.h"
 #include "proto/base/status.h"
 #include "proto/model/key.h"
-#include "proto/model/reservation.h"
 
 enum {
     FLY_NAME_SIZE = 64,    /* with the NUL, as EVENT_NAME_SIZE */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

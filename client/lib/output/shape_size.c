@@ -13,3 +13,10 @@ bool shape_reservation(json_t *object, struct reservation reservation)
            json_object_set_new(object, "reserved_memory_bytes", json_integer((json_int_t)bytes)) ==
                0;
 }
+
+struct reservation shape_reservation_of(const json_t *object)
+{
+    return (struct reservation){
+        (uint32_t)json_integer_value(json_object_get(object, "reserved_millicores")),
+        (uint64_t)json_integer_value(json_object_get(object, "reserved_memory_bytes"))};
+}

@@ -5,7 +5,7 @@
 #include "dash/api/apps/upgrade.h"
 #include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 struct variables {
     Fly__V1__DeployVariable items[INPUT_ITEMS_MAX];

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 enum { TEXT_MAX = 1000 };
 

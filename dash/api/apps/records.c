@@ -2,7 +2,7 @@
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
 #include "proto/base/check.h"
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 static Fly__V1__ChangeAppRequest request_for(const char *app, Fly__V1__AppChange change)
 {

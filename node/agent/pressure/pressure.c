@@ -13,6 +13,7 @@
 
 #include "node/agent/pressure/victim.h"
 #include "node/keeper/oci/cgroup_memory.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -242,20 +243,20 @@ static void start(struct pressure *p)
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-void pressure_track(struct pressure *p, const struct agent_vm *vm)
+void pressure_track(struct pressure *p, uint64_t vm, uint64_t reserved_bytes, uint64_t limit_bytes,
+                    uint64_t offered_bytes)
 {
-    const uint64_t reserved_bytes = RESERVED(vm).memory_bytes;
-    const bool shares = reserved_bytes < vm->memory_bytes;
+    const bool shares = reserved_bytes < limit_bytes;
     struct vms *vms = &p->tracked;
 
     FLY_CHECK(pthread_mutex_lock(&p->mutex) == 0);
-    p->offered_bytes = vm->machine_memory_bytes != 0 ? vm->machine_memory_bytes : p->offered_bytes;
-    if (find(vms, vm->id) == NULL) {
-        const size_t at = place_of(vms, vm->id);
+    p->offered_bytes = offered_bytes != 0 ? offered_bytes : p->offered_bytes;
+    if (find(vms, vm) == NULL) {
+        const size_t at = place_of(vms, vm);
         reserve(vms, vms->count + 1);
         memmove(&vms->list[at + 1], &vms->list[at], (vms->count++ - at) * sizeof vms->list[0]);
         vms->list[at] =
-            (struct victim_vm){.id = vm->id, .reserved_bytes = reserved_bytes, .shares = shares};
+            (struct victim_vm){.id = vm, .reserved_bytes = reserved_bytes, .shares = shares};
         FLY_CHECK(pthread_cond_signal(&p->changed) == 0);
     }
     if (shares && !p->started) {

@@ -8,7 +8,7 @@
 #ifndef FLY_AGENT_PRESSURE_H
 #define FLY_AGENT_PRESSURE_H
 
-#include "node/agent/agent_core.h"
+#include <stdint.h>
 
 struct pressure;
 
@@ -17,7 +17,9 @@ struct pressure;
 struct pressure *pressure_create(const char *dir);
 /* NULL is allowed. */
 void pressure_destroy(struct pressure *p);
-void pressure_track(struct pressure *p, const struct agent_vm *vm);
+/* `offered_bytes` is the capacity of the VM's machine; 0: unknown. */
+void pressure_track(struct pressure *p, uint64_t vm, uint64_t reserved_bytes, uint64_t limit_bytes,
+                    uint64_t offered_bytes);
 void pressure_forget(struct pressure *p, uint64_t vm);
 
 #endif

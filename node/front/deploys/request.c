@@ -8,10 +8,10 @@
 
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/base/reservation.h"
 #include "proto/model/edge_worker.h"
 #include "proto/model/env.h"
 #include "proto/model/git_source.h"
-#include "proto/model/reservation.h"
 
 enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
 

@@ -24,8 +24,8 @@
 
 #include "node/keeper/base/health_policy.h"
 #include "node/keeper/base/life.h"
+#include "proto/base/reservation.h"
 #include "proto/base/status.h"
-#include "proto/model/reservation.h"
 
 enum {
     VM_IDS = 65536,             /* users and groups of each VM, from `ids` up */

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 struct vm; /* of base/vm.h */
 

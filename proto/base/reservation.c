@@ -1,4 +1,4 @@
-#include "proto/model/reservation.h"
+#include "proto/base/reservation.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,8 +8,8 @@
  *   other millicores  the VM's CPU time is reserved and limited; `cores` is that number rounded up
  *   memory_bytes      up to the limit; a host that is short of memory kills a VM that uses more
  */
-#ifndef FLY_PROTO_MODEL_RESERVATION_H
-#define FLY_PROTO_MODEL_RESERVATION_H
+#ifndef FLY_PROTO_BASE_RESERVATION_H
+#define FLY_PROTO_BASE_RESERVATION_H
 
 #include <stdbool.h>
 #include <stdint.h>
