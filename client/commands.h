@@ -13,9 +13,11 @@ COMMAND("scale", command_scale, "Change the number or size of an app's replicas"
         "shop 3 --memory 512MB")
 COMMAND("secrets", command_secrets, "Manage an app's secret environment variables", NULL)
 COMMAND("env", command_env, "Manage an app's persistent environment variables", NULL)
-COMMAND("domains", command_domains, "Manage an app's domains and their HTTPS certificates", NULL)
 COMMAND("follow", command_follow, "Show or stop the git branch that an app follows", NULL)
 COMMAND("run", command_run, "Run a one-off program with an app's files", "shop -- ./migrate")
+
+HEADING("HTTPS:")
+COMMAND("domains", command_domains, "Manage an app's domains and their HTTPS certificates", NULL)
 
 HEADING("VMs:")
 COMMAND("launch", command_launch, "Launch a VM (a container) and run a program in it",

@@ -9,6 +9,8 @@
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/deploys.rpc.h"
+#include "fly/v1/domain_nodes.rpc.h"
+#include "fly/v1/domains.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
@@ -59,6 +61,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_app_nodes_serve(NULL, NULL));
     describe(b, rpc_app_logs_serve(NULL, NULL));
     describe(b, rpc_deploys_serve(NULL, NULL));
+    describe(b, rpc_domains_serve(NULL, NULL));
+    describe(b, rpc_domain_nodes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);
