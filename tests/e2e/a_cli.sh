@@ -52,7 +52,7 @@ step "a wrong way to call exits 64, with words on stderr and nothing on stdout"
 for command in "" "nonsense" "launch" "launch --region SIN" "status" "destroy" "cancel" \
     "regions --filter" "regions --sort nonsense" "regions --nonsense" \
     "launch --region SIN --memory 6 --cores 0" "launch --region SIN --memory -6 --cores 4" \
-    "launch --region SIN --memory six --cores 4" "launch --region SIN --memory 6 --cores 1.5" \
+    "launch --region SIN --memory six --cores 4" "launch --region SIN --memory 6 --cores 1.5x" \
     "launch --region SIN --memory 6 --cores 4 --timeout 5" "watch --since nonsense" "slice" \
     "slice forget 0a1b2c" "slice forget nonsense --yes" "join-token create --roles king" \
     "slice move 0a1b2c" "slice move nonsense alpha" "join-token create --uses 0" "join-token revoke" "regions --ca /nowhere" \

@@ -84,6 +84,10 @@ static void on_opened(void *user, uint64_t ticket, int fd, const struct fly_erro
 {
     struct log *log = user;
 
+    if (ticket == AGENT_LINK) { /* a keeper asks about the private network */
+        (void)close(fd);
+        return;
+    }
     FLY_CHECK(ticket == TICKET && (fd >= 0) == (error->status == FLY_OK));
     FLY_CHECK(pthread_mutex_lock(&log->lock) == 0);
     log->fd = fd;
