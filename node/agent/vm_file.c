@@ -284,6 +284,10 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
             json_is_true(json_object_get(all, "evicted"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY;
         }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "over_memory"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_MEMORY;
+        }
         if (out->state == VM_STARTED && json_is_true(json_object_get(all, "sleeping"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_SLEEPING;
         }

@@ -59,6 +59,10 @@ step "over its memory"
 launch --memory 50MB --restart no -- python3 -c 'bytearray(200000000)'
 suffers "killed: exceeded its 50 MB of memory"
 
+step "status keeps that reason after the restart"
+launch --memory 50MB -- sh -c '[ -e /data/ran ] && exec sleep 1000; touch /data/ran; exec python3 -c "bytearray(200000000)"'
+suffers "was killed: exceeded its 50 MB of memory, 1 restart"
+
 step "a fork bomb"
 launch --memory 2 --restart no -- sh -c 'mkfifo /tmp/never; while :; do read -r _ </tmp/never & done'
 suffers "process limit reached"

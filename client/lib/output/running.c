@@ -73,7 +73,8 @@ static void put_end(const struct running *r, char *out, size_t max)
 
     if (r->reason == FLY__V1__VM_REASON__VM_REASON_MEMORY) {
         fly_size_format(r->memory_bytes, memory);
-        (void)snprintf(out, max, "killed: exceeded its %s of memory", memory);
+        (void)snprintf(out, max, "%skilled: exceeded its %s of memory",
+                       r->state == FLY__V1__VM_STATE__VM_STATE_STARTED ? "was " : "", memory);
     } else if (r->reason == FLY__V1__VM_REASON__VM_REASON_HOST &&
                r->state == FLY__V1__VM_STATE__VM_STATE_FAILED) {
         (void)snprintf(out, max, "host lost: waiting for a host with capacity and the release");

@@ -38,7 +38,8 @@ struct life_end {
     bool known; /* false: it never did */
     int signal; /* 0: by itself, with `code` */
     int code;
-    bool evicted; /* the host was short of memory, and killed it */
+    bool evicted;     /* the host was short of memory, and killed it */
+    bool over_memory; /* it exceeded its own memory limit */
 };
 
 struct life {

@@ -51,6 +51,9 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
     if (life->end.known && life->end.evicted) {
         (void)json_object_set_new(all, "evicted", json_true());
     }
+    if (life->end.known && life->end.over_memory) {
+        (void)json_object_set_new(all, "over_memory", json_true());
+    }
     if (state->sleeping) {
         (void)json_object_set_new(all, "sleeping", json_true());
     }

@@ -253,6 +253,7 @@ static void judge(struct run *run, int status)
                        "killed because the host ran out of memory; the VM reserves only %s", size);
     } else if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
         fly_size_format(run->vm->memory_bytes, size);
+        run->end.over_memory = true;
         if (run->end.signal == SIGKILL) {
             (void)snprintf(run->words, sizeof run->words, STATE_OVER_MEMORY "%s of memory", size);
         } else { /* a shell or a supervisor outlives what it started */
