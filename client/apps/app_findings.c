@@ -41,6 +41,26 @@ static void report_replicas(const Fly__V1__AppStatus *status, app_finding *repor
     }
 }
 
+/* A replica with a full disk usually stays healthy, although its writes fail. */
+static void report_full_disks(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+{
+    char problem[TEXT_SIZE];
+    char fix[TEXT_SIZE];
+
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        const Fly__V1__Vm *vm = status->replicas[i]->vm;
+        if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && vm->healthy &&
+            vm->reason == FLY__V1__VM_REASON__VM_REASON_DISK) {
+            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: the disk is full",
+                           vm->id, status->app->name);
+            (void)snprintf(fix, sizeof fix,
+                           "delete files with 'flyrpc exec %.12s', or deploy with a larger --disk",
+                           vm->id);
+            report(user, problem, fix);
+        }
+    }
+}
+
 /* Names the remedy that needs the most from the user. */
 static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static TEXT_SIZE])
 {
@@ -88,6 +108,7 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
         report(user, problem, fix);
         report_replicas(status, report, user);
     }
+    report_full_disks(status, report, user);
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {
             (void)snprintf(problem, sizeof problem,

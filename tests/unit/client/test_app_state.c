@@ -148,12 +148,38 @@ static void test_doctor_reports_problems_and_nothing_else(void **state)
     }
 }
 
+static void test_doctor_reports_the_full_disk_of_a_healthy_replica(void **state)
+{
+    Fly__V1__AppStatus status = FLY__V1__APP_STATUS__INIT;
+    Fly__V1__App app = FLY__V1__APP__INIT;
+    Fly__V1__AppReplica replica = FLY__V1__APP_REPLICA__INIT;
+    Fly__V1__AppReplica *replicas = &replica;
+    Fly__V1__Vm vm = FLY__V1__VM__INIT;
+    char text[FINDINGS_SIZE] = "";
+
+    (void)state;
+    vm.id = "krvnwd50h8q9";
+    vm.state = FLY__V1__VM_STATE__VM_STATE_STARTED;
+    vm.healthy = true;
+    replica.vm = &vm;
+    app.name = "shop";
+    status.app = &app;
+    status.replicas = &replicas;
+    status.n_replicas = status.desired = status.healthy = 1;
+    app_findings(&status, collect, text);
+    assert_string_equal(text, "");
+    vm.reason = FLY__V1__VM_REASON__VM_REASON_DISK;
+    app_findings(&status, collect, text);
+    assert_non_null(strstr(text, "replica krvnwd50h8q9 of shop: the disk is full"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lost_host_hides_the_last_state),
         cmocka_unit_test(test_vms_are_grouped_by_name_and_owner),
         cmocka_unit_test(test_doctor_reports_problems_and_nothing_else),
+        cmocka_unit_test(test_doctor_reports_the_full_disk_of_a_healthy_replica),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
