@@ -7,6 +7,7 @@
 #include "client/cli/print.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
+#include "proto/base/reservation.h"
 
 enum { PAGE_SIZE = 4000, PAGES_MAX = 250 };
 
@@ -131,4 +132,12 @@ void machine_list_fini(struct machine_list *list)
 {
     command_free_pages(list->pages, list->page_count);
     free(list->machines);
+}
+
+void machine_list_warn_of_fraction(const struct command *command, uint32_t millicores)
+{
+    if (millicores % MILLICORES != 0) {
+        command_say(command, "this lookup counts only whole free cores; a launch or deploy also "
+                             "uses the free part of a core, so more may fit than is shown");
+    }
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/cli/dispatch.h"
+#include "client/cli/machine_list.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
@@ -116,6 +117,7 @@ COMMAND_MAIN(command_candidates)
         command_call(&command, &rpc_edge_candidates, &request.base, false, &reply, &code) ==
             FLY_OK) {
         code = put_reply(&command, (const Fly__V1__CandidatesReply *)reply.message);
+        machine_list_warn_of_fraction(&command, request.reserved_millicores);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);
