@@ -481,6 +481,10 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         json_object_get(plan->options, "worker") == NULL) {
         plan->input.program.workload.sleep_ms = app->sleep_ms;
     }
+    if (plan->input.program.workload.sleep_ms != 0 &&
+        json_object_get(plan->options, "worker") != NULL) {
+        command_usage("--sleep needs a port: no connection would wake a worker");
+    }
     fill(plan);
     say_notes(plan, command);
 }

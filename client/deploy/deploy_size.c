@@ -30,12 +30,15 @@ void deploy_size_fill(struct deploy_plan *plan)
         input->memory = "";
         input->memory_bytes = 0;
         input->reserved.memory_bytes = plan->any_memory ? VM_SIZE_RESERVED : 0;
-    } else if (input->reserved.memory_bytes == 0 || input->memory_bytes != 0) {
-        return;
     }
-    plan->any_limit = app->memory_bytes == 0;
-    input->memory_bytes = plan->any_limit ? default_limit(app) : app->memory_bytes;
-    if (input->reserved.memory_bytes != 0 && app->kind == APP_SITE) {
+    if (input->memory_bytes == 0 &&
+        (input->memory[0] == '\0' || input->reserved.memory_bytes != 0)) {
+        plan->any_limit = app->memory_bytes == 0;
+        input->memory_bytes = plan->any_limit ? default_limit(app) : app->memory_bytes;
+    }
+    if (input->reserved.memory_bytes != 0 && input->program.workload.sleep_ms != 0) {
+        input->reserved.memory_bytes = vm_size_shared_memory(&input->program.workload);
+    } else if (input->reserved.memory_bytes != 0 && app->kind == APP_SITE) {
         input->reserved.memory_bytes = VM_SIZE_SITE_RESERVED;
     }
 }

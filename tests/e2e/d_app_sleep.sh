@@ -42,6 +42,9 @@ use_edges regions,launch,run,read,destroy,exec,admin a
 step "invalid settings are refused"
 expect_exit 64 flyrpc deploy "$app" --sleep 5
 expect_text "$err" "must be 1s to 7d"
+expect_exit 0 flyrpc deploy "$app" --sleep 5m --memory shared --plan
+expect_text "$out" "(2 MB reserved)"
+expect_exit 64 flyrpc deploy "$app" --worker --sleep 5m --plan
 expect_exit 64 flyrpc deploy "$app" --worker --sleep 5m
 expect_text "$err" "--sleep needs a port"
 
