@@ -9,6 +9,7 @@
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
+#include "client/lib/config/context.h"
 #include "client/lib/config/context_renew.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -85,12 +86,20 @@ uint32_t command_number(const char *text, size_t digits)
 }
 
 /* The line to type, where the edge could not know it. */
-static void add_hint(struct failure *failure)
+static void add_hint(const struct settings *settings, struct failure *failure)
 {
+    char context[CONTEXT_NAME_SIZE];
+
     if (failure->hint[0] != '\0') {
         return;
     }
-    if (failure->status == FLY_UNAUTHENTICATED) {
+    context_current(context);
+    if (failure->status == FLY_UNAUTHENTICATED && settings->token[0] == '\0' &&
+        settings->context[0] == '\0' && context[0] != '\0') {
+        (void)snprintf(failure->hint, sizeof failure->hint,
+                       "your context %s is not used when you give an address: set FLYRPC_TOKEN too",
+                       context);
+    } else if (failure->status == FLY_UNAUTHENTICATED) {
         (void)fly_copy_string(
             failure->hint, sizeof failure->hint,
             "sign in with flyrpc login INVITE (an admin creates the code with flyrpc invite), or "
@@ -108,7 +117,7 @@ int command_fail_as(const struct command *command, const struct failure *told, i
     struct failure hinted = *told;
     const struct failure *failure = &hinted;
 
-    add_hint(&hinted);
+    add_hint(&command->settings, &hinted);
     hint_fit(hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
