@@ -7,13 +7,13 @@ pb() { protoc -I "$PROTO" "--$1=fly.v1.$2" fly/v1/edge.proto fly/v1/nng.proto; }
 call() {
     body=$(pb encode "$1Request" <<<"$2" | od -An -v -to1 | tr -d '\n')
     pb encode NngRequest >request <<<"method: 'fly.v1.Edge/$1' token: '$FLYRPC_TOKEN' body: '${body// /\\}'"
-    nngcat --req --dial "$EDGE" --file request --raw | pb decode NngReply >reply
+    nngcat --req --dial "$EDGE" ${FLYRPC_CA:+--cacert "$FLYRPC_CA"} --file request --raw | pb decode NngReply >reply
     if grep -E '^(status|message|hint):' reply >&2; then return 1; fi
     # shellcheck disable=SC2059 # printf turns protoc's escapes back into bytes
     printf -- "$(sed -n 's/%/%%/g; s/^body: "\(.*\)"$/\1/p' reply)" | pb decode "$1Reply"
 }
 
-size='region: "SIN" cores: 2 memory_bytes: 1000000000'
+size='region: "SIN" cores: 1 memory_bytes: 1000000000'
 call Regions '' | grep city:
 candidates=$(call Candidates "$size count: 3" | sed -n 's/^ *machine:/candidates:/p')
 cursor=$(call Events '' | sed -n 's/^cursor:/since:/p')
