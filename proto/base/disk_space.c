@@ -8,6 +8,7 @@ enum {
     LOW_PARTS = 10,
     LEFT_TO_OTHERS_PARTS = 8,
     IDLE_INTERVAL_MS = 1000,
+    LATE_MS = 150, /* by which a busy host may delay a check */
 };
 
 static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
@@ -36,12 +37,13 @@ struct disk_allowance disk_space_allowance(const struct disk_demand *demand)
     const uint64_t interval_ms = clamp(usable / 2 / DISK_SPACE_BYTES_PER_MS,
                                        DISK_SPACE_INTERVAL_MIN_MS, DISK_SPACE_INTERVAL_MAX_MS);
     /* The other VMs may take this much before the next check, so it is divided among all. */
-    const uint64_t contested = clamp(interval_ms * DISK_SPACE_BYTES_PER_MS, 0, usable);
+    const uint64_t contested = clamp((interval_ms + LATE_MS) * DISK_SPACE_BYTES_PER_MS, 0, usable);
     const uint64_t share = contested / (demand->disks > 0 ? demand->disks : 1);
     /* An allowance that is only a share holds for any length of time. */
     const bool may_wait = contested == usable && !demand->growing;
 
     return (struct disk_allowance){
         .bytes = clamp(usable - contested + share, DISK_SPACE_ALLOWANCE_MIN, usable),
+        .is_share = contested == usable,
         .interval_ms = may_wait ? IDLE_INTERVAL_MS : (int64_t)interval_ms};
 }

@@ -28,6 +28,7 @@ struct disk_demand {
 
 struct disk_allowance {
     uint64_t bytes; /* by which the disk may grow */
+    bool is_share;  /* the space is scarce, so other disks must not count on these bytes */
     int64_t interval_ms;
 };
 

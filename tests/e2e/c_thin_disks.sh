@@ -57,10 +57,13 @@ expect_exit 0 inside db 'head -c 10000000 /dev/urandom >/v/table && sync /v/tabl
 table=$(cat "$out")
 
 step "a deploy is refused, and the log still accepts changes"
+spare_mb=$(($(free_mb) - reserve_mb)) # what the large disks have left for the small ones
+[ "$spare_mb" -le 0 ] || fallocate -l "${spare_mb}M" "$host/rest"
 expect_exit 2 flyrpc deploy "$tmp/app" --name late --memory 100MB
 expect_text "$err" "not enough disk space on the host"
 expect_exit 0 flyrpc apps destroy hog2
 refuse_text "$host/log" journal.failed
+rm -f "$host/rest"
 
 step "deleted files return their space to the host"
 expect_exit 0 inside hog1 'rm /data/all && sync -f /data'

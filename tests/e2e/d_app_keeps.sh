@@ -72,7 +72,7 @@ done
 expect_exit 64 flyrpc deploy "$tmp/b/dist" --detach
 expect_exit 0 flyrpc deploy "$tmp/b/dist" --name dist
 expect_exit 0 flyrpc deploy "$tmp/b/../b/dist/"
-expect_exit 2 flyrpc scale dist 20
+expect_exit 2 flyrpc scale dist 20 --cores 1
 refuse_text "$err" "--partial"
 
 step "checkouts of one repository are one source, but its directories are not"

@@ -8,7 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/disk_space.h"
 
-#define TABLE "/run/flylight-disks"
+#define TABLE "/run/flylight-disk-claims"
 
 enum {
     CLAIMS_MAX = 8192,
@@ -21,10 +21,11 @@ enum {
 struct claim {
     uint64_t device; /* of the host's file system */
     uint64_t bytes;
+    uint64_t share_bytes;
     int64_t expires_ms; /* since boot */
 };
 
-static uint64_t sum_claims(uint64_t device, uint32_t *count)
+static uint64_t sum_claims(uint64_t device, struct host_space *out)
 {
     struct claim claims[CLAIMS_PER_READ];
     const int table = open(TABLE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -41,7 +42,8 @@ static uint64_t sum_claims(uint64_t device, uint32_t *count)
             if (claims[i].device == device && claims[i].expires_ms > now_ms &&
                 claims[i].expires_ms - now_ms <= CLAIM_MS + DISK_SPACE_INTERVAL_MAX_MS) {
                 bytes += claims[i].bytes;
-                (*count)++;
+                out->share_bytes += claims[i].share_bytes;
+                out->disks++;
             }
         }
     }
@@ -61,7 +63,7 @@ bool host_space_read(const char *path, struct host_space *out)
     out->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
     out->reserve_bytes = disk_space_reserve((uint64_t)fs.f_blocks * fs.f_frsize);
     out->lacks_inodes = fs.f_files != 0 && fs.f_favail < FREE_INODES_MIN; /* 0: no limit */
-    const uint64_t taken = out->reserve_bytes + sum_claims(info.st_dev, &out->disks);
+    const uint64_t taken = out->reserve_bytes + sum_claims(info.st_dev, out);
     out->spare_bytes = out->free_bytes > taken ? out->free_bytes - taken : 0;
     return true;
 }
@@ -76,13 +78,14 @@ static void put_claim(uint32_t loop, const struct claim *claim)
     }
 }
 
-void host_space_claim(const char *path, uint32_t loop, uint64_t bytes)
+void host_space_claim(const char *path, uint32_t loop, uint64_t bytes, uint64_t share_bytes)
 {
     struct stat info;
 
     if (stat(path, &info) == 0) {
         put_claim(loop, &(struct claim){.device = info.st_dev,
                                         .bytes = bytes,
+                                        .share_bytes = share_bytes,
                                         .expires_ms = fly_clock_boot_ms() + CLAIM_MS});
     }
 }

@@ -15,6 +15,7 @@ struct host_space {
     uint64_t free_bytes;
     uint64_t reserve_bytes;
     uint64_t spare_bytes; /* free, less the reserve and all claims */
+    uint64_t share_bytes; /* of the spare space, which disks may take without another check */
     uint32_t disks;       /* that have a claim */
     bool lacks_inodes;
 };
@@ -22,7 +23,7 @@ struct host_space {
 /* For the file system that contains `path`. False: errno. */
 bool host_space_read(const char *path, struct host_space *out);
 /* Publishes or renews the claim of the disk image `path`, which is attached to /dev/loop`loop`. */
-void host_space_claim(const char *path, uint32_t loop, uint64_t bytes);
+void host_space_claim(const char *path, uint32_t loop, uint64_t bytes, uint64_t share_bytes);
 void host_space_release(uint32_t loop);
 
 #endif

@@ -110,12 +110,16 @@ int64_t thin_limit(struct thin *thin)
     }
     const uint64_t used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
     const uint64_t stored = (uint64_t)image.st_blocks * STAT_BLOCK_BYTES;
-    host_space_claim("disk", thin->loop, used > stored ? used - stored : 0);
+    const uint64_t unflushed = used > stored ? used - stored : 0;
+    host_space_claim("disk", thin->loop, unflushed, 0);
     if (!host_space_read("disk", &host)) {
         return DISK_SPACE_INTERVAL_MAX_MS;
     }
+    /* A keeper that is late has not published what its VM wrote, but that is within its share. */
+    const uint64_t spare =
+        host.spare_bytes > host.share_bytes ? host.spare_bytes - host.share_bytes : 0;
     const struct disk_allowance allowance =
-        disk_space_allowance(&(struct disk_demand){.spare_bytes = host.spare_bytes,
+        disk_space_allowance(&(struct disk_demand){.spare_bytes = spare,
                                                    .disks = host.disks,
                                                    .used_bytes = used,
                                                    .growing = used > thin->used_bytes});
@@ -123,6 +127,9 @@ int64_t thin_limit(struct thin *thin)
     const bool limited = fs.f_bfree > thin->default_blocks + allowed_blocks;
 
     withhold(thin, limited ? fs.f_bfree - allowed_blocks : thin->default_blocks);
+    if (allowance.is_share) {
+        host_space_claim("disk", thin->loop, unflushed, allowance.bytes);
+    }
     thin->used_bytes = used;
     thin->host_full = limited && allowance.bytes < DISK_SPACE_ALLOWANCE_MIN;
     thin->failed = thin_has_failed(thin);
