@@ -28,6 +28,7 @@ void app_init(struct app *app)
 void app_fini(struct app *app)
 {
     json_decref(app->processes);
+    json_decref(app->build_settings);
     json_decref(app->env);
     json_decref(app->cron);
     json_decref(app->check.headers);
@@ -111,6 +112,7 @@ enum fly_status app_set_release(const struct app_file *file, unsigned line, cons
             app->release);
     }
     (void)snprintf(app->release, sizeof app->release, "%s", command);
+    app->release_uses_entrypoint |= strcmp(file->name, "fly.toml") == 0;
     return FLY_OK;
 }
 

@@ -75,10 +75,13 @@ struct app {
     const json_t *others; /* that result: tables for these processes do not apply to the main one */
     const char *wanted;   /* read the size and volumes of this process instead */
     bool worker;          /* it answers no requests */
-    json_t *env;          /* texts by name */
-    json_t *cron;         /* by name: "TIMES\nCOMMAND" */
-    json_t *mounts;       /* of volumes: "NAME:/PATH:SIZE" */
-    json_t *notes;        /* "fly.toml:12: …": what is not as the files want it */
+    /* Keys of [build], each as {"value", "place"}: args, build-target, ignorefile. May be NULL. */
+    json_t *build_settings;
+    bool release_uses_entrypoint; /* `release` comes from a fly.toml */
+    json_t *env;                  /* texts by name */
+    json_t *cron;                 /* by name: "TIMES\nCOMMAND" */
+    json_t *mounts;               /* of volumes: "NAME:/PATH:SIZE" */
+    json_t *notes;                /* "fly.toml:12: …": what is not as the files want it */
 };
 
 void app_init(struct app *app);

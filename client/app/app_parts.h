@@ -66,6 +66,8 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file);
 /* Takes the path, times and headers of a check. The first HTTP check is used, or else a TCP check.
  */
 void fly_toml_take_check(const struct app_file *file, json_t *check);
+/* Takes args, build-target and ignorefile from the table [build], which may be NULL. */
+void fly_toml_take_build_settings(const struct app_file *file, json_t *build);
 /* Takes the keys publish, private and http2. */
 enum fly_status fly_toml_take_publishing(const struct app_file *file);
 /* Publishes the ports of a service, and takes its h2_backend. */

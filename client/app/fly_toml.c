@@ -332,6 +332,7 @@ static void take_build(const struct app_file *file)
         app->kind = APP_BUILD;
         (void)snprintf(app->why, sizeof app->why, "%s: build.dockerfile", file->name);
     }
+    fly_toml_take_build_settings(file, build);
     if (build != NULL) {
         note_rest(file, build);
     }

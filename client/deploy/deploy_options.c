@@ -28,13 +28,16 @@ enum {
     KEY_HTTP2,
     KEY_SINGLE_HOST,
     KEY_DOWNTIME,
+    KEY_BUILD_ARG,
+    KEY_BUILD_TARGET,
 };
 
 static const char doc[] =
     "Deploys a directory (default: the current one), git repository or image.\v"
     "A command after -- overrides the detected start command. The old release stops once the new "
     "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
-    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env.";
+    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env "
+    "and --build-arg.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",
@@ -112,6 +115,10 @@ static void take(int key, const char *value, void *user)
         publishing_take(d->plan.options, key == KEY_PUBLISH ? "publish" : "unpublish", value);
     } else if (key == KEY_PRIVATE || key == KEY_HTTP2) {
         record_set(d->plan.options, key == KEY_PRIVATE ? "private" : "http2", NULL);
+    } else if (key == KEY_BUILD_ARG) {
+        deploy_source_take_build_arg(&d->plan.build_args, value);
+    } else if (key == KEY_BUILD_TARGET) {
+        record_set(d->plan.options, "build-target", command_plain(value));
     } else if (key == KEY_UNSET) {
         take_unset(d, value);
     } else if (key == KEY_UNMOUNT || key == KEY_UNLINK) {
@@ -161,6 +168,9 @@ static const struct argp_option *options(void)
          0},
         {"http2", KEY_HTTP2, NULL, 0, "The program expects HTTP/2 without TLS, as gRPC servers do",
          0},
+        {"build-arg", KEY_BUILD_ARG, "NAME[=VALUE]", 0,
+         "Set an ARG of the Dockerfile for this deploy; repeatable", 0},
+        {"build-target", KEY_BUILD_TARGET, "STAGE", 0, "Build this stage of the Dockerfile", 0},
         DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),

@@ -182,6 +182,7 @@ static void put_plan_json(const struct deploy_plan *plan)
         publishing_list_of(&input->program.workload), "private",
         input->program.workload.unpublished);
     (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
+    deploy_source_put_plan(&plan->source, all);
     command_put_json(all);
 }
 
@@ -278,6 +279,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     for (size_t i = 0; i < json_array_size(plan->processes); i++) {
         put_process(json_array_get(plan->processes, i));
     }
+    deploy_source_put_plan(&plan->source, NULL);
 }
 
 static void say_notes(const struct deploy_plan *plan, const struct command *command)
@@ -377,13 +379,14 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
 
     if (app->kind == APP_BUILD) {
         program->image_from =
-            deploy_source_build(plan->source.path, app->build, plan->input.name, plan->input.arch);
+            deploy_source_build(&plan->source, command, plan->input.name, plan->input.arch);
     } else if (app->kind == APP_IMAGE) {
         program->image_from = app->image;
     } else {
         (void)snprintf(site, sizeof site, "%s/%s", plan->source.path, app->site);
         program->dir.path = app->kind == APP_SITE ? site : plan->source.path;
         program->dir.without = stays(app);
+        program->dir.context = &plan->source.context;
     }
     if (program->image_from != NULL && app->start[0] != '\0' && command->program_count == 0) {
         command->program = image_words;
@@ -486,5 +489,6 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         command_usage("--sleep needs a port: no connection would wake a worker");
     }
     fill(plan);
+    deploy_source_survey(&plan->source, app, plan->options, plan->build_args, stays(app));
     say_notes(plan, command);
 }

@@ -15,6 +15,7 @@ struct deploy_plan {
     bool isolated;             /* somebody else wrote what it is made of */
     const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
     json_t *options;           /* given explicitly, now or earlier (client/redeploy/record.h) */
+    json_t *build_args;        /* of --build-arg; NULL: none */
     json_t *kept;              /* array: what the previous release contributes, for people */
     json_t *dropped;   /* array: the names of environment variables that the new release lacks */
     json_t *processes; /* array: the other processes, as --plan --json shows them */

@@ -151,21 +151,6 @@ static char *write_script(const struct deploy_plan *plan, const char *start, boo
     return script;
 }
 
-/* The release command bypasses an image's entry point. */
-static void write_release_command(struct deploy_target *t, const struct deploy_plan *plan,
-                                  bool installs)
-{
-    static const char before[] = "export RELEASE_COMMAND=1\n";
-    const bool wrapped = plan->app.kind == APP_PROGRAM;
-    char *script =
-        wrapped ? write_script(plan, before, installs) : deploy_allocate(APP_SCRIPT_SIZE);
-    const size_t size = strlen(script);
-
-    (void)snprintf(script + size, APP_SCRIPT_SIZE - size, "%s%s", wrapped ? "" : before,
-                   plan->app.release);
-    set_shell(&t->release_command.program->workload, script);
-}
-
 static void set_image_command(Fly__V1__Workload *w, const struct program *main_program,
                               const char *start)
 {
@@ -179,6 +164,39 @@ static void set_image_command(Fly__V1__Workload *w, const struct program *main_p
         w->command[w->n_command++] = text(given);
     }
     w->n_command += deploy_plan_split(start, w->command + w->n_command);
+}
+
+/* As on fly.io, the release command of a fly.toml runs through the image's entry point. */
+static bool release_uses_entrypoint(const struct deploy_plan *plan)
+{
+    const struct program *program = &plan->input.program;
+
+    return plan->app.release_uses_entrypoint && program->workload.image != NULL &&
+           (program->entrypoint != NULL ? program->entrypoint[0] != '\0'
+                                        : program->image.entrypoint.count > 0);
+}
+
+static void write_release_command(struct deploy_target *t, const struct deploy_plan *plan,
+                                  bool installs)
+{
+    static const char before[] = "export RELEASE_COMMAND=1\n";
+    struct program *program = t->release_command.program;
+    struct fly_error ignored = {0};
+
+    if (release_uses_entrypoint(plan)) {
+        program->workload.n_command = 0;
+        set_image_command(&program->workload, &plan->input.program, plan->app.release);
+        (void)variables_take_image(&program->variables, "RELEASE_COMMAND=1", &ignored);
+        return;
+    }
+    const bool wrapped = plan->app.kind == APP_PROGRAM;
+    char *script =
+        wrapped ? write_script(plan, before, installs) : deploy_allocate(APP_SCRIPT_SIZE);
+    const size_t size = strlen(script);
+
+    (void)snprintf(script + size, APP_SCRIPT_SIZE - size, "%s%s", wrapped ? "" : before,
+                   plan->app.release);
+    set_shell(&t->release_command.program->workload, script);
 }
 
 /* `variables` has none of the main process's image. */

@@ -2,28 +2,29 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/app/app_parts.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/print.h"
+#include "client/context/tool.h"
 #include "client/deploy/deploy_side.h"
+#include "client/dockerfile/build.h"
 #include "client/image/image.h"
 #include "client/lib/scratch.h"
+#include "client/spec/host_arch.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/program.h"
 #include "proto/base/text.h"
 
-enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, NO_PROGRAM = 127, CLONE_MEMORY = 512000000 };
+enum { PATH_SIZE = SCRATCH_PATH_SIZE + 64, CLONE_MEMORY = 512000000 };
 
 static char scratch[SCRATCH_PATH_SIZE]; /* "": none yet */
 static bool untrusted;                  /* a stranger wrote the source */
@@ -53,32 +54,20 @@ static char *scratch_path(const char *name)
     return path;
 }
 
-/* Runs a program of this machine to its end; all that it prints goes to stderr. NO_PROGRAM:
- * there is none of this name. */
-static int run(const char *const *argv)
-{
-    posix_spawn_file_actions_t files;
-    int status = 0;
-    pid_t child = 0;
-
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO) == 0);
-    const int wrong =
-        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    if (wrong != 0) {
-        return NO_PROGRAM;
-    }
-    while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-}
-
 static bool ends_with(const char *text, const char *end)
 {
     const size_t size = strlen(text);
 
     return size >= strlen(end) && strcmp(text + size - strlen(end), end) == 0;
+}
+
+/* "user@host:path", but not an image with a digest, such as "nginx@sha256:…". */
+static bool is_ssh_address(const char *word)
+{
+    const char *at = word + strcspn(word, "@:/");
+
+    return at > word && at[0] == '@' && at[1 + strcspn(at + 1, ":/")] == ':' &&
+           strncmp(at, "@sha256:", 8) != 0 && strncmp(at, "@sha512:", 8) != 0;
 }
 
 /* "git@host:owner/shop.git", "https://…", a folder that git keeps bare. */
@@ -92,7 +81,7 @@ static bool is_repository(const char *word, const struct stat *info)
         (void)snprintf(head, sizeof head, "%s/objects", word);
         return S_ISDIR(info->st_mode) && has_head && access(head, F_OK) == 0;
     }
-    return strstr(word, "://") != NULL || ends_with(word, ".git");
+    return strstr(word, "://") != NULL || ends_with(word, ".git") || is_ssh_address(word);
 }
 
 /* Other ways than these may run a program that the address names. */
@@ -115,8 +104,8 @@ static const char *clone_repository(const char *word, bool here, const char *bra
                    real != NULL ? real : word);
     free(real);
     FLY_CHECK(setenv("GIT_ALLOW_PROTOCOL", protocols, 1) == 0);
-    const int code = run(argv);
-    if (code == NO_PROGRAM) {
+    const int code = tool_run(argv);
+    if (code == TOOL_MISSING) {
         command_usage("%.200s is a git repository, but git is not installed: apt install git",
                       word);
     }
@@ -160,33 +149,6 @@ static void make_name(const char *word, char out[static FLY_NAME_SIZE])
     }
 }
 
-/* The first line that git prints, cut to out[max]; "": it says nothing. */
-static void ask_git(const char *const *argv, char *out, size_t max)
-{
-    posix_spawn_file_actions_t files;
-    int pipes[2];
-    pid_t child = 0;
-
-    out[0] = '\0';
-    if (pipe2(pipes, O_CLOEXEC) != 0) {
-        return;
-    }
-    FLY_CHECK(posix_spawn_file_actions_init(&files) == 0);
-    FLY_CHECK(posix_spawn_file_actions_adddup2(&files, pipes[1], STDOUT_FILENO) == 0);
-    FLY_CHECK(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) ==
-              0);
-    const bool began =
-        posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ) == 0;
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)close(pipes[1]);
-    const ssize_t size = read(pipes[0], out, max - 1);
-    out[size > 0 ? size : 0] = '\0';
-    out[strcspn(out, "\r\n")] = '\0';
-    (void)close(pipes[0]);
-    while (began && waitpid(child, NULL, 0) < 0 && errno == EINTR) {
-    }
-}
-
 /* All checkouts of a repository are one source: a CI job gets a new path for each run. */
 static void find_repository(struct deploy_source *source)
 {
@@ -196,12 +158,12 @@ static void find_repository(struct deploy_source *source)
     char answer[SCRATCH_PATH_SIZE];
     char text[ORIGIN_SIZE + SCRATCH_PATH_SIZE];
 
-    ask_git(remote, answer, sizeof answer);
+    tool_ask_line(remote, answer, sizeof answer);
     if (answer[0] == '\0' || answer[0] == '.') { /* a relative path identifies nothing */
         return;
     }
     origin_of_repository(answer, source->repository);
-    ask_git(prefix, answer, sizeof answer);
+    tool_ask_line(prefix, answer, sizeof answer);
     (void)snprintf(text, sizeof text, "%s/%s", source->repository, answer);
     origin_of_path(text, source->repository);
 }
@@ -356,11 +318,11 @@ static void describe_commit(const char *path, char *out, size_t max)
         "git", "--no-optional-locks", "-C", path, "status", "--porcelain", "--", ".", NULL};
     char change[8];
 
-    ask_git(status, change, sizeof change);
+    tool_ask_line(status, change, sizeof change);
     const char *format =
         change[0] != '\0' ? "--format=%h + uncommitted changes: %s" : "--format=%h %s";
     const char *const log[] = {"git", "-C", path, "log", "-1", format, NULL};
-    ask_git(log, out, max);
+    tool_ask_line(log, out, max);
 }
 
 void deploy_source_tell(const struct deploy_source *source,
@@ -379,43 +341,147 @@ void deploy_source_tell(const struct deploy_source *source,
                   out, WORKLOAD_SOURCE_MAX + 1, FLY_TEXT_LINE);
 }
 
-const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name,
-                                const char *arch)
+/* --- what is uploaded or built --- */
+
+void deploy_source_take_build_arg(json_t **args, const char *text)
 {
-    char *image = scratch_path("image.tar");
-    char file[PATH_SIZE];
-    char archive[PATH_SIZE + 16];
-    char tag[FLY_NAME_SIZE + 32];
-    char platform[64];
-    const char *const last[] = {arch != NULL ? platform : folder, arch != NULL ? folder : NULL};
-    const char *const buildah[] = {"buildah",  "bud",    "--isolation", "chroot", "--layers",
-                                   "--format", "docker", "--file",      file,     "--tag",
-                                   tag,        last[0],  last[1],       NULL};
-    const char *const push[] = {"buildah", "push", "--quiet", tag, archive, NULL};
-    const char *const docker[] = {"docker", "build", "--file", file, "--tag",
-                                  tag,      last[0], last[1],  NULL};
-    const char *const save[] = {"docker", "save", "--output", image, tag, NULL};
+    const size_t size = strcspn(text, "=");
+
+    if (size == 0) {
+        command_usage("--build-arg: expected NAME=VALUE or NAME");
+    }
+    if (text[size] == '\0' && getenv(text) == NULL) {
+        command_usage("--build-arg: the environment variable %.80s is not set", text);
+    }
+    *args = *args != NULL ? *args : json_object();
+    if (json_object_setn_new(*args, text, size,
+                             text[size] == '=' ? json_string(text + size + 1) : json_null()) != 0) {
+        command_usage("--build-arg: the value is not UTF-8 text");
+    }
+}
+
+/* A key of [build]; NULL: it is not set, or it does not apply, which is then noted. */
+static json_t *file_setting(struct app *app, const char *key, bool applies)
+{
+    const json_t *setting = json_object_get(app->build_settings, key);
+
+    if (setting != NULL && !applies) {
+        (void)json_array_append_new(
+            app->notes,
+            json_sprintf("%s: build.%s is ignored: the app is not built from a Dockerfile",
+                         json_string_value(json_object_get(setting, "place")), key));
+        return NULL;
+    }
+    return json_object_get(setting, "value");
+}
+
+static void choose_build_settings(struct deploy_source *source, struct app *app,
+                                  const json_t *options, json_t *given_args)
+{
+    const bool builds = app->kind == APP_BUILD;
+    const json_t *given_target = json_object_get(options, "build-target");
+    const json_t *target = file_setting(app, "build-target", builds);
+
+    if (!builds && given_args != NULL) {
+        command_usage("--build-arg requires a Dockerfile");
+    }
+    if (!builds && given_target != NULL) {
+        command_usage("--build-target requires a Dockerfile; use --unset build-target to remove "
+                      "the value from an earlier deploy");
+    }
+    source->build_target = json_string_value(given_target != NULL ? given_target : target);
+    source->build_args = json_object();
+    (void)json_object_update(source->build_args, file_setting(app, "args", builds));
+    (void)json_object_update(source->build_args, given_args);
+}
+
+static void load_context(struct deploy_source *source, const struct app *app)
+{
+    const json_t *named = json_object_get(app->build_settings, "ignorefile");
+    struct fly_error error = {0};
+    char index[APP_WORD_SIZE + 16];
+
+    const enum fly_status status = context_load(&source->context, &error);
+    if (status == FLY_NOT_FOUND) {
+        command_usage("%s: %s", json_string_value(json_object_get(named, "place")), error.text);
+    }
+    if (status != FLY_OK) {
+        command_usage("%s", error.text);
+    }
+    (void)snprintf(index, sizeof index, "%s%sindex.html", app->site,
+                   app->site[0] != '\0' ? "/" : "");
+    if (source->context.subdirectory != NULL && ignore_excludes(&source->context.ignore, index)) {
+        command_usage("an ignore file excludes the site's %s: add '!%s' to .flylightignore", index,
+                      app->site[0] != '\0' ? app->site : index);
+    }
+}
+
+void deploy_source_survey(struct deploy_source *source, struct app *app, const json_t *options,
+                          json_t *build_args, const char *const *without)
+{
+    static char dockerfile[PATH_SIZE + APP_WORD_SIZE];
+    const bool builds = app->kind == APP_BUILD;
+    const json_t *ignorefile = file_setting(app, "ignorefile", app->kind != APP_IMAGE);
+
+    choose_build_settings(source, app, options, build_args);
+    if (app->kind == APP_IMAGE) {
+        return;
+    }
+    (void)snprintf(dockerfile, sizeof dockerfile, "%s/%s", source->path, app->build);
+    source->context = (struct context){.root = source->path,
+                                       .subdirectory = app->kind == APP_SITE ? app->site : NULL,
+                                       .dockerfile = builds ? dockerfile : NULL,
+                                       .ignorefile = json_string_value(ignorefile),
+                                       .without = builds ? NULL : without,
+                                       .untrusted = untrusted};
+    load_context(source, app);
+    source->survey = context_survey(&source->context);
+    json_t *warning = context_survey_warning(source->survey, builds);
+    if (warning != NULL) {
+        (void)json_array_append_new(app->notes, warning);
+    }
+}
+
+void deploy_source_put_plan(const struct deploy_source *source, json_t *plan)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    if (plan != NULL) {
+        (void)json_object_update_new(plan, json_pack("{s:O?,s:O,s:s?}", "upload", source->survey,
+                                                     "build_args", source->build_args,
+                                                     "build_target", source->build_target));
+        return;
+    }
+    if (source->build_target != NULL) {
+        command_put_line("target", source->build_target);
+    }
+    json_object_foreach(source->build_args, name, value)
+    {
+        command_put_line("build-arg", name);
+    }
+    context_survey_put(source->survey, source->context.dockerfile != NULL);
+}
+
+const char *deploy_source_build(const struct deploy_source *source, struct command *command,
+                                const char *name, const char *arch)
+{
+    struct fly_error error = {0};
 
     if (untrusted) {
-        command_usage(
-            "the app's %.64s must be built locally: run flyrpc deploy on your own machine",
-            dockerfile);
+        command_usage("the app's Dockerfile must be built locally: run flyrpc deploy on your own "
+                      "machine");
     }
-    (void)snprintf(file, sizeof file, "%s/%s", folder, dockerfile);
-    (void)snprintf(platform, sizeof platform, "--platform=linux/%s", arch != NULL ? arch : "");
-    (void)snprintf(archive, sizeof archive, "docker-archive:%s", image);
-    (void)snprintf(tag, sizeof tag, "localhost/flyrpc-%s", name);
-    int code = run(buildah);
-    code = code == 0 ? run(push) : code;
-    if (code == NO_PROGRAM) {
-        code = run(docker);
-        code = code == 0 ? run(save) : code;
-    }
-    if (code == NO_PROGRAM) {
-        command_usage("building %.200s requires buildah: apt install buildah", file);
-    }
-    if (code != 0) {
-        command_usage("%.200s could not be built: nothing was changed", file);
+    const struct dockerfile_build build = {.context = source->path,
+                                           .file = source->context.dockerfile,
+                                           .ignorefile = source->context.ignorefile,
+                                           .target = source->build_target,
+                                           .args = source->build_args,
+                                           .arch = arch != NULL ? arch : host_arch_find(command),
+                                           .name = name};
+    const char *image = dockerfile_build(&build, &error);
+    if (image == NULL) {
+        command_usage("%s", error.text);
     }
     return image;
 }

@@ -5,7 +5,9 @@
 #ifndef FLY_CLIENT_DEPLOY_SOURCE_H
 #define FLY_CLIENT_DEPLOY_SOURCE_H
 
+#include "client/app/app.h"
 #include "client/cli/command.h"
+#include "client/context/context.h"
 #include "client/redeploy/origin.h"
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
@@ -19,6 +21,12 @@ struct deploy_source {
     char origin[ORIGIN_SIZE];
     char repository[ORIGIN_SIZE]; /* of a git checkout: its remote and the path in it; else "" */
     char commit[WORKLOAD_SOURCE_MAX + 1]; /* the last one, as people call it; "": to be asked */
+
+    /* deploy_source_survey fills these. */
+    struct context context;
+    json_t *survey; /* see context_survey; NULL: the app is an image */
+    json_t *build_args;
+    const char *build_target; /* NULL: the last stage */
 };
 
 /* What a word of the command line means. A repository is cloned into a folder that goes with the
@@ -36,10 +44,17 @@ bool deploy_source_is_open(const char *word);
 /* What it is, for people: of a git repository its last commit. */
 void deploy_source_tell(const struct deploy_source *source,
                         char out[static WORKLOAD_SOURCE_MAX + 1]);
-/* Builds a folder's Dockerfile with what this machine has for that, under a name of its own, so
- * that a second build finds the steps of the first. The image's file, which goes with the process;
- * calls command_usage if it cannot be built. */
-const char *deploy_source_build(const char *folder, const char *dockerfile, const char *name,
-                                const char *arch);
+/* Adds the value of a --build-arg to *args, which may be NULL at first. */
+void deploy_source_take_build_arg(json_t **args, const char *text);
+/* Determines the build settings, and the files to upload or build. Adds warnings to the app's
+ * notes. `without`: as in struct context. May call command_usage. */
+void deploy_source_survey(struct deploy_source *source, struct app *app, const json_t *options,
+                          json_t *build_args, const char *const *without);
+/* Adds that result to the JSON of --plan, or prints it if `plan` is NULL. */
+void deploy_source_put_plan(const struct deploy_source *source, json_t *plan);
+/* Builds the app's Dockerfile for `arch`, or for the hosts if that is NULL. Returns the image's
+ * file, which exists until the process ends. Calls command_usage if the build fails. */
+const char *deploy_source_build(const struct deploy_source *source, struct command *command,
+                                const char *name, const char *arch);
 
 #endif

@@ -14,14 +14,21 @@
 enum { PATH_SIZE = 4096 };
 
 static bool files_forbidden;
+static image_arch_source *arch_source;
+static void *arch_user;
 
 void image_forbid_files(void)
 {
     files_forbidden = true;
 }
 
-/* As images and hosts call it. */
-static const char *own_arch(void)
+void image_prefer_arch(image_arch_source *source, void *user)
+{
+    arch_source = source;
+    arch_user = user;
+}
+
+const char *image_own_arch(void)
 {
     static struct utsname name;
 
@@ -63,8 +70,10 @@ static bool is_file(const char *from, char path[static PATH_SIZE], const char **
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error)
 {
-    struct manifest_wish wish = {.arch = arch != NULL ? arch : own_arch(),
-                                 .arch_given = arch != NULL};
+    struct manifest_wish wish = {.arch = arch != NULL ? arch : image_own_arch(),
+                                 .arch_given = arch != NULL,
+                                 .preferred = arch != NULL ? NULL : arch_source,
+                                 .user = arch_user};
     const char *slash = strrchr(from, '/');
     char path[PATH_SIZE];
 

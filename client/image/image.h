@@ -53,6 +53,12 @@ struct image {
  * ...", "has ...". Finish it in every case. */
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error);
+/* From now on, image_read without `arch` calls `source` when it must choose among several images.
+ * `source` returns NULL for this machine's architecture. */
+typedef const char *image_arch_source(void *user);
+void image_prefer_arch(image_arch_source *source, void *user);
+/* This machine's architecture, as images name it: "amd64". */
+const char *image_own_arch(void);
 /* From now on, image_read refuses images on this machine. For names that strangers chose. */
 void image_forbid_files(void);
 void image_fini(struct image *image);

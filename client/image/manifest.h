@@ -12,9 +12,11 @@
 #include "client/image/image.h"
 
 struct manifest_wish {
-    const char *tag;  /* NULL: there is only one */
-    const char *arch; /* of its programs */
-    bool arch_given;  /* by a person: no other will do */
+    const char *tag;              /* NULL: there is only one */
+    const char *arch;             /* of its programs */
+    bool arch_given;              /* by a person: no other will do */
+    image_arch_source *preferred; /* overrides `arch` if there is a choice; may be NULL */
+    void *user;
 };
 
 /* A member that is a text, borrowed; "": there is none. */

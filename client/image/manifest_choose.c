@@ -42,6 +42,13 @@ static bool is_note(const json_t *one)
     return strcmp(arch_of(one), "unknown") == 0;
 }
 
+static bool is_for_linux(const json_t *one)
+{
+    const char *os = manifest_text(json_object_get(one, "platform"), "os");
+
+    return os[0] == '\0' || strcmp(os, "linux") == 0;
+}
+
 struct choice {
     const json_t *first;
     bool more; /* another one than the first fits too */
@@ -56,7 +63,7 @@ static struct choice choose(const json_t *index, const char *tag, const char *ar
 
     json_array_foreach(json_object_get(index, "manifests"), i, one)
     {
-        if (is_note(one) || (tag != NULL && !has_tag(one, tag)) ||
+        if (is_note(one) || !is_for_linux(one) || (tag != NULL && !has_tag(one, tag)) ||
             (arch != NULL && arch_of(one)[0] != '\0' && strcmp(arch_of(one), arch) != 0)) {
             continue;
         }
@@ -109,9 +116,14 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
                               struct fly_error *error)
 {
     struct choice any = choose(index, wish->tag, NULL);
-    struct choice fit = choose(index, wish->tag, wish->arch);
+    const json_t *first = json_array_get(json_object_get(index, "manifests"), 0);
     char names[CHOICES_SIZE];
 
+    if (any.first == NULL && wish->tag == NULL && !is_note(first) && !is_for_linux(first)) {
+        (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "is for %.32s, but VMs run linux",
+                            manifest_text(json_object_get(first, "platform"), "os"));
+        return NULL;
+    }
     if (any.first == NULL && wish->tag != NULL) {
         put_names(index, tag_of, names);
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "has no image '%.64s'; it contains %s",
@@ -125,11 +137,15 @@ const json_t *manifest_choose(const json_t *index, const struct manifest_wish *w
     if (!any.more) {
         return any.first;
     }
+    const char *preferred = wish->preferred != NULL && arch_of(any.first)[0] != '\0'
+                                ? wish->preferred(wish->user)
+                                : NULL;
+    const char *arch = preferred != NULL ? preferred : wish->arch;
+    const struct choice fit = choose(index, wish->tag, arch);
     if (fit.first == NULL) {
         put_names(index, arch_of, names);
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "is not for %.32s, but for %s: choose one with --arch", wish->arch,
-                            names);
+                            "is not for %.32s, but for %s: choose one with --arch", arch, names);
         return NULL;
     }
     /* variants of one architecture have no names: the first is the most common */

@@ -1,20 +1,26 @@
 #include "client/image/registry.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/lib/output/progress.h"
 #include "client/lib/scratch.h"
+#include "client/lib/session/session.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
 enum { TEXT_MAX = 8 << 20, WORDS_SIZE = 4096, PATH_SIZE = SCRATCH_PATH_SIZE + 80 };
+enum { PROGRESS_MS = 50 };
 
 /* What skopeo gave up with, from its log: time="..." level=fatal msg="reading manifest ...". */
 static void put_words(int fd, char out[static WORDS_SIZE])
@@ -40,8 +46,62 @@ static enum fly_status no_room(struct fly_error *error)
                          strerror(errno));
 }
 
+/* A download into a directory. */
+struct pull {
+    const char *directory;
+    uint64_t total_bytes;
+};
+
+/* Includes the temporary files of layers that are still arriving. */
+static uint64_t pulled_bytes(const struct pull *pull)
+{
+    DIR *directory = opendir(pull->directory);
+    uint64_t bytes = 0;
+    struct stat info;
+
+    if (directory == NULL) {
+        return 0;
+    }
+    for (const struct dirent *e = readdir(directory); e != NULL; e = readdir(directory)) {
+        if (fstatat(dirfd(directory), e->d_name, &info, 0) == 0 && S_ISREG(info.st_mode)) {
+            bytes += (uint64_t)info.st_size;
+        }
+    }
+    (void)closedir(directory);
+    return bytes;
+}
+
+/* Returns the wait status. Shows the progress of `pull`, unless that is NULL. */
+static int wait_for_skopeo(pid_t child, const struct pull *pull)
+{
+    static const char what[] = "pulling the image";
+    int status = 0;
+    pid_t ended = 0;
+
+    if (pull != NULL) {
+        progress_end(); /* of the upload that needs the layers */
+        progress_transfer(what, 0, pull->total_bytes);
+    }
+    while ((ended = waitpid(child, &status, pull != NULL ? WNOHANG : 0)) <= 0) {
+        if (ended < 0 && errno != EINTR) {
+            break;
+        }
+        if (ended < 0 || poll(NULL, 0, PROGRESS_MS) < 0 || session_interrupted()) {
+            (void)kill(child, SIGTERM); /* a person gave up */
+        } else if (pull != NULL) {
+            progress_transfer(what, pulled_bytes(pull), pull->total_bytes);
+        }
+    }
+    if (pull != NULL) {
+        progress_transfer(what, pulled_bytes(pull), pull->total_bytes);
+        progress_end();
+    }
+    return status;
+}
+
 /* Runs it to its end. */
-static enum fly_status run_skopeo(const char *const *argv, int out, struct fly_error *error)
+static enum fly_status run_skopeo(const char *const *argv, int out, const struct pull *pull,
+                                  struct fly_error *error)
 {
     posix_spawn_file_actions_t files;
     char words[WORDS_SIZE];
@@ -60,9 +120,7 @@ static enum fly_status run_skopeo(const char *const *argv, int out, struct fly_e
     int wrong =
         posix_spawnp(&child, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ);
     (void)posix_spawn_file_actions_destroy(&files);
-    while (wrong == 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
-        (void)kill(child, SIGTERM); /* a person gave up */
-    }
+    status = wrong == 0 ? wait_for_skopeo(child, pull) : 0;
     put_words(errors, words);
     (void)close(errors);
     if (wrong != 0) {
@@ -83,7 +141,7 @@ static char *ask(const char *image, bool config, size_t *size, struct fly_error 
     const char *const argv[] = {"skopeo", "inspect", "--raw", image, config ? "--config" : NULL,
                                 NULL};
     int fd = scratch_file();
-    enum fly_status status = fd >= 0 ? run_skopeo(argv, fd, error) : no_room(error);
+    enum fly_status status = fd >= 0 ? run_skopeo(argv, fd, NULL, error) : no_room(error);
     off_t end = status == FLY_OK ? lseek(fd, 0, SEEK_END) : 0;
     char *text = status == FLY_OK && end <= TEXT_MAX ? malloc((size_t)end + 1) : NULL;
 
@@ -202,11 +260,14 @@ enum fly_status registry_fetch(struct image *image, struct fly_error *error)
         return no_room(error);
     }
     (void)snprintf(to, sizeof to, "dir:%s", folder);
-    int shown = isatty(STDERR_FILENO) == 1 ? fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0)
-                                           : open("/dev/null", O_WRONLY | O_CLOEXEC);
-    enum fly_status status = run_skopeo(argv, shown, error);
+    struct pull pull = {.directory = folder};
+    for (size_t i = 0; i < image->layer_count; i++) {
+        pull.total_bytes += image->layers[i].size;
+    }
+    int discarded = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    enum fly_status status = run_skopeo(argv, discarded, &pull, error);
     status = status == FLY_OK ? open_layers(image, folder, error) : status;
-    (void)close(shown);
+    (void)close(discarded);
     scratch_remove(folder); /* what is open stays until it is closed */
     return status;
 }

@@ -12,11 +12,14 @@
 
 enum { DIR_DIGEST_SIZE = 32 };
 
+struct context;
+
 struct dir {
-    const char *path;           /* as it was written */
-    const char *const *without; /* folders at its top that stay here, up to a NULL; NULL: none */
-    const char *with;           /* another folder, what is in which goes along; NULL: none */
-    FILE *archive;              /* without a name; the process's end removes it. NULL: not packed */
+    const char *path;              /* as it was written */
+    const char *const *without;    /* folders at its top that stay here, up to a NULL; NULL: none */
+    const char *with;              /* another folder, what is in which goes along; NULL: none */
+    const struct context *context; /* the source's ignore patterns; NULL: none */
+    FILE *archive; /* without a name; the process's end removes it. NULL: not packed */
     uint64_t size;
     uint8_t digest[DIR_DIGEST_SIZE];
 };

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/context/context.h"
 #include "client/lib/scratch.h"
 #include "client/spec/dir.h"
 #include "proto/model/archive.h"
@@ -110,8 +111,11 @@ static enum fly_status put_link(struct packing *p, const FTSENT *entry)
     return status == FLY_OK ? put(p, target, (size_t)size) : status;
 }
 
-static enum fly_status put_any(struct packing *p, const FTSENT *entry)
+static enum fly_status put_any(void *user, const FTSENT *entry, const char *path)
 {
+    struct packing *p = user;
+
+    (void)path;
     /* Windows' file systems have such names */
     if (entry->fts_level > 0 && entry->fts_namelen > ARCHIVE_NAME_MAX) {
         return refuse(p, entry, "has a name longer than 255 bytes: rename it");
@@ -140,45 +144,15 @@ static enum fly_status put_any(struct packing *p, const FTSENT *entry)
     }
 }
 
-static bool stays(const char *const *without, const FTSENT *entry)
+/* `rules` apply only to the directory that they were loaded for, and not to a build's output. */
+static enum fly_status put_folder(struct packing *p, const char *path, const char *const *without,
+                                  const struct context *rules)
 {
-    for (size_t i = 0; entry->fts_level == 1 && without != NULL && without[i] != NULL; i++) {
-        if (strcmp(entry->fts_name, without[i]) == 0) {
-            return true;
-        }
-    }
-    return entry->fts_level > 0 && strcmp(entry->fts_name, ".git") == 0;
-}
+    struct context context =
+        rules != NULL && context_covers(rules, path) ? *rules : (struct context){.root = path};
 
-/* The same order everywhere. */
-static int by_name(const FTSENT **a, const FTSENT **b)
-{
-    return strcmp((*a)->fts_name, (*b)->fts_name);
-}
-
-/* All that is in it, but for what is named. */
-static enum fly_status put_folder(struct packing *p, const char *path, const char *const *without)
-{
-    char *const paths[] = {(char *)(uintptr_t)path, NULL};
-    enum fly_status status = FLY_OK;
-    FTSENT *entry = NULL;
-    FTS *walk = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, by_name);
-
-    if (walk == NULL) {
-        return fly_error_set(p->error, FLY_INVALID_ARGUMENT, "'%s': %s", path, strerror(errno));
-    }
-    while (status == FLY_OK && (errno = 0, entry = fts_read(walk)) != NULL) {
-        if (stays(without, entry)) {
-            (void)fts_set(walk, entry, FTS_SKIP);
-        } else {
-            status = put_any(p, entry);
-        }
-    }
-    if (status == FLY_OK && errno != 0) {
-        status = fly_error_set(p->error, FLY_UNAVAILABLE, "'%s': %s", path, strerror(errno));
-    }
-    (void)fts_close(walk);
-    return status;
+    context.without = without;
+    return context_walk(&context, put_any, p, p->error);
 }
 
 enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
@@ -195,9 +169,9 @@ enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
             "cannot write a temporary archive: %s; set $TMPDIR to a directory with free space",
             strerror(errno));
     }
-    enum fly_status status = put_folder(&p, dir->path, dir->without);
+    enum fly_status status = put_folder(&p, dir->path, dir->without, dir->context);
     if (status == FLY_OK && dir->with != NULL) {
-        status = put_folder(&p, dir->with, NULL);
+        status = put_folder(&p, dir->with, NULL, NULL);
     }
     status = status == FLY_OK ? put_entry(&p, ARCHIVE_UP, "", 0) : status;
     (void)crypto_generichash_final(&p.hash, dir->digest, sizeof dir->digest);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/spec/host_arch.h"
 #include "client/spec/program.h"
 #include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
@@ -56,17 +57,55 @@ static void take_variables(struct program *program, const struct command *comman
     struct fly_error error = {0};
 
     for (size_t i = 0; i < list->count; i++) {
-        if (!variables_take_image(&program->variables, list->list[i], &error)) {
+        const char *variable = list->list[i];
+        if (strncmp(variable, "FLY_", 4) == 0) {
+            command_say(command, "ignored the image's variable %.*s: the prefix FLY_ is reserved",
+                        (int)strcspn(variable, "="), variable);
+        } else if (!variables_take_image(&program->variables, variable, &error)) {
             command_say(command, "ignored a variable of the image: %s", error.text);
         }
     }
 }
 
+/* The value of the image's variable PORT; NULL: it has none. */
+static const char *find_port_variable(const struct image *image)
+{
+    const char *value = NULL;
+
+    for (size_t i = 0; i < image->variables.count; i++) {
+        value = strncmp(image->variables.list[i], "PORT=", 5) == 0 ? image->variables.list[i] + 5
+                                                                   : value;
+    }
+    return value;
+}
+
+/* Whether the image's PORT is a better choice than the lowest port that it exposes. */
+static bool prefers_variable(const struct program *program, unsigned long port)
+{
+    enum { SSH_PORT = 22 };
+    const struct image *image = &program->image;
+    const json_t *exposed =
+        json_object_get(json_object_get(image->config, "config"), "ExposedPorts");
+    char name[32];
+
+    if (image->port == 0) {
+        return program->port_else != 0;
+    }
+    (void)snprintf(name, sizeof name, "%lu/tcp", port);
+    return image->port == SSH_PORT || json_object_get(exposed, name) != NULL;
+}
+
 static void take_port(struct program *program, const struct command *command)
 {
     const struct image *image = &program->image;
+    const char *variable = find_port_variable(image);
+    char *end = NULL;
+    const unsigned long own = variable != NULL ? strtoul(variable, &end, 10) : 0;
 
-    if (program->workload.port == 0 && image->port == 0) {
+    if (program->workload.port == 0 && own > 0 && own <= UINT16_MAX && *end == '\0' &&
+        prefers_variable(program, own)) {
+        program->workload.port = (uint32_t)own;
+    } else if (program->workload.port == 0 && image->port == 0) {
         program->workload.port = program->port_else;
     } else if (program->workload.port == 0) {
         program->workload.port = image->port;
@@ -76,6 +115,12 @@ static void take_port(struct program *program, const struct command *command)
                         "choose another",
                         image->others + 1, image->port);
         }
+    }
+    if (variable != NULL && own != program->workload.port) {
+        command_say(
+            command,
+            "ignored the image's variable PORT=%.16s: PORT is the VM's port, which --port sets",
+            variable);
     }
 }
 
@@ -157,6 +202,11 @@ static _Noreturn void refuse(struct program *program, struct command *command,
         command_fail_as(command, &failure, session_interrupted() ? EXIT_INTERRUPTED : EXIT_ERROR)));
 }
 
+static const char *ask_hosts(void *command)
+{
+    return host_arch_find(command);
+}
+
 void program_take_image(struct program *program, struct command *command)
 {
     struct image *image = &program->image;
@@ -165,6 +215,7 @@ void program_take_image(struct program *program, struct command *command)
     if (program->workload.useless) {
         command_usage("--useless cannot be combined with --image");
     }
+    image_prefer_arch(ask_hosts, command);
     if (image_read(image, program->image_from, program->arch, &error) != FLY_OK) {
         refuse(program, command, &error);
     }

@@ -116,7 +116,10 @@ static enum fly_status send_parcel(const struct sending *s, const struct parcel 
         first = false;
         have = told->have;
         rpc_reply_fini(&reply);
-        progress_show("uploading the program", s->done + have, s->total);
+        /* the host's answer to the first, empty request moves no bytes */
+        if (have < parcel->size || request.bytes.len > 0) {
+            progress_transfer("uploading the program", s->done + have, s->total);
+        }
         if (comes) {
             request.bytes.len = 0;
             waits = moves ? 0 : waits + 1;
@@ -155,6 +158,9 @@ static enum fly_status send_all(struct sending *s)
         const struct parcel parcel = {.digest = layer->digest, .size = layer->size, .layer = i + 1};
         status = send_parcel(s, &parcel);
         s->done += layer->size;
+    }
+    if (status == FLY_OK) {
+        progress_transfer("uploading the program", s->total, s->total);
     }
     progress_end();
     return status;
