@@ -421,6 +421,7 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
 {
     static char dockerfile[PATH_SIZE + APP_WORD_SIZE];
     const bool builds = app->kind == APP_BUILD;
+    const bool only_site = app->kind == APP_SITE && app->build_npm[0] == '\0';
     const json_t *ignorefile = file_setting(app, "ignorefile", app->kind != APP_IMAGE);
 
     choose_build_settings(source, app, options, build_args);
@@ -429,7 +430,7 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
     }
     (void)snprintf(dockerfile, sizeof dockerfile, "%s/%s", source->path, app->build);
     source->context = (struct context){.root = source->path,
-                                       .subdirectory = app->kind == APP_SITE ? app->site : NULL,
+                                       .subdirectory = only_site ? app->site : NULL,
                                        .dockerfile = builds ? dockerfile : NULL,
                                        .ignorefile = json_string_value(ignorefile),
                                        .without = builds ? NULL : without,
