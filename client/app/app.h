@@ -41,13 +41,18 @@ struct app {
     enum app_kind kind;
     char why[APP_WORD_SIZE];       /* "package.json: scripts.start" */
     char start[APP_TEXT_SIZE];     /* for a shell, in the folder; in place of an image's CMD */
-    char npm[APP_WORD_SIZE];       /* likewise, once before it: installs its packages; "": none */
-    char build_npm[APP_WORD_SIZE]; /* then makes of them what runs; "": that is there */
+    char npm[APP_TEXT_SIZE];       /* likewise, once before it: installs its packages; "": none */
+    char build_npm[APP_TEXT_SIZE]; /* then makes of them what runs; "": that is there */
     char pip[APP_TEXT_SIZE];       /* the same of Python's */
     char release[APP_TEXT_SIZE];   /* likewise, once before a new release takes over; "": nothing */
     char site[APP_WORD_SIZE];      /* below the folder; "": that itself */
     char image[APP_WORD_SIZE];
     char build[APP_WORD_SIZE]; /* a Dockerfile below the folder */
+
+    char exports[APP_WORD_SIZE * 2]; /* shell commands that set variables before `start` */
+    bool installs_own;               /* the installation reads source files, so it is not cached */
+    bool single_page;                /* a built site answers unknown paths with index.html */
+    const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
 
     char name[FLY_NAME_SIZE]; /* what follows is "" or 0 where nobody said */
     char region[8];
@@ -92,16 +97,22 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
 
 /* Where in its folder an app has the packages of Python. */
 #define APP_PYTHON_PACKAGES ".packages"
+/* Its package manager, and the warnings of its installation. */
+#define APP_TOOLS ".flylight-tools"
+#define APP_WARNINGS APP_TOOLS "/warnings"
+
+/* Whether packages are installed, or anything is built, before the app starts. */
+bool app_has_steps(const struct app *app);
 
 /* What a shell runs in a new VM: copies the folder to its disk, installs the packages there unless
  * they are in it, and becomes the program, or another one that is told behind the script. */
-enum { APP_SCRIPT_SIZE = 4 * APP_TEXT_SIZE };
+enum { APP_SCRIPT_SIZE = 6 * APP_TEXT_SIZE };
 void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT_SIZE]);
 /* The start command in a script of this or an earlier version; NULL: it is no such script. */
 const char *app_script_command(const char *script);
 /* What stands before a command that runs beside the program, in a VM where that does. */
 void app_script_beside(char out[static APP_SCRIPT_SIZE]);
-/* The middle of it: " && npm ci …". Without `packages` only what is made of them. */
-void app_script_install(const struct app *app, bool packages, char out[static APP_SCRIPT_SIZE]);
+/* The middle of it: " && npm ci …". */
+void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE]);
 
 #endif

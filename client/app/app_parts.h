@@ -85,7 +85,6 @@ __attribute__((format(printf, 3, 4))) void app_start(struct app *app, const char
                                                      const char *format, ...);
 
 /* What the files of a language say: fills `start` if they do, and `packages`. */
-enum fly_status node_find(struct app *app, const char *folder, struct fly_error *error);
 enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error);
 
 /* Whether FOLDER/NAME is a file, or a folder. */

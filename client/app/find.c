@@ -1,9 +1,11 @@
 #include <dirent.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/app/app_parts.h"
+#include "client/app/detect.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
 /* Reads a manifest in TOML; NOT_FOUND: there is none. */
@@ -98,20 +100,6 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
     return status == FLY_NOT_FOUND ? FLY_OK : status;
 }
 
-/* The page of a bundler such as Vite names sources, which no browser runs. */
-static bool is_unbuilt(const struct app *app, const char *folder)
-{
-    char *page = calloc(1, APP_FILE_MAX);
-    struct fly_error ignored;
-
-    FLY_CHECK(page != NULL);
-    const bool unbuilt = app->build_npm[0] != '\0' && app->site[0] == '\0' &&
-                         app_read(folder, "index.html", page, &ignored) == FLY_OK &&
-                         strstr(page, "src=\"/src/") != NULL;
-    free(page);
-    return unbuilt;
-}
-
 /* Kraken's file, with what it did for each language. */
 static enum fly_status find_shipwreck(struct app *app, const char *folder, struct fly_error *error)
 {
@@ -202,6 +190,96 @@ static enum fly_status say_nothing_found(const char *folder, struct fly_error *e
                          "Procfile with a line such as web: ./server");
 }
 
+/* Whether the directory is a server whose start command was not found, rather than a site. */
+static bool is_server(const char *folder, const json_t *package)
+{
+    static const char *const servers[] = {"express", "fastify", "koa", "hono", "@nestjs/core"};
+    static const char *const python[] = {"lask", "jango", "fastapi", "FastAPI"};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        if (json_object_get(json_object_get(package, "dependencies"), servers[i]) != NULL) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(python); i++) {
+        if (detect_contains(folder, "requirements.txt", python[i]) ||
+            detect_contains(folder, "pyproject.toml", python[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A server's framework comes before the tools that only build its assets. */
+static enum fly_status find_start(struct app *app, const char *folder, const json_t *package,
+                                  struct fly_error *error)
+{
+    const bool declared_site = app_has(folder, "Staticfile");
+
+    node_find_start(app, folder, package);
+    enum fly_status status = python_find(app, folder, error);
+    if (status == FLY_OK && !declared_site) {
+        status = go_find(app, folder, error);
+    }
+    status = status == FLY_OK ? frontend_find(app, folder, package, error) : status;
+    if (status == FLY_OK && !declared_site && app->command == NULL &&
+        (app->kind != APP_UNKNOWN || !app_has(folder, "server.js"))) {
+        status = languages_refuse(app, folder, error);
+    }
+    if (status != FLY_OK) {
+        return status;
+    }
+    const bool server = !declared_site && is_server(folder, package);
+    if (!server && !declared_site && !app_has(folder, "server.js")) {
+        frontend_find_bundler(app, package);
+    }
+    node_find_file(app, folder, package);
+    python_find_file(app, folder);
+    return app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
+}
+
+static enum fly_status find_language(struct app *app, const char *folder, struct fly_error *error)
+{
+    char later[APP_TEXT_SIZE];
+    json_t *package = NULL;
+    enum fly_status status = node_read(folder, &package, error);
+    const enum fly_status found =
+        status == FLY_OK ? find_start(app, folder, package, error) : status;
+
+    if (found != FLY_OK && found != FLY_NOT_FOUND) {
+        json_decref(package);
+        return found;
+    }
+    /* assets are built before the server that embeds or collects them */
+    (void)fly_copy_string(later, sizeof later, app->build_npm);
+    app->build_npm[0] = '\0';
+    status = node_find_steps(app, folder, package, error);
+    const size_t size = strlen(app->build_npm);
+    FLY_CHECK((size_t)snprintf(app->build_npm + size, sizeof app->build_npm - size, "%s%s",
+                               size > 0 && later[0] != '\0' ? " && " : "",
+                               later) < sizeof app->build_npm - size);
+    json_decref(package);
+    return status == FLY_OK ? found : status;
+}
+
+static enum fly_status check_site(struct app *app, const char *folder, struct fly_error *error)
+{
+    char directory[PATH_MAX];
+
+    if (app_leaves(folder, app->site)) {
+        return fly_error_set(
+            error, FLY_INVALID_ARGUMENT,
+            "%.64s refers to the directory %.200s, which is not in the app's directory", app->why,
+            app->site);
+    }
+    if (app->build_npm[0] != '\0') { /* the build's output is checked instead */
+        return FLY_OK;
+    }
+    app->npm[0] = app->pip[0] = '\0';
+    (void)snprintf(directory, sizeof directory, "%s/%s", folder, app->site);
+    return languages_check_site(app, directory, error);
+}
+
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error)
 {
     enum fly_status status = find_fly(app, folder, error);
@@ -216,26 +294,14 @@ enum fly_status app_find(struct app *app, const char *folder, struct fly_error *
         status = status == FLY_NOT_FOUND ? FLY_OK : status;
     }
     if (status == FLY_OK && app->kind != APP_IMAGE && app->kind != APP_BUILD) {
-        status = node_find(app, folder, error);
-        status = status == FLY_OK ? python_find(app, folder, error) : status;
+        status = find_language(app, folder, error);
     }
-    if (status == FLY_OK && app->kind == APP_UNKNOWN) {
-        status = find_site(app, folder, error);
+    if (status == FLY_OK && app->kind == APP_SITE) {
+        status = check_site(app, folder, error);
     }
-    if (status == FLY_OK && app->kind == APP_SITE && app_leaves(folder, app->site)) {
-        return fly_error_set(
-            error, FLY_INVALID_ARGUMENT,
-            "%.64s refers to the directory %.200s, which is not in the app's directory", app->why,
-            app->site);
-    }
-    if (status == FLY_OK && app->kind == APP_SITE && is_unbuilt(app, folder)) {
-        return fly_error_set(
-            error, FLY_INVALID_ARGUMENT,
-            "index.html is not built yet: run npm run build, then flyrpc deploy dist --name NAME");
+    if (status == FLY_NOT_FOUND) { /* only a command after -- can start it */
+        app->kind = APP_UNKNOWN;
     }
     status = status == FLY_OK ? app_check_processes(app, error) : status;
-    if (app->kind == APP_SITE) { /* its files are served as they are */
-        app->npm[0] = app->build_npm[0] = app->pip[0] = '\0';
-    }
     return status == FLY_OK && app->kind == APP_UNKNOWN ? say_nothing_found(folder, error) : status;
 }

@@ -1,15 +1,42 @@
-/* node_find - how a program for Node.js is started, and where its packages come from. */
+/* node_find - finds the command that starts a Node.js program. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/app/app_parts.h"
+#include "client/app/detect.h"
 #include "proto/base/check.h"
 
-static const char install[] =
-    "npm %s --cache /data/npm --no-audit --no-fund --%s=dev && rm -rf /data/npm";
+enum fly_status node_read(const char *folder, json_t **package, struct fly_error *error)
+{
+    char *text = malloc(APP_FILE_MAX);
+    json_error_t wrong;
 
-/* They would stand between the program and its signals, if they are there at all. */
+    FLY_CHECK(text != NULL);
+    enum fly_status status = app_read(folder, "package.json", text, error);
+    *package = status == FLY_OK ? json_loads(text, 0, &wrong) : NULL;
+    if (status == FLY_OK && *package == NULL) {
+        status = fly_error_set(error, FLY_INVALID_ARGUMENT, "package.json:%d: %s", wrong.line,
+                               wrong.text);
+    }
+    free(text);
+    return status == FLY_NOT_FOUND ? FLY_OK : status;
+}
+
+bool node_depends_on(const json_t *package, const char *name)
+{
+    return json_object_get(json_object_get(package, "dependencies"), name) != NULL ||
+           json_object_get(json_object_get(package, "devDependencies"), name) != NULL;
+}
+
+const char *node_script(const json_t *package, const char *name)
+{
+    const char *text =
+        json_string_value(json_object_get(json_object_get(package, "scripts"), name));
+
+    return text != NULL && text[0] != '\0' ? text : NULL;
+}
+
+/* A package manager would stand between the program and its signals. */
 static bool runs_start(const char *command)
 {
     static const char *const ways[] = {"npm start",      "npm run start", "yarn start",
@@ -23,58 +50,117 @@ static bool runs_start(const char *command)
     return false;
 }
 
-static void take_package(struct app *app, const char *folder, const json_t *package)
+static bool has_words(const char *command, const char *words)
 {
-    const json_t *scripts = json_object_get(package, "scripts");
-    const char *start = json_string_value(json_object_get(scripts, "start"));
-    const char *prestart = json_string_value(json_object_get(scripts, "prestart"));
-    const char *before = prestart != NULL ? prestart : "";
-    const char *then = before[0] != '\0' ? " && " : "";
-    const char *entry = json_string_value(json_object_get(package, "main"));
-    const bool builds = json_is_string(json_object_get(scripts, "build"));
-    const bool locked = app_has(folder, "package-lock.json");
+    const size_t size = strlen(words);
 
-    if (json_object_size(json_object_get(package, "dependencies")) > 0 || builds) {
-        (void)snprintf(app->npm, sizeof app->npm, install, locked ? "ci" : "install",
-                       builds ? "include" : "omit");
-        (void)snprintf(app->build_npm, sizeof app->build_npm, "%s", builds ? "npm run build" : "");
+    for (const char *at = strstr(command, words); at != NULL; at = strstr(at + 1, words)) {
+        if ((at == command || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
+            return true;
+        }
     }
-    if (start != NULL && runs_start(app->start)) {
-        (void)snprintf(app->start, sizeof app->start, "%s%s%s", before, then, start);
+    return false;
+}
+
+/* Many templates call their development server "start". Their build is deployed instead. */
+static bool starts_development_server(const json_t *package, const char *start)
+{
+    static const char *const servers[] = {
+        "vite",     "astro dev", "astro preview",       "next dev",
+        "ng serve", "parcel",    "react-scripts start", "vue-cli-service serve",
+        "nuxt dev", "vite dev",  "webpack serve",       "webpack-dev-server"};
+    const char *dev = has_words(start, "run dev") ? node_script(package, "dev") : NULL;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        if (has_words(dev != NULL ? dev : start, servers[i])) {
+            return node_script(package, "build") != NULL && strstr(start, "node ") == NULL;
+        }
     }
-    if (app->kind != APP_UNKNOWN) {
-        return;
+    return false;
+}
+
+static void add_export(struct app *app, const char *prefix, const char *name, const json_t *value)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+    char *dumped = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);
+    const char *text = dumped != NULL ? dumped : json_string_value(value);
+    const size_t size = strlen(app->exports);
+    const size_t room = sizeof app->exports - size;
+    char word[APP_WORD_SIZE];
+
+    if (text != NULL && name[strspn(name, plain)] == '\0' &&
+        detect_quote(text, word, sizeof word) &&
+        (size_t)snprintf(app->exports + size, room, "export npm_package_%s%s=%s; ", prefix, name,
+                         word) >= room) {
+        app->exports[size] = '\0';
     }
-    if (start != NULL && start[0] != '\0') {
-        app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
-    } else if (entry != NULL && app_has(folder, entry)) {
-        app_start(app, "package.json: main", "node %s", entry);
+    free(dumped);
+}
+
+/* The environment variables that `npm start` would set. */
+static void export_package(struct app *app, const json_t *package)
+{
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    (void)snprintf(app->exports, sizeof app->exports,
+                   "export npm_lifecycle_event=start npm_package_json=$d/app/package.json; ");
+    add_export(app, "", "name", json_object_get(package, "name"));
+    add_export(app, "", "version", json_object_get(package, "version"));
+    json_object_foreach(json_object_get(package, "config"), name, value)
+    {
+        add_export(app, "config_", name, value);
     }
 }
 
-enum fly_status node_find(struct app *app, const char *folder, struct fly_error *error)
+void node_find_start(struct app *app, const char *folder, const json_t *package)
+{
+    const char *start = node_script(package, "start");
+    const char *prestart = node_script(package, "prestart");
+    const char *before = prestart != NULL ? prestart : "";
+    const char *then = prestart != NULL ? " && " : "";
+
+    if (start == NULL) {
+        return;
+    }
+    if (runs_start(app->start)) {
+        (void)snprintf(app->start, sizeof app->start, "%s%s%s", before, then, start);
+        export_package(app, package);
+    } else if (app->kind == APP_UNKNOWN && !app_has(folder, "manage.py") &&
+               !starts_development_server(package, start)) {
+        app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
+        export_package(app, package);
+    }
+}
+
+/* Whether index.html loads the file, which is therefore meant for browsers. */
+static bool is_page_script(const char *folder, const char *file)
+{
+    static const char *const forms[] = {"src=\"",  "src=\"./", "src=\"/", "src='",
+                                        "src='./", "src='/",   "src="};
+    char text[APP_WORD_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(forms); i++) {
+        (void)snprintf(text, sizeof text, "%s%s", forms[i], file);
+        if (detect_contains(folder, "index.html", text)) {
+            return !detect_contains(folder, file, ".listen(");
+        }
+    }
+    return false;
+}
+
+void node_find_file(struct app *app, const char *folder, const json_t *package)
 {
     static const char *const files[] = {"server.js", "app.js", "main.js", "index.js"};
-    char *text = malloc(APP_FILE_MAX);
+    const char *entry = json_string_value(json_object_get(package, "main"));
 
-    FLY_CHECK(text != NULL);
-    enum fly_status status = app_read(folder, "package.json", text, error);
-    if (status == FLY_OK) {
-        json_error_t wrong;
-        json_t *package = json_loads(text, 0, &wrong);
-        if (package == NULL) {
-            status = fly_error_set(error, FLY_INVALID_ARGUMENT, "package.json:%d: %s", wrong.line,
-                                   wrong.text);
-        } else {
-            take_package(app, folder, package);
-        }
-        json_decref(package);
+    if (app->kind == APP_UNKNOWN && entry != NULL && entry[0] != '\0' && app_has(folder, entry) &&
+        !is_page_script(folder, entry) && strstr(entry, ".config.") == NULL) {
+        app_start(app, "package.json: main", "node %s", entry);
     }
-    free(text);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
-        if (app_has(folder, files[i])) {
+        if (app_has(folder, files[i]) && !is_page_script(folder, files[i])) {
             app_start(app, files[i], "node %s", files[i]);
         }
     }
-    return status == FLY_NOT_FOUND ? FLY_OK : status;
 }

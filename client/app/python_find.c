@@ -3,12 +3,32 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/app/app_parts.h"
+#include "client/app/detect.h"
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
-static const char install[] = "python3 -m pip install --no-cache-dir --disable-pip-version-check "
-                              "--root-user-action=ignore --target " APP_PYTHON_PACKAGES " ";
-static const char *const files[] = {"main.py", "app.py", "server.py", "wsgi.py", "asgi.py"};
+#define PIP                                                                                        \
+    "run python3 -m pip install --no-cache-dir --disable-pip-version-check "                       \
+    "--root-user-action=ignore --target "
+#define PIP_INSTALL "need pip3 python3-pip && " PIP APP_PYTHON_PACKAGES
+
+static const char uv_install[] =
+    "export UV_PYTHON=$(command -v python3) UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy "
+    "SSL_CERT_FILE=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt} "
+    "PATH=$PATH:/data/.build/tool/bin && "
+    "{ command -v uv >/dev/null || { need pip3 python3-pip && " PIP "/data/.build/tool uv; }; } && "
+    "run uv export --quiet --frozen --no-dev --no-editable --no-hashes -o /data/.build/uv.txt && "
+    "run uv pip install --target " APP_PYTHON_PACKAGES " -r /data/.build/uv.txt";
+
+/* Its arguments are a file's name and a version specifier. */
+static const char check_version[] =
+    "python3 -c 'import platform, sys\n"
+    "from pip._vendor.packaging.specifiers import SpecifierSet\n"
+    "have = platform.python_version()\n"
+    "if have not in SpecifierSet(sys.argv[2]): print(f\"warning: {sys.argv[1]} requires Python "
+    "{sys.argv[2]}, but the host has {have}\")' 2>/dev/null";
+
+static const char *const files[] = {"main.py", "app.py", "server.py"};
 
 enum { NAME_MAX_SIZE = 64 };
 
@@ -30,91 +50,208 @@ static bool find_made(const char *text, const char *call, char out[static NAME_M
     return false;
 }
 
+/* The Flask app of a module: a variable, or the call of a factory. */
+static bool find_flask(const char *text, const char *needs, char out[static NAME_MAX_SIZE])
+{
+    if (find_made(text, "Flask(", out)) {
+        return true;
+    }
+    if (strstr(text, "Flask(") == NULL && strcasestr(needs, "flask") == NULL) {
+        return false;
+    }
+    if (find_made(text, "create_app(", out) || find_made(text, "make_app(", out)) {
+        return true;
+    }
+    (void)snprintf(out, NAME_MAX_SIZE, "'create_app()'");
+    return strstr(text, "def create_app(") != NULL;
+}
+
 /* A framework's app is run by its server, which a file alone would not start. */
 static void find_framework(struct app *app, const char *folder, const char *needs, char *text)
 {
-    struct fly_error unread;
+    static const char *const modules[][2] = {{"main.py", "main"},       {"app.py", "app"},
+                                             {"server.py", "server"},   {"wsgi.py", "wsgi"},
+                                             {"asgi.py", "asgi"},       {"app/main.py", "app.main"},
+                                             {"app/__init__.py", "app"}};
+    struct fly_error unread = {0};
     char name[NAME_MAX_SIZE];
-    char module[NAME_MAX_SIZE];
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
-        if (app_read(folder, files[i], text, &unread) != FLY_OK) {
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(modules) && app->kind == APP_UNKNOWN; i++) {
+        const char *file = modules[i][0];
+        const char *module = modules[i][1];
+        if (app_read(folder, file, text, &unread) != FLY_OK) {
             continue;
         }
-        (void)snprintf(module, sizeof module, "%.*s", (int)strcspn(files[i], "."), files[i]);
-        if (find_made(text, "FastAPI(", name)) {
-            app_start(app, files[i], "python3 -m uvicorn %s:%s --host 0.0.0.0 --port $PORT", module,
+        if (find_made(text, "FastAPI(", name) ||
+            (strstr(text, "FastAPI(") != NULL && find_made(text, "create_app(", name))) {
+            app_start(app, file, "python3 -m uvicorn %s:%s --host 0.0.0.0 --port $PORT", module,
                       name);
-        } else if (find_made(text, "Flask(", name) && strstr(needs, "gunicorn") != NULL) {
-            app_start(app, files[i], "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
-        } else if (find_made(text, "Flask(", name) && strstr(text, "__main__") == NULL) {
-            app_start(app, files[i], "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT", module,
+        } else if (!find_flask(text, needs, name)) {
+            continue;
+        } else if (strcasestr(needs, "gunicorn") != NULL) {
+            app_start(app, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
+        } else if (strstr(text, "__main__") == NULL) {
+            app_start(app, file, "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT", module,
                       name);
         }
     }
 }
 
-/* Those of a pyproject.toml, each as a word of the shell. */
-static enum fly_status put_dependencies(struct app *app, const json_t *list,
-                                        struct fly_error *error)
+/* Shell commands, joined by &&. */
+struct commands {
+    char text[APP_TEXT_SIZE - sizeof STEP_BEGIN - sizeof STEP_END];
+    bool full;
+};
+
+static void add_text(struct commands *c, const char *text)
 {
+    const size_t size = strlen(c->text);
+
+    c->full = c->full || !fly_copy_string(c->text + size, sizeof c->text - size, text);
+}
+
+static void add_command(struct commands *c, const char *text)
+{
+    add_text(c, c->text[0] != '\0' ? " && " : "");
+    add_text(c, text);
+}
+
+static void add_word(struct commands *c, const char *text)
+{
+    char word[APP_TEXT_SIZE];
+
+    c->full = c->full || !detect_quote(text, word, sizeof word);
+    add_text(c, " ");
+    add_text(c, c->full ? "" : word);
+}
+
+static void add_version_check(struct commands *c, const char *file, const char *specifier)
+{
+    add_command(c, check_version);
+    add_word(c, file);
+    add_word(c, specifier);
+    add_text(c, STEP_WARN);
+}
+
+/* Only the major and minor version must match. */
+static void check_pinned_version(struct commands *c, const char *folder, char *text)
+{
+    static const char *const names[] = {".python-version", "runtime.txt"};
+    struct fly_error ignored = {0};
+    char specifier[NAME_MAX_SIZE];
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        const char *at = app_read(folder, names[i], text, &ignored) == FLY_OK ? text : "";
+        at += strncmp(at, "python-", strlen("python-")) == 0 ? strlen("python-") : 0;
+        if ((at[0] == '2' || at[0] == '3') && at[1] == '.') {
+            (void)snprintf(specifier, sizeof specifier, "==%.*s.*",
+                           2 + (int)strspn(at + 2, "0123456789"), at);
+            add_version_check(c, names[i], specifier);
+        }
+    }
+}
+
+/* Whether a requirement is anything but a name with versions: a path, a URL or an option. */
+static bool names_files(const char *requirements)
+{
+    for (const char *at = requirements; *at != '\0'; at += strcspn(at, "\n")) {
+        at += strspn(at, " \t\r\n");
+        const size_t size = strcspn(at, "#\n");
+        if (at[0] == '.' || (at[0] == '-' && strncmp(at, "--hash", strlen("--hash")) != 0) ||
+            strcspn(at, "/@$") < size || memmem(at, size, ".whl", 4) != NULL ||
+            memmem(at, size, ".tar", 4) != NULL || memmem(at, size, ".zip", 4) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_project(struct app *app, struct commands *c, const char *folder, const json_t *root)
+{
+    const json_t *project = json_object_get(root, "project");
+    const json_t *list = json_object_get(project, "dependencies");
+    const json_t *poetry = json_object_get(json_object_get(root, "tool"), "poetry");
+    const struct app_file file = {.app = app, .name = "pyproject.toml"};
     const json_t *one = NULL;
     size_t i = 0;
-    size_t size = 0;
-    char *out = app->pip;
 
-    json_array_foreach(list, i, one)
-    {
-        const char *word = json_string_value(one);
-        size += (size_t)snprintf(out + size, sizeof app->pip - size, "%s '", i == 0 ? install : "");
-        for (; word != NULL && *word != '\0' && size < sizeof app->pip - 8; word++) {
-            size += (size_t)snprintf(out + size, sizeof app->pip - size,
-                                     *word == '\'' ? "'\\''" : "%c", *word);
+    /* such a project can be imported, or has its commands, only once it is installed */
+    if (project != NULL && json_object_get(root, "build-system") != NULL &&
+        (app_has(folder, "src") || json_object_get(project, "scripts") != NULL ||
+         (list == NULL && json_object_get(project, "dynamic") != NULL))) {
+        add_command(c, PIP_INSTALL " .");
+        app->installs_own = true;
+    } else if (json_array_size(list) > 0) {
+        add_command(c, PIP_INSTALL);
+        json_array_foreach(list, i, one)
+        {
+            const char *requirement = json_is_string(one) ? json_string_value(one) : "";
+            add_word(c, requirement);
+            app->installs_own = app->installs_own || names_files(requirement);
         }
-        if (size >= sizeof app->pip - 8) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "pyproject.toml: the dependency list is too long: move the "
-                                 "dependencies to requirements.txt");
-        }
-        out[size++] = '\'';
-        out[size] = '\0';
+    } else if (json_object_get(poetry, "dependencies") != NULL) {
+        app_note(&file, 0,
+                 "Poetry's dependencies are not installed: run poetry export -o requirements.txt");
+        return;
     }
-    return FLY_OK;
+    if (app_has(folder, "poetry.lock")) {
+        app_note(&file, 0, "poetry.lock is ignored: run poetry export -o requirements.txt");
+    }
 }
 
-/* What the program needs, into `needs`, and how it is installed. */
-static enum fly_status find_packages(struct app *app, const char *folder, char *needs,
-                                     struct fly_error *error)
+/* Leaves the text that lists the dependencies in `needs`. `text` is scratch space. */
+static enum fly_status find_packages(struct app *app, struct commands *c, const char *folder,
+                                     char *needs, char *text, struct fly_error *error)
 {
-    enum fly_status status = app_read(folder, "requirements.txt", needs, error);
-    struct toml toml;
-
-    if (status != FLY_NOT_FOUND) {
-        if (needs[strspn(needs, " \t\r\n")] != '\0') {
-            (void)snprintf(app->pip, sizeof app->pip, "%s-r requirements.txt", install);
-        }
-        return status;
-    }
-    status = app_read(folder, "pyproject.toml", needs, error);
-    if (status != FLY_OK) {
-        return status == FLY_NOT_FOUND ? FLY_OK : status;
-    }
+    const enum fly_status listed = app_read(folder, "requirements.txt", needs, error);
+    const enum fly_status declared = app_read(folder, "pyproject.toml", text, error);
+    const bool uv = declared == FLY_OK && app_has(folder, "uv.lock");
     struct fly_error why = {0};
-    if (toml_read(&toml, needs, &why) != FLY_OK) {
+    struct toml toml = {0};
+
+    if (listed == FLY_INVALID_ARGUMENT || declared == FLY_INVALID_ARGUMENT) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    if (declared == FLY_OK && (listed != FLY_OK || uv)) {
+        (void)fly_copy_string(needs, APP_FILE_MAX, text);
+    }
+    if (declared == FLY_OK && toml_read(&toml, text, &why) != FLY_OK) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "pyproject.toml:%s", why.text);
     }
-    const json_t *project = json_object_get(toml.root, "project");
-    status = put_dependencies(app, json_object_get(project, "dependencies"), error);
-    if (json_object_get(json_object_get(json_object_get(toml.root, "tool"), "poetry"),
-                        "dependencies") != NULL &&
-        app->pip[0] == '\0') {
-        FLY_CHECK(
-            json_array_append_new(
-                app->notes, json_string("pyproject.toml: Poetry's dependencies are not installed: "
-                                        "run poetry export -o requirements.txt")) == 0);
+    const char *version = json_string_value(
+        json_object_get(json_object_get(toml.root, "project"), "requires-python"));
+    if (version != NULL) {
+        add_version_check(c, "pyproject.toml", version);
     }
-    toml_fini(&toml);
-    return status;
+    check_pinned_version(c, folder, text);
+    if (uv) {
+        add_command(c, uv_install);
+        app->installs_own = true;
+    } else if (listed == FLY_OK && needs[strspn(needs, " \t\r\n")] != '\0') {
+        add_command(c, PIP_INSTALL " -r requirements.txt");
+        app->installs_own = app->installs_own || names_files(needs);
+    } else if (declared == FLY_OK) {
+        add_project(app, c, folder, toml.root);
+    } else if (app_has(folder, "Pipfile")) {
+        app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
+                 "its packages are not installed: run pipenv requirements >requirements.txt");
+    }
+    if (declared == FLY_OK) {
+        toml_fini(&toml);
+    }
+    return c->full ? fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "pyproject.toml: the dependency list is too long: move the "
+                                   "dependencies to requirements.txt")
+                   : FLY_OK;
+}
+
+void python_find_file(struct app *app, const char *folder)
+{
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
+        if (app_has(folder, files[i])) {
+            app_start(app, files[i], "python3 %s", files[i]);
+        }
+    }
 }
 
 enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error)
@@ -123,17 +260,22 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
     char *text = malloc(APP_FILE_MAX);
 
     FLY_CHECK(needs != NULL && text != NULL);
-    enum fly_status status = find_packages(app, folder, needs, error);
+    struct commands commands = {0};
+    const enum fly_status status = find_packages(app, &commands, folder, needs, text, error);
+    if (status == FLY_OK && commands.text[0] != '\0') {
+        (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
+    }
+    /* WhiteNoise serves only collected files. The settings may need secrets, which builds lack. */
+    if (app_has(folder, "manage.py") && strcasestr(needs, "whitenoise") != NULL) {
+        detect_add_build(app, "export PYTHONPATH=$PWD/" APP_PYTHON_PACKAGES " && "
+                              "{ run python3 manage.py collectstatic --noinput || echo 'warning: "
+                              "collectstatic failed, so static files may be missing' >&2; }");
+    }
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
         app_start(app, "manage.py", "python3 manage.py runserver --noreload 0.0.0.0:$PORT");
     }
     if (status == FLY_OK) {
         find_framework(app, folder, needs, text);
-    }
-    for (size_t i = 0; i < 3 && status == FLY_OK && app->kind == APP_UNKNOWN; i++) {
-        if (app_has(folder, files[i])) {
-            app_start(app, files[i], "python3 %s", files[i]);
-        }
     }
     free(needs);
     free(text);

@@ -14,13 +14,18 @@ static const char around[] =
     "export HOME=/data PYTHONPATH=\"$d/app/" APP_PYTHON_PACKAGES
     "${PYTHONPATH:+:$PYTHONPATH}\" PYTHONUNBUFFERED=1 "
     "NODE_ENV=\"${NODE_ENV:-production}\" "
-    "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES "/bin:$PATH:$d/bin\"; "
-    "[ $# -eq 0 ] || exec \"$@\"; ";
+    "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES "/bin:$d/app/" APP_TOOLS
+    "/bin:$PATH:$d/bin\"; ";
+static const char arguments[] = "[ $# -eq 0 ] || exec \"$@\"; ";
 
-void app_script_install(const struct app *app, bool packages, char out[static APP_SCRIPT_SIZE])
+bool app_has_steps(const struct app *app)
 {
-    const char *const steps[] = {packages ? app->npm : "", packages ? app->pip : "",
-                                 app->build_npm};
+    return app->npm[0] != '\0' || app->pip[0] != '\0' || app->build_npm[0] != '\0';
+}
+
+void app_script_install(const struct app *app, char out[static APP_SCRIPT_SIZE])
+{
+    const char *const steps[] = {app->npm, app->pip, app->build_npm};
     size_t size = 0;
 
     out[0] = '\0';
@@ -39,14 +44,15 @@ void app_script(const struct app *app, bool installs, char out[static APP_SCRIPT
         strpbrk(app->start, ";&|<>(){}\n") == NULL && strncmp(app->start, "exec ", 5) != 0;
 
     if (installs) {
-        app_script_install(app, true, steps);
+        app_script_install(app, steps);
     }
     const int size = snprintf(out, APP_SCRIPT_SIZE, "%s%s%s", start_script_copy, steps, copied);
-    (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s", around,
-                   one ? "exec env " : "", app->start);
+    (void)snprintf(out + size, APP_SCRIPT_SIZE - (size_t)size, "%s%s%s%s%s", around, app->exports,
+                   arguments, one ? "exec env " : "", app->start);
 }
 
 void app_script_beside(char out[static APP_SCRIPT_SIZE])
 {
-    (void)snprintf(out, APP_SCRIPT_SIZE, START_SCRIPT_PREFIX "cd $d/app || exit; %s", around);
+    (void)snprintf(out, APP_SCRIPT_SIZE, START_SCRIPT_PREFIX "cd $d/app || exit; %s%s", around,
+                   arguments);
 }

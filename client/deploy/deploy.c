@@ -244,7 +244,7 @@ static void make_release(struct deploy *d, bool migrates)
     }
     t->build = deploy_packages_may(plan, &d->command) ? build : NULL;
     t->user = d;
-    t->installs = (plan->app.npm[0] != '\0' || plan->app.pip[0] != '\0') && t->build == NULL;
+    t->installs = app_has_steps(&plan->app) && t->build == NULL;
     t->worker_after_ms = plan->worker_after_ms;
     if (t->worker_after_ms != 0) {
         command_say(&d->command, "waiting to see whether the program listens on a port; use "

@@ -1,148 +1,74 @@
 #include "client/deploy/deploy_packages.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <sodium.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include "client/app/app_parts.h"
+#include "client/app/detect.h"
+#include "client/cli/arguments.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
-#include "client/lib/scratch.h"
+#include "client/deploy/packages/cache.h"
+#include "client/deploy/packages/registry.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
-#include "proto/base/id.h"
+#include "proto/base/start_script.h"
 
-enum { KEY_SIZE = 16, PATH_SIZE = SCRATCH_PATH_SIZE + 128, UNUSED_DAYS = 30 };
+/* Limits of the temporary VM, unless the app's own are higher. */
+#define BUILD_MEMORY UINT64_C(4000000000)
+#define BUILD_DISK UINT64_C(4000000000)
 
-/* What says which packages there are. */
-static const char *const manifests[] = {"package.json", "package-lock.json", "npm-shrinkwrap.json",
-                                        ".npmrc",       "requirements.txt",  "pyproject.toml"};
-static const char *const folders[] = {"node_modules", APP_PYTHON_PACKAGES};
+/* Present in a result that consists of the packages only. */
+#define ONLY_PACKAGES APP_TOOLS "/cached"
+
+/* The app is built at the path where it will run, because some tools record absolute paths. */
+static const char enter[] = "export HOME=/data d=" START_SCRIPT_HOME "; " REGISTRY_SCRIPT
+                            "mkdir $d && cp -R /app $d/app && chmod -R u+w $d/app && cd $d/app && "
+                            "rm -rf " APP_TOOLS " && touch $d/began";
+
+#define SEND_TREE "rm -f .npmrc; tar -c -f - ."
+/* A dependency's postinstall script may read or write the app's files, as Prisma's does. */
+static const char send_packages[] =
+    "if grep -rqsE --include=package.json '\"(pre|post)install\" *:' node_modules; then " SEND_TREE
+    "; else touch " ONLY_PACKAGES "; ls -d node_modules " APP_PYTHON_PACKAGES " " APP_TOOLS
+    " 2>/dev/null | tar -c -f - -T -; fi";
+
+/* Finds the topmost directory in which the build wrote an index.html, or else takes $1. */
+static const char send_site[] =
+    "out=$(find . \\( -name node_modules -o -name '.?*' \\) -prune -o -name index.html "
+    "-cnewer $d/began -printf '%d %h\\n' | sort -n | head -n 1 | cut -d' ' -f2-); out=${out:-$1}; "
+    "[ -n \"$out\" ] && [ -f \"$out/index.html\" ] || { echo 'the build wrote no index.html: if "
+    "the app is a server, add a start script to package.json' >&2; exit 1; }; "
+    "cd \"$out\" && echo \"serving $out\" >&2 && "
+    "for f in $(sed -n 's,.*<script[^>]* src=\"\\(/[^/\"][^\"?]*\\.js\\)\".*,\\1,p' index.html); "
+    "do "
+    "[ -f \".$f\" ] || [ ! -f \"./${f#/*/}\" ] || { echo \"index.html loads $f, but the site is "
+    "served at /: set the base path of the build to /\" >&2; exit 1; }; done; "
+    "[ -z \"$2\" ] || [ -e 200.html ] || cp index.html 200.html; "
+    "tar -c -f - --exclude=./node_modules --exclude=./.npmrc --exclude=./" APP_TOOLS " .";
 
 struct packages {
     struct deploy_plan *plan;
     struct command *command;
-    char root[SCRATCH_PATH_SIZE];
-    bool once;                /* that goes afterwards */
-    char cache[PATH_SIZE];    /* where they stay */
-    char fresh[PATH_SIZE];    /* beside it, what a VM made */
-    char note[PATH_SIZE];     /* beside it too, a link whose text is … */
-    char arch[FLY_ARCH_SIZE]; /* … the processor that they were made on, as native ones must be */
-    bool cached;
+    struct variables variables; /* of the build */
+    struct package_cache cache;
 };
 
 bool deploy_packages_may(const struct deploy_plan *plan, const struct command *command)
 {
     const struct app *app = &plan->app;
+    const bool may_exec = (deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) != 0;
 
-    return app->kind == APP_PROGRAM && (app->npm[0] != '\0' || app->pip[0] != '\0') &&
-           (deploy_claims(command).scopes & TOKEN_SCOPE_EXEC) != 0;
+    if (app->kind == APP_SITE && app_has_steps(app) && !may_exec) {
+        command_usage("building this site requires a token with the scope exec: use such a token, "
+                      "or build the site yourself and deploy its output directory");
+    }
+    return (app->kind == APP_PROGRAM || app->kind == APP_SITE) && app_has_steps(app) && may_exec;
 }
-
-/* --- where they stay --- */
-
-/* Packages that stand in the app's own folder, or are made by its own scripts, change with it. */
-static bool names_own_files(const char *text)
-{
-    static const char *const signs[] = {"./", "file:", "link:", "workspace:", "install\"", "\n-"};
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(signs); i++) {
-        if (strstr(text, signs[i]) != NULL) {
-            return true;
-        }
-    }
-    return text[0] == '-';
-}
-
-static void make_key(const struct packages *p, char out[static 2 * KEY_SIZE + 1])
-{
-    const Fly__V1__HelloReply *hello = p->command->session.hello;
-    const struct deploy_plan *plan = p->plan;
-    const struct app *app = &plan->app;
-    const struct dir *dir = &plan->input.program.dir;
-    const char *const told[] = {app->npm, app->pip, hello != NULL ? hello->cluster : "",
-                                plan->input.arch != NULL ? plan->input.arch : ""};
-    char *text = malloc(APP_FILE_MAX);
-    crypto_generichash_state state;
-    struct fly_error ignored;
-    uint8_t key[KEY_SIZE];
-    bool own = false;
-
-    FLY_CHECK(text != NULL);
-    (void)crypto_generichash_init(&state, NULL, 0, sizeof key);
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(told); i++) {
-        (void)crypto_generichash_update(&state, (const uint8_t *)told[i], strlen(told[i]) + 1);
-    }
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(manifests); i++) {
-        const enum fly_status status = app_read(plan->source.path, manifests[i], text, &ignored);
-        own = own || (status != FLY_OK && status != FLY_NOT_FOUND); /* too large to be looked at */
-        (void)crypto_generichash_update(&state, (const uint8_t *)text, strlen(text) + 1);
-        own = own || (strstr(manifests[i], "lock") == NULL && names_own_files(text));
-    }
-    if (own) {
-        (void)crypto_generichash_update(&state, dir->digest, sizeof dir->digest);
-    }
-    (void)crypto_generichash_final(&state, key, sizeof key);
-    fly_hex_encode(key, sizeof key, out);
-    free(text);
-}
-
-/* Makes the folder with those above it. */
-static bool make_folder(char *path)
-{
-    for (char *at = strchr(path + 1, '/'); at != NULL; at = strchr(at + 1, '/')) {
-        *at = '\0';
-        (void)mkdir(path, 0700);
-        *at = '/';
-    }
-    return mkdir(path, 0700) == 0 || errno == EEXIST;
-}
-
-/* A folder that lasts, or one for this time alone. False: errno. */
-static bool find_root(struct packages *p)
-{
-    const char *xdg = getenv("XDG_CACHE_HOME");
-    const char *home = getenv("HOME");
-    const bool told = xdg != NULL && xdg[0] == '/';
-
-    if (told || (home != NULL && home[0] == '/')) {
-        (void)snprintf(p->root, sizeof p->root, "%s%s/flylight/packages", told ? xdg : home,
-                       told ? "" : "/.cache");
-        if (make_folder(p->root) && access(p->root, W_OK) == 0) {
-            return true;
-        }
-    }
-    p->once = scratch_folder(p->root);
-    return p->once;
-}
-
-static bool find_cache(struct packages *p)
-{
-    char key[2 * KEY_SIZE + 1];
-
-    if (!find_root(p)) {
-        return false;
-    }
-    make_key(p, key);
-    (void)snprintf(p->cache, sizeof p->cache, "%s/%s", p->root, key);
-    (void)snprintf(p->fresh, sizeof p->fresh, "%s.%d", p->cache, (int)getpid());
-    (void)snprintf(p->note, sizeof p->note, "%s.arch", p->cache);
-    p->cached = utimensat(AT_FDCWD, p->cache, NULL, 0) == 0;
-    if (p->cached && utimensat(AT_FDCWD, p->note, NULL, AT_SYMLINK_NOFOLLOW) == 0 &&
-        readlink(p->note, p->arch, sizeof p->arch - 1) > 0) {
-        p->plan->input.program.arch = p->arch;
-    }
-    scratch_remove_old(p->root, UNUSED_DAYS);
-    return p->cached || mkdir(p->fresh, 0700) == 0;
-}
-
-/* --- the VM that makes them --- */
 
 static void keep_arch(struct packages *p, char *machine)
 {
@@ -154,120 +80,189 @@ static void keep_arch(struct packages *p, char *machine)
         const Fly__V1__ListMachinesReply *told = (const Fly__V1__ListMachinesReply *)reply.message;
         for (size_t i = 0; i < told->n_machines; i++) {
             const Fly__V1__Machine *one = told->machines[i];
-            if (strcmp(one->name, machine) == 0 && one->host != NULL &&
-                fly_copy_string(p->arch, sizeof p->arch, one->host->arch) && p->arch[0] != '\0') {
-                p->plan->input.program.arch = p->arch;
+            if (strcmp(one->name, machine) == 0 && one->host != NULL) {
+                (void)fly_copy_string(p->cache.arch, sizeof p->cache.arch, one->host->arch);
             }
         }
     }
     rpc_reply_fini(&reply);
 }
 
-/* All that the app's folder has become, or its packages alone, into p->fresh. */
-static int make(struct packages *p)
+/* A build shares its host's CPU and memory, whatever the app's replicas reserve. */
+static void set_build_size(struct launch_input *input, const struct app *app)
 {
-    static char script[APP_SCRIPT_SIZE + 256];
+    Fly__V1__Workload *workload = &input->program.workload;
+
+    input->cores = 1;
+    input->reserved = (struct reservation){0, VM_SIZE_RESERVED};
+    input->memory_bytes = input->memory_bytes > BUILD_MEMORY ? input->memory_bytes : BUILD_MEMORY;
+    /* a host must have room for all of a stated size, which a mere installation does not need */
+    if (app->build_npm[0] != '\0' && workload->disk_bytes < BUILD_DISK) {
+        workload->disk_bytes = BUILD_DISK;
+    }
+}
+
+static void say_failure(const struct packages *p, const struct launch_input *input, int ended)
+{
+    if (ended == 128 + SIGKILL) {
+        command_say(p->command,
+                    "the build was killed, probably at its memory limit of %ju MB: raise the limit "
+                    "with --memory shared:SIZE",
+                    (uintmax_t)(input->memory_bytes / 1000000));
+    } else {
+        command_say(p->command, "the build failed with exit code %d; nothing was deployed", ended);
+    }
+}
+
+/* Runs the app's steps in a temporary VM, and unpacks the result into cache.fresh. */
+static int build(struct packages *p)
+{
+    static char script[2 * APP_SCRIPT_SIZE];
     static char steps[APP_SCRIPT_SIZE];
-    char *words[] = {"sh", "-c", script, NULL};
-    const bool builds = p->plan->app.build_npm[0] != '\0';
+    const struct app *app = &p->plan->app;
+    const bool whole = app->installs_own || app->build_npm[0] != '\0';
+    char fallback[APP_WORD_SIZE + 2] = "";
+    char *words[] = {"sh", "-c", script, "sh", fallback, app->single_page ? "yes" : "", NULL};
+    struct launch_input input = p->plan->input;
     char machine[FLY_NAME_SIZE] = "";
     int ended = 0;
 
-    app_script_install(&p->plan->app, !p->cached, steps);
-    (void)snprintf(
-        script, sizeof script,
-        "{ export HOME=/data d=/data/flylight; mkdir $d && cp -R /app $d/app && chmod -R "
-        "u+w $d/app && cd $d/app%s || exit; } >&2; %s",
-        steps,
-        builds ? "tar -c -f - ."
-               : "find node_modules " APP_PYTHON_PACKAGES
-                 " -maxdepth 0 2>/dev/null | tar -c -f - -T -");
-    struct launch_input input = p->plan->input;
-    /* what packages bring along runs too */
-    input.program.variables = variables_open(&p->plan->input.program.variables);
-    int code = deploy_side_unpack(p->command, &input, words, p->fresh, &ended, machine);
+    if (mkdir(p->cache.fresh, 0700) != 0) {
+        command_say(p->command, "%s: %s", p->cache.fresh, strerror(errno));
+        return EXIT_ERROR;
+    }
+    /* a framework's index.html is source code, but that of a plain site can be served */
+    if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
+        (void)snprintf(fallback, sizeof fallback, "./%s", app->site);
+    }
+    app_script_install(app, steps);
+    (void)snprintf(script, sizeof script, "{ %s%s || exit; } >&2; %s", enter, steps,
+                   app->kind == APP_SITE ? send_site
+                   : whole               ? SEND_TREE
+                                         : send_packages);
+    input.program.variables = p->variables;
+    set_build_size(&input, app);
+    command_say(p->command, "building in a temporary VM");
+    int code = deploy_side_unpack(p->command, &input, words, p->cache.fresh, &ended, machine);
     if (code == EXIT_DONE && ended != 0) {
-        command_say(p->command, "the app's packages could not be installed");
+        say_failure(p, &input, ended);
         code = EXIT_ERROR;
     }
-    if (code == EXIT_DONE) {
+    if (code == EXIT_DONE && app->kind != APP_SITE) {
         keep_arch(p, machine);
     }
     return code;
 }
 
-/* Another one may have made them meanwhile: either will do. */
-static void keep(struct packages *p)
+/* Makes `dir` the files of the release. */
+static enum fly_status pack(struct packages *p, struct dir dir)
 {
-    char from[PATH_SIZE + 32];
-    char to[PATH_SIZE + 32];
-    char made[PATH_SIZE + 8];
-
-    if (p->cached) {
-        return;
-    }
-    (void)snprintf(made, sizeof made, "%s.new", p->fresh);
-    (void)mkdir(made, 0700);
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(folders); i++) {
-        (void)snprintf(from, sizeof from, "%s/%s", p->fresh, folders[i]);
-        (void)snprintf(to, sizeof to, "%s/%s", made, folders[i]);
-        (void)rename(from, to);
-    }
-    if (rename(made, p->cache) != 0) {
-        scratch_remove(made);
-        return;
-    }
-    (void)unlink(p->note);
-    if (p->arch[0] != '\0' && symlink(p->arch, p->note) != 0) {
-        command_say(p->command, "%s: %s; use --arch %s in later deploys", p->note, strerror(errno),
-                    p->arch);
-    }
-}
-
-/* --- the whole --- */
-
-/* What stands for the app now goes along instead of its folder. */
-static enum fly_status pack(struct packages *p, const char *folder, const char *with)
-{
-    struct dir *dir = &p->plan->input.program.dir;
+    struct dir *release = &p->plan->input.program.dir;
     struct fly_error error = {0};
 
-    (void)fclose(dir->archive);
-    dir->path = folder;
-    dir->with = with;
-    if (dir_pack(dir, &error) != FLY_OK) {
-        command_say(p->command, "the app with its packages: %s", error.text);
+    if (release->archive != NULL) {
+        (void)fclose(release->archive);
+    }
+    *release = dir;
+    if (dir_pack(release, &error) != FLY_OK) {
+        command_say(p->command, "the built app: %s", error.text);
     }
     return error.status;
+}
+
+static int release_site(struct packages *p)
+{
+    struct fly_error error = {0};
+
+    if (languages_check_site(&p->plan->app, p->cache.fresh, &error) != FLY_OK) {
+        command_say(p->command, "%s", error.text);
+        return EXIT_ERROR;
+    }
+    p->plan->input.program.workload.n_command = 0;
+    return pack(p, (struct dir){.path = p->cache.fresh}) == FLY_OK ? EXIT_DONE : EXIT_ERROR;
+}
+
+/* The source with the cached packages. .npmrc may contain a token, and only the build needs it. */
+static struct dir with_packages(const struct packages *p, struct dir source)
+{
+    static const char *names[16] = {".npmrc", APP_TOOLS};
+    size_t count = 2;
+
+    for (const char *const *name = source.without; name != NULL && *name != NULL; name++) {
+        FLY_CHECK(count + 1 < FLY_ARRAY_COUNT(names));
+        names[count++] = *name;
+    }
+    names[count] = NULL;
+    source.without = names;
+    source.with = p->cache.entry;
+    return source;
+}
+
+static int release_program(struct packages *p, bool *installs)
+{
+    const struct dir source = p->plan->input.program.dir;
+    const bool cached = p->cache.hit || app_has(p->cache.fresh, ONLY_PACKAGES);
+
+    if (cached && !p->cache.hit && !package_cache_store(&p->cache)) {
+        command_say(p->command, "%s: %s", p->cache.entry, strerror(errno));
+        return EXIT_ERROR;
+    }
+    enum fly_status status =
+        pack(p, cached ? with_packages(p, source) : (struct dir){.path = p->cache.fresh});
+    *installs = status == FLY_INVALID_ARGUMENT;
+    if (*installs) {
+        command_say(p->command, "each replica will install the packages itself");
+        status = pack(p, source);
+    }
+    if (p->cache.arch[0] != '\0') {
+        p->plan->input.program.arch = p->cache.arch;
+    }
+    app_script(&p->plan->app, *installs, p->plan->script);
+    return status == FLY_OK ? EXIT_DONE : EXIT_ERROR;
+}
+
+static void say_cached(const struct packages *p)
+{
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+    char *rest = NULL;
+
+    FLY_CHECK(text != NULL);
+    command_say(p->command, "the dependencies are unchanged: using the cached packages");
+    (void)app_read(p->cache.entry, APP_WARNINGS, text, &ignored);
+    for (char *line = strtok_r(text, "\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\n", &rest)) {
+        command_say(p->command, "%s", line);
+    }
+    free(text);
 }
 
 int deploy_packages(struct deploy_plan *plan, struct command *command, bool *installs)
 {
     static struct packages p;
-    const bool builds = plan->app.build_npm[0] != '\0';
+    const Fly__V1__HelloReply *hello = command->session.hello;
     int code = EXIT_DONE;
 
-    p = (struct packages){.plan = plan, .command = command};
-    if (!find_cache(&p)) {
+    /* The scripts of third-party packages run in the build, so it gets none of the app's secrets.
+     */
+    p = (struct packages){.plan = plan,
+                          .command = command,
+                          .variables = variables_open(&plan->input.program.variables)};
+    if (!plan->isolated) {
+        registry_add(&p.variables, &plan->app);
+    }
+    if (!package_cache_open(&p.cache, plan, hello != NULL ? hello->cluster : "", &p.variables)) {
         command_say(command, "cannot store packages: %s", strerror(errno));
         return EXIT_ERROR;
     }
-    if (p.cached && builds) { /* it is built with them */
-        code = mkdir(p.fresh, 0700) == 0 && pack(&p, plan->source.path, p.cache) == FLY_OK
-                   ? EXIT_DONE
-                   : EXIT_ERROR;
-    }
-    if (code == EXIT_DONE && (!p.cached || builds)) {
-        code = make(&p);
+    if (p.cache.hit) {
+        say_cached(&p);
+    } else {
+        code = build(&p);
     }
     if (code == EXIT_DONE) {
-        keep(&p);
-        enum fly_status status = pack(&p, builds ? p.fresh : plan->source.path, p.cache);
-        *installs = status == FLY_INVALID_ARGUMENT;
-        status = *installs ? pack(&p, plan->source.path, NULL) : status;
-        code = status == FLY_OK ? EXIT_DONE : EXIT_ERROR;
-        app_script(&plan->app, *installs, plan->script);
+        code = plan->app.kind == APP_SITE ? release_site(&p) : release_program(&p, installs);
     }
-    scratch_remove(p.once ? p.root : p.fresh);
+    package_cache_close(&p.cache);
     return code;
 }

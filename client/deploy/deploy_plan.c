@@ -239,7 +239,9 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
                      : app->kind == APP_IMAGE ? "image"
                      : app->kind == APP_BUILD ? "builds"
                                               : "starts",
-                     app->kind == APP_SITE    ? (app->site[0] != '\0' ? app->site : ".")
+                     app->kind == APP_SITE    ? (app_has_steps(app)     ? "the build's output"
+                                                 : app->site[0] != '\0' ? app->site
+                                                                        : ".")
                      : app->kind == APP_IMAGE ? app->image
                      : app->kind == APP_BUILD ? app->build
                                               : app->start);
@@ -384,7 +386,7 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         program->image_from = app->image;
     } else {
         (void)snprintf(site, sizeof site, "%s/%s", plan->source.path, app->site);
-        program->dir.path = app->kind == APP_SITE ? site : plan->source.path;
+        program->dir.path = app->kind == APP_SITE && !app_has_steps(app) ? site : plan->source.path;
         program->dir.without = stays(app);
         program->dir.context = &plan->source.context;
     }
@@ -392,7 +394,7 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
         command->program = image_words;
         command->program_count = deploy_plan_split(app->start, image_words);
     }
-    if (app->kind == APP_PROGRAM) {
+    if (app->kind == APP_PROGRAM || app_has_steps(app)) { /* a site loses it after its build */
         app_script(app, true, plan->script);
         words[2] = plan->script;
         command->program = words;
@@ -467,6 +469,9 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         take_words(plan);
     }
     if (app->kind == APP_UNKNOWN) {
+        if (app->dockerfile != NULL && !command->json) {
+            (void)fprintf(stderr, "# A Dockerfile to start from:\n%s\n", app->dockerfile);
+        }
         command_usage("%s", plan->undetected.text);
     }
     if (!image && plan->input.program.entrypoint != NULL) {

@@ -183,6 +183,9 @@ int deploy_side_unpack(struct command *command, const struct launch_input *like,
     (void)close(pipes[0]);
     int code =
         deploy_side(command, &input, words, pipes[1], ended, machine != NULL ? machine : ignored);
+    if (child > 0 && (code != EXIT_DONE || *ended != 0)) {
+        (void)kill(child, SIGKILL); /* or tar's complaint would follow the real error */
+    }
     (void)close(pipes[1]);
     while (child > 0 && waitpid(child, &unpacked, 0) < 0 && errno == EINTR) {
     }

@@ -3,7 +3,8 @@
  * to GET and HEAD, at 127.0.0.1:$PORT.
  *
  * A folder is its index.html, and never a list. What begins with a dot is not there (and so no way
- * out by "..", either), but for .well-known.
+ * out by "..", either), but for .well-known. A path without a file is answered with
+ * PATH.html, with 200.html (a single-page app), or with 404.html.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -196,6 +197,56 @@ static enum MHD_Result answer_folder(struct MHD_Connection *to, const char *path
                        "Location", place);
 }
 
+/* -1: it is not a regular file. */
+static int open_page(const char *file, uint64_t *size)
+{
+    const int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    struct stat info;
+
+    if (fd >= 0 && (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode))) {
+        (void)close(fd);
+        return -1;
+    }
+    *size = fd >= 0 ? (uint64_t)info.st_size : 0;
+    return fd;
+}
+
+/* A missing script or image must not be answered with the page of a single-page app. */
+static bool wants_page(struct MHD_Connection *from, const char *path)
+{
+    const char *accept = MHD_lookup_connection_value(from, MHD_HEADER_KIND, "Accept");
+
+    return strchr(strrchr(path, '/'), '.') == NULL ||
+           (accept != NULL && strstr(accept, "text/html") != NULL);
+}
+
+static enum MHD_Result answer_missing(struct MHD_Connection *to, const char *path, bool is_folder)
+{
+    const char *const headers[][2] = {{"Content-Type", type_of(".html")}, {NULL, NULL}};
+    char file[PATH_SIZE];
+    uint64_t size = 0;
+    const bool valid = path[0] == '/' && !is_hidden(path) &&
+                       snprintf(file, sizeof file, ".%s.html", path) < PATH_SIZE;
+    int fd = valid && path[strlen(path) - 1] != '/' ? open_page(file, &size) : -1;
+
+    if (fd < 0 && is_folder) {
+        return answer_folder(to, path);
+    }
+    fd = fd < 0 && valid && wants_page(to, path) ? open_page("200.html", &size) : fd;
+    if (fd >= 0) {
+        return answer_file(to, fd, size, ".html");
+    }
+    fd = open_page("404.html", &size);
+    if (fd < 0) {
+        return answer_text(to, MHD_HTTP_NOT_FOUND, "Page not found.\n", NULL, NULL);
+    }
+    struct MHD_Response *response = MHD_create_response_from_fd64(size, fd);
+    if (response == NULL) {
+        (void)close(fd);
+    }
+    return answer(to, MHD_HTTP_NOT_FOUND, response, headers);
+}
+
 static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const char *path,
                                   const char *method, const char *version, const char *body,
                                   size_t *body_size, void **request)
@@ -227,8 +278,12 @@ static enum MHD_Result on_request(void *user, struct MHD_Connection *from, const
     if (fd >= 0) {
         (void)close(fd);
     }
-    return is_folder ? answer_folder(from, path)
-                     : answer_text(from, MHD_HTTP_NOT_FOUND, "Page not found.\n", NULL, NULL);
+    /* a directory with an index.html takes precedence over PATH.html */
+    if (is_folder && snprintf(file, sizeof file, ".%s/index.html", path) < PATH_SIZE &&
+        access(file, F_OK) == 0) {
+        return answer_folder(from, path);
+    }
+    return answer_missing(from, path, is_folder);
 }
 
 int main(void)

@@ -1,0 +1,29 @@
+/*
+ * cache - keeps installed packages in ~/.cache/flylight/packages, under a hash of everything that
+ * the installation reads. It is used only for apps whose installation reads no source files.
+ */
+#ifndef FLY_CLIENT_DEPLOY_PACKAGES_CACHE_H
+#define FLY_CLIENT_DEPLOY_PACKAGES_CACHE_H
+
+#include "client/deploy/deploy_plan.h"
+#include "client/lib/scratch.h"
+
+enum { PACKAGE_CACHE_PATH_SIZE = SCRATCH_PATH_SIZE + 128 };
+
+struct package_cache {
+    char root[SCRATCH_PATH_SIZE];
+    bool temporary;                      /* there is no cache directory: remove `root` afterwards */
+    char entry[PACKAGE_CACHE_PATH_SIZE]; /* this app's packages */
+    char fresh[PACKAGE_CACHE_PATH_SIZE]; /* a name for the directory that receives a build */
+    char arch[FLY_ARCH_SIZE];            /* on which the packages were installed; "": unknown */
+    bool hit;
+};
+
+/* `variables`: those of the build. False: see errno. */
+bool package_cache_open(struct package_cache *cache, const struct deploy_plan *plan,
+                        const char *cluster, const struct variables *variables);
+/* Moves `fresh` to `entry`, unless a concurrent deploy was first. False: see errno. */
+bool package_cache_store(struct package_cache *cache);
+void package_cache_close(struct package_cache *cache);
+
+#endif
