@@ -79,7 +79,8 @@ static enum fly_status find_site(struct app *app, const char *folder, struct fly
     FLY_CHECK(text != NULL);
     enum fly_status status = app_read(folder, "Staticfile", text, error);
     if (status == FLY_OK) {
-        const char *root = strstr(text, "root:");
+        const char *line = strstr(text, "\nroot:");
+        const char *root = strncmp(text, "root:", 5) == 0 ? text : line != NULL ? line + 1 : NULL;
         app->kind = APP_SITE;
         (void)snprintf(app->why, sizeof app->why, "Staticfile");
         if (root != NULL) {

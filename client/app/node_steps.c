@@ -81,10 +81,12 @@ static enum fly_status find_manager(struct manager *m, const struct app_file *fi
         if (take_declared(m, declared, file->error) != FLY_OK) {
             return FLY_INVALID_ARGUMENT;
         }
+    } else if (app_has(folder, "package-lock.json")) {
+        m->name = "npm";
     } else if (app_has(folder, "pnpm-lock.yaml") || app_has(folder, "pnpm-workspace.yaml")) {
         m->name = "pnpm";
         (void)snprintf(m->version, sizeof m->version, "%s", pnpm_version(folder, package));
-    } else if (app_has(folder, "yarn.lock") && !app_has(folder, "package-lock.json")) {
+    } else if (app_has(folder, "yarn.lock")) {
         const bool berry =
             app_has(folder, ".yarnrc.yml") || detect_contains(folder, "yarn.lock", "\n__metadata:");
         m->name = "yarn";

@@ -49,6 +49,7 @@ if(TARGET flynode AND TARGET flyrpc)
     add_test(NAME e2e.d_chaos_members_60 COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/d_chaos_members.sh)
     set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" SKIP_RETURN_CODE 77 COST 200
         ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;CHAOS_FAULTS=60")
+    set_tests_properties(e2e.d_app_builds PROPERTIES LABELS "e2e;slow" COST 50)
     set_tests_properties(e2e.d_app_neighbours PROPERTIES LABELS "e2e;slow" COST 50)
     set_tests_properties(e2e.d_etcd_size e2e.d_lone_host_agent PROPERTIES LABELS "e2e;slow" COST 150)
     set_tests_properties(e2e.d_domains e2e.d_domain_renewal PROPERTIES LABELS "e2e;slow" COST 90)

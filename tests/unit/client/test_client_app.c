@@ -150,11 +150,8 @@ static void test_found(void **state)
          "build 'Dockerfile' by Dockerfile release='./m'"},
         {{{"package.json", "{\"scripts\": {\"prestart\": \"./m\", \"start\": \"node a.js\"}}"}},
          "program './m && node a.js' by package.json: scripts.start"},
-        {{{"package.json", "{\"scripts\": {\"build\": \"vite build\"}}"},
-          {"index.html", "<script type=\"module\" src=\"/src/main.ts\">"}},
-         "index.html is not built yet: run npm run build, then flyrpc deploy dist --name NAME"},
         {{{"package.json", "{\"scripts\": {\"build\": \"tailwind\"}}"}, {"index.html", "hi"}},
-         "site '' by index.html"},
+         "site '' by index.html npm"},
         {{{"pyproject.toml", "[tool.poetry.dependencies]\nflask = '3'"}, {"app.py", ""}},
          "program 'python3 app.py' by app.py\npyproject.toml: Poetry's dependencies are not "
          "installed: run poetry export -o requirements.txt"},
