@@ -104,8 +104,16 @@ static const char names_rules[] =
     "  http-request set-var(txn.pool) var(txn.host),field(1,.),map(names.map) if "
     "{ var(txn.host),field(2,.,0) -m str -f domains }\n";
 
-/* Follows the rules for the domains of apps, which may also set txn.pool. */
+/* Follows the rules for the domains of apps, which may also set txn.pool.
+ *
+ * If a program closes its connection without a response, HAProxy tells an HTTP/2 client that the
+ * request was not processed (REFUSED_STREAM), and the client repeats it. HAProxy sends 502 only for
+ * the first request of an HTTP/1 connection, so the backend `once` gives each request that may
+ * change something a new connection to the inner frontend, while connections are plentiful. */
 static const char names_routes[] =
+    "  use_backend once if { fc_http_major 2 } !{ method GET HEAD OPTIONS } "
+    "{ var(txn.pool) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
+    "{ fe_conn lt %u } { be_conn(once) lt %u }\n"
     "  use_backend gzip if { req.hdr(accept-encoding) -m beg gzip } { var(txn.pool) -m found } "
     "!{ req.hdr(upgrade) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
     "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n"
@@ -119,8 +127,8 @@ static const char names_routes[] =
 /* HAProxy 2.6 holds back the end of each part that it compresses, and decides to compress before
  * any response rule runs. So these requests pass a second frontend, which marks responses of
  * unknown length as already encoded. */
-static const char gzip[] =
-    "backend gzip from all\n"
+static const char inner_backend[] =
+    "backend %s from all\n"
     "  timeout server 1h\n"
     "  compression algo gzip\n"
     "  compression type text/html text/css text/plain text/javascript application/javascript "
@@ -130,7 +138,10 @@ static const char gzip[] =
     "  http-error status 502 content-type text/html file 503.html\n"
     "  http-error status 503 content-type text/html file 503.html\n"
     "  http-error status 504 content-type text/html file 503.html\n"
-    "  server inner unix@gzip.sock pool-max-conn %u pool-purge-delay 1s\n"
+    "  %s\n"
+    "  server inner unix@gzip.sock pool-max-conn %u pool-purge-delay 1s\n";
+
+static const char inner_frontend[] =
     "frontend gzip_inner from all\n"
     "  bind unix@gzip.sock mode 600\n"
     "  timeout client 1h\n"
@@ -372,8 +383,11 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
         domain_proxy_put_first(layout->domains, file);
         (void)fprintf(file, names_rules);
         domain_proxy_put_last(layout->domains, file);
-        (void)fprintf(file, names_routes, spare_connections() / 2, c->cluster);
-        (void)fprintf(file, gzip, spare_connections() / 4);
+        (void)fprintf(file, names_routes, haproxy_connections_max() / 2,
+                      haproxy_connections_max() / 4, spare_connections() / 2, c->cluster);
+        (void)fprintf(file, inner_backend, "gzip", "http-reuse safe", spare_connections() / 4);
+        (void)fprintf(file, inner_backend, "once", "option http-server-close", 0U);
+        (void)fprintf(file, inner_frontend);
         write_backends(file, plan, layout->backends);
     }
     return end(file);

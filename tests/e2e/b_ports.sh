@@ -41,6 +41,16 @@ expect_equal "$(gunzip <"$out" | wc -c)" 50000
 expect_exit 0 get headers --compressed -H "X-Forwarded-For: 192.0.2.1"
 expect_json '.["x-forwarded-for"] == "127.0.0.1" and .["x-flylight-pool"] == null'
 
+step "an HTTP/2 client is not told to repeat a POST that the program received"
+for encoding in identity gzip; do
+    expect_exit 0 get echo --http2-prior-knowledge -H "Accept-Encoding: $encoding" -d order=1
+    expect_equal "$(cat "$out")" order=1
+    expect_exit 22 get drop --http2-prior-knowledge -H "Accept-Encoding: $encoding" -d order=1
+    expect_text "$err" 502
+done
+expect_exit 0 get dropped
+expect_equal "$(cat "$out")" 2 "requests that the program received"
+
 step "a conflict is refused and changes nothing"
 expect_exit 64 deploy --name other --publish "$second:7000" --publish "$first:1/udp"
 expect_text "$out" "port $first/udp: it is published by the app shop"

@@ -5,6 +5,7 @@ const net = require('net')
 
 const self = `${process.env.TEXT} ${process.env.FLY_VM}`
 const waiting = []
+let dropped = 0
 
 function serve(request, response) {
   response.setHeader('content-type', 'text/html')
@@ -14,6 +15,13 @@ function serve(request, response) {
   } else if (request.url === '/release') {
     waiting.splice(0).forEach((stream) => stream.end('last line\n'))
     response.end()
+  } else if (request.url === '/drop') { // as if the request crashed its worker
+    dropped++
+    request.resume().on('end', () => request.socket.destroy())
+  } else if (request.url === '/dropped') {
+    response.end(`${dropped}`)
+  } else if (request.url === '/echo') {
+    request.pipe(response)
   } else if (request.url === '/headers') {
     response.end(JSON.stringify(request.headers))
   } else {
