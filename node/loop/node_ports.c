@@ -27,6 +27,7 @@ void node_make_ports(struct node *n, const struct config_names *names)
                                                   names->tls ? names->tls_address.port : 0,
                                                   names->hosts ? names->hosts_address.port : 0}};
 
+    config.reserves_https = names->on && n->config->names_tls[0] == '\0';
     if ((n->roles & NODE_ROLE_EDGE) != 0) {
         n->ports = ports_create(&config);
     }

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "node/config/config.h"
 #include "node/ports/listener.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -17,6 +18,7 @@
 enum {
     RETRY_MS = 1000,    /* for ports that are taken, plus a millisecond for each */
     PATIENCE_MS = 5000, /* clients wait this long at most for the node to learn the replicas */
+    HTTPS_PORT = 443,
 };
 
 struct ports {
@@ -323,6 +325,15 @@ bool ports_probe(const struct ports *p, uint16_t port, bool udp,
 
     if (p == NULL || (own != NULL && own->error == 0)) {
         return true; /* the records say whose port that is */
+    }
+    if (p->config.reserves_https && !udp && (port == HTTPS_PORT || port == CONFIG_NAMES_TLS_PORT)) {
+        (void)snprintf(cause, PORTS_CAUSE_SIZE,
+                       "node %s reserves it for domains (see 'flyrpc domains')", p->config.node);
+        return false;
+    }
+    if (udp && listen_is_own(claim)) { /* mDNS binds only its group, so a bind would succeed */
+        explain(p, claim, EADDRINUSE, cause);
+        return false;
     }
     const int fd = listen_bind(&p->config, claim);
     if (fd < 0) {

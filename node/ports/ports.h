@@ -32,6 +32,7 @@ struct ports_config {
     const char *address;     /* its advertised address */
     bool loopback;           /* that is a loopback address, and nothing listens elsewhere */
     bool stable;             /* it also serves stable ports */
+    bool reserves_https;     /* the proxy opens port 443 or 7443 once a domain needs it */
     uint16_t proxy_ports[3]; /* to name Flylight in a conflict; 0: none */
 };
 

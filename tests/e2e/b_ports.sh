@@ -58,6 +58,10 @@ expect_exit 64 deploy --name other --publish "$stable_port:7000"
 expect_text "$out" "stable port of the app shop"
 expect_exit 64 deploy --name shop --publish "$names:7000"
 expect_text "$out" "Flylight on node"
+for reserved in 443 7443; do
+    expect_exit 64 deploy --name other --publish "$reserved:7000"
+    expect_text "$out" "reserves it for domains"
+done
 expect_exit 64 deploy --name other --publish 0:80
 expect_exit 64 deploy --name other --publish "$second" --private
 expect_exit 0 flyrpc apps --json

@@ -77,6 +77,7 @@ kill "$occupier"
 occupy 2 127.0.0.53 53 udp
 expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 80:53
 expect_text "$err" "port 80/tcp: Flylight on node"
+expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 5353:53/udp
 expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 7400:53/udp
 expect_text "$err" "port 7400/udp: Flylight on node"
 
