@@ -53,8 +53,7 @@ static const struct {
     const char *key;
     const char *instead;
 } others[] = {
-    {"force_https",
-     "apps are served over HTTP, and also over HTTPS with 'flynode run --names-tls'"},
+    {"force_https", "HTTP redirects to HTTPS only at a domain: see 'flyrpc domains add'"},
     {"sleep", "this key takes effect only above the first table, or in the service"},
     {"kill_signal", "this key takes effect only above the first table"},
     {"kill_timeout", "this key takes effect only above the first table"},

@@ -54,6 +54,10 @@ static int show(struct command *command, const Fly__V1__Vm *vm)
         command_say(command, "VM %s has no address: %s", vm->id,
                     running.want == FLY__V1__VM_WANT__VM_WANT_NONE ? "the VM runs no program"
                                                                    : words);
+        if (running.want != FLY__V1__VM_WANT__VM_WANT_NONE && vm->port == 0 &&
+            vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {
+            command_say(command, "hint: the VM is private or has no port; use `flyrpc exec`");
+        }
         return EXIT_ERROR;
     }
     const char *place = command_place(command, vm);
@@ -61,6 +65,10 @@ static int show(struct command *command, const Fly__V1__Vm *vm)
         app_address_of_vm(command, vm, stable);
         place = strncmp(stable, "http", strlen("http")) == 0 && strcmp(stable, url) != 0 ? stable
                                                                                          : NULL;
+    }
+    if (!command->json && strncmp(stable, "tcp:", strlen("tcp:")) == 0) {
+        (void)puts(stable); /* not for a browser */
+        return EXIT_DONE;
     }
     if (command->json) {
         command_put_json(json_pack("{s:s,s:s?}", "url", url, "name_url", place));

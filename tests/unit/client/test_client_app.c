@@ -183,8 +183,8 @@ static void test_manifests(void **state)
                        "[[services]]\ninternal_port = '8080'\n[[services.ports]]\nforce_https = "
                        "true\n"},
           {"index.html", ""}},
-         "site '' by index.html port=8080\nfly.toml:7: force_https: apps are served over HTTP, and "
-         "also over HTTPS with 'flynode run --names-tls'\nfly.toml:1: swap_size_mb: VMs have no "
+         "site '' by index.html port=8080\nfly.toml:7: force_https: HTTP redirects to HTTPS only at "
+         "a domain: see 'flyrpc domains add'\nfly.toml:1: swap_size_mb: VMs have no "
          "swap\nfly.toml:3: unknown key auto_rollbck is ignored"},
         {{{"fly.toml", "app = 'a'\n"}, {"Procfile", "web: ./w"}},
          "program './w' by Procfile: web name=a"},

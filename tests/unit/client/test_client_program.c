@@ -294,6 +294,7 @@ static void test_commands(void **state)
            "http://10.0.0.5:20001\n");
     world.vm.port = 0;
     expect(&edge, 1, "flyrpc open 0123", "has no address: started");
+    expect(&edge, 1, "flyrpc open 0123", "the VM is private or has no port");
     world.vm.want = FLY__V1__VM_WANT__VM_WANT_NONE;
     expect(&edge, 1, "flyrpc open 0123", "the VM runs no program");
     expect(&edge, 0, "flyrpc status 0123", "runs       nothing");
