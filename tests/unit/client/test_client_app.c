@@ -183,7 +183,8 @@ static void test_manifests(void **state)
                        "[[services]]\ninternal_port = '8080'\n[[services.ports]]\nforce_https = "
                        "true\n"},
           {"index.html", ""}},
-         "site '' by index.html port=8080\nfly.toml:7: force_https: HTTP redirects to HTTPS only at "
+         "site '' by index.html port=8080\nfly.toml:7: force_https: HTTP redirects to HTTPS only "
+         "at "
          "a domain: see 'flyrpc domains add'\nfly.toml:1: swap_size_mb: VMs have no "
          "swap\nfly.toml:3: unknown key auto_rollbck is ignored"},
         {{{"fly.toml", "app = 'a'\n"}, {"Procfile", "web: ./w"}},
