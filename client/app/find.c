@@ -216,6 +216,7 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
                                   struct fly_error *error)
 {
     const bool declared_site = app_has(folder, "Staticfile");
+    const bool server = !declared_site && is_server(folder, package);
 
     node_find_start(app, folder, package);
     enum fly_status status = python_find(app, folder, error);
@@ -224,13 +225,13 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     }
     status = status == FLY_OK ? frontend_find(app, folder, package, error) : status;
     if (status == FLY_OK && !declared_site && app->command == NULL &&
-        (app->kind != APP_UNKNOWN || !app_has(folder, "server.js"))) {
+        (app->kind != APP_UNKNOWN || !(server || app_has(folder, "server.js") ||
+                                       app_has(folder, "app.py") || app_has(folder, "main.py")))) {
         status = languages_refuse(app, folder, error);
     }
     if (status != FLY_OK) {
         return status;
     }
-    const bool server = !declared_site && is_server(folder, package);
     if (!server && !declared_site && !app_has(folder, "server.js")) {
         frontend_find_bundler(app, package);
     }

@@ -9,7 +9,7 @@
 
 #define GO_ENVIRONMENT                                                                             \
     "export PATH=$PATH:/usr/local/go/bin GOPATH=/data/.build/go "                                  \
-    "GOFLAGS=\"-modcacherw -buildvcs=false $GOFLAGS\" && need go golang-go && "
+    "GOFLAGS=\"-modcacherw -buildvcs=false $GOFLAGS\" && "
 
 static bool is_main_package(const char *folder, const char *package)
 {
@@ -57,14 +57,28 @@ static bool find_main(const char *folder, char out[static APP_WORD_SIZE])
     return count == 1;
 }
 
-/* Whether the command runs a file that the directory already contains, outside bin/. */
-static bool is_prebuilt(const char *folder, const char *command)
+/* Installs all commands into bin/. A program that the user has built elsewhere stays as it is. */
+static void add_install(struct app *app, const char *folder, const char *command)
 {
-    char program[APP_WORD_SIZE];
+    const struct app_file file = {.app = app, .name = "go.mod"};
+    char program[APP_WORD_SIZE / 8];
+    char word[APP_WORD_SIZE];
+    char commands[APP_TEXT_SIZE];
 
     (void)snprintf(program, sizeof program, "%.*s", (int)strcspn(command, " \t"), command);
-    return strchr(program, '/') != NULL && strstr(program, "bin/") == NULL &&
-           app_has(folder, program);
+    if (strchr(program, '/') != NULL && strstr(program, "bin/") == NULL &&
+        app_has(folder, program)) {
+        app_note(&file, 0, "the module is not built, because %s already exists", program);
+        return;
+    }
+    FLY_CHECK(detect_quote(program, word, sizeof word));
+    (void)snprintf(commands, sizeof commands,
+                   "%sif ! command -v go >/dev/null && command -v %s >/dev/null; then "
+                   "echo 'warning: the module is not built, because the host has no go' >&2; else "
+                   "need go golang-go && export GOBIN=$PWD/bin && run go install ./... && "
+                   "for f in bin/*; do ln -sf ../../$f " APP_TOOLS "/bin; done; fi",
+                   GO_ENVIRONMENT, word);
+    detect_add_build(app, commands);
 }
 
 enum fly_status go_find(struct app *app, const char *folder, struct fly_error *error)
@@ -74,14 +88,12 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
     char word[APP_WORD_SIZE];
     char commands[APP_TEXT_SIZE];
 
-    if (!app_has(folder, "go.mod") || app->kind == APP_SITE || is_prebuilt(folder, command) ||
+    if (!app_has(folder, "go.mod") || app->kind == APP_SITE ||
         strncmp(app->why, "package.json", strlen("package.json")) == 0) {
         return FLY_OK;
     }
     if (command[0] != '\0') {
-        detect_add_build(app, GO_ENVIRONMENT "export GOBIN=$PWD/bin && run go install ./... && "
-                                             "for f in bin/*; do ln -sf ../../$f " APP_TOOLS
-                                             "/bin; done");
+        add_install(app, folder, command);
         return FLY_OK;
     }
     if (!find_main(folder, package) || !detect_quote(package, word, sizeof word)) {
@@ -89,7 +101,8 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
                              "go.mod: cannot tell which main package to start: add a Procfile with "
                              "a line such as web: bin/server");
     }
-    (void)snprintf(commands, sizeof commands, "%srun go build -o bin/app %s", GO_ENVIRONMENT, word);
+    (void)snprintf(commands, sizeof commands, "%sneed go golang-go && run go build -o bin/app %s",
+                   GO_ENVIRONMENT, word);
     detect_add_build(app, commands);
     app_start(app, "go.mod", "bin/app");
     return FLY_OK;

@@ -133,7 +133,9 @@ enum fly_status languages_check_site(struct app *app, const char *directory,
     enum fly_status status = FLY_OK;
 
     for (FTSENT *entry; walk != NULL && status == FLY_OK && (entry = fts_read(walk)) != NULL;) {
-        if (entry->fts_level > 0 && entry->fts_name[0] == '.') { /* never served */
+        /* hidden files are never served, and packages are public already */
+        if (entry->fts_level > 0 &&
+            (entry->fts_name[0] == '.' || strcmp(entry->fts_name, "node_modules") == 0)) {
             (void)fts_set(walk, entry, FTS_SKIP);
         } else if (entry->fts_info == FTS_F && is_server_page(entry->fts_name)) {
             const char *path = entry->fts_path + strlen(directory);

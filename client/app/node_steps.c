@@ -30,7 +30,8 @@ static const char check_engines[] =
 
 static bool is_berry(const struct manager *m)
 {
-    return strcmp(m->name, "yarn") == 0 && m->version[0] != '\0' && atoi(m->version) != 1;
+    return strcmp(m->name, "yarn") == 0 && strcmp(m->version, "1") != 0 &&
+           strncmp(m->version, "1.", 2) != 0;
 }
 
 /* The major version of pnpm that writes this lock file. */

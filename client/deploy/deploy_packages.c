@@ -31,11 +31,12 @@ static const char enter[] = "export HOME=/data d=" START_SCRIPT_HOME "; " REGIST
                             "rm -rf " APP_TOOLS " && touch $d/began";
 
 #define SEND_TREE "rm -f .npmrc; tar -c -f - ."
-/* A dependency's postinstall script may read or write the app's files, as Prisma's does. */
+/* Sends only the directories in $1. A dependency's postinstall script may read or write the app's
+ * files, as Prisma's does, so it rules that out. */
 static const char send_packages[] =
-    "if grep -rqsE --include=package.json '\"(pre|post)install\" *:' node_modules; then " SEND_TREE
-    "; else touch " ONLY_PACKAGES "; ls -d node_modules " APP_PYTHON_PACKAGES " " APP_TOOLS
-    " 2>/dev/null | tar -c -f - -T -; fi";
+    "if grep -rqsE --include=package.json '\"(pre|post)install\" *:' ${1#" APP_TOOLS
+    "} /dev/null; then " SEND_TREE "; else touch " ONLY_PACKAGES
+    "; ls -d $1 2>/dev/null | tar -c -f - -T -; fi";
 
 /* Finds the topmost directory in which the build wrote an index.html, or else takes $1. */
 static const char send_site[] =
@@ -121,8 +122,8 @@ static int build(struct packages *p)
     static char steps[APP_SCRIPT_SIZE];
     const struct app *app = &p->plan->app;
     const bool whole = app->installs_own || app->build_npm[0] != '\0';
-    char fallback[APP_WORD_SIZE + 2] = "";
-    char *words[] = {"sh", "-c", script, "sh", fallback, app->single_page ? "yes" : "", NULL};
+    char argument[APP_WORD_SIZE + 2] = "";
+    char *words[] = {"sh", "-c", script, "sh", argument, app->single_page ? "yes" : "", NULL};
     struct launch_input input = p->plan->input;
     char machine[FLY_NAME_SIZE] = "";
     int ended = 0;
@@ -131,9 +132,13 @@ static int build(struct packages *p)
         command_say(p->command, "%s: %s", p->cache.fresh, strerror(errno));
         return EXIT_ERROR;
     }
-    /* a framework's index.html is source code, but that of a plain site can be served */
-    if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
-        (void)snprintf(fallback, sizeof fallback, "./%s", app->site);
+    if (app->kind != APP_SITE) {
+        (void)snprintf(argument, sizeof argument, "%s %s %s", APP_TOOLS,
+                       app->npm[0] != '\0' ? "node_modules" : "",
+                       app->pip[0] != '\0' ? APP_PYTHON_PACKAGES : "");
+    } else if (strncmp(app->why, "package.json", strlen("package.json")) != 0) {
+        /* a framework's index.html is source code, but that of a plain site can be served */
+        (void)snprintf(argument, sizeof argument, "./%s", app->site);
     }
     app_script_install(app, steps);
     (void)snprintf(script, sizeof script, "{ %s%s || exit; } >&2; %s", enter, steps,
