@@ -21,8 +21,9 @@ enum { HAPROXY_SERVER_NAME_SIZE = 24 };
 void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
                          char out[static HAPROXY_SERVER_NAME_SIZE]);
 
-/* Includes the TLS handshake. HAProxy then tries another replica, or the same one again. */
-enum { HAPROXY_CONNECT_MS = 1000 };
+/* Includes the TLS handshake. The handshakes of a burst share the CPU and finish together, so a
+ * short timeout would end and repeat all of them. haproxy_silent.c notices a dead host sooner. */
+enum { HAPROXY_CONNECT_MS = 15000 };
 
 /* Begins to connect to a host of the plan, without waiting. -1: errno. */
 int haproxy_dial(const char *host, uint16_t port);

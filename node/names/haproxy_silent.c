@@ -19,8 +19,7 @@ enum {
     ANSWER_MS = 250,         /* plus two round trips; then new requests avoid the host */
     AGAIN_MS = 500,          /* after an answer */
     AGAIN_SILENT_MS = 10000, /* after none */
-    /* Requests that were still connecting have moved on by then, and the SYN was sent twice. */
-    ABORT_AFTER_MS = HAPROXY_CONNECT_MS + 50,
+    ABORT_AFTER_MS = 1050,   /* the probe's SYN was sent twice by then */
 };
 
 static bool is_suspected(const struct plan_entry *e)

@@ -48,6 +48,14 @@ for place in SIN:near NRT:far; do
     expect_equal "$(cat "$out")" "$streams" "streams through the link"
     wait_for 60 "the end of the link's streams" no_streams
 
+    if [ "${place#*:}" = far ]; then
+        step "$place: a request waits for a slow TLS handshake"
+        proxies far | xargs kill -STOP
+        (sleep 5; proxies far | xargs kill -CONT) &
+        expect_exit 0 curl -sSf -m 60 -H "Host: shop.localhost" "http://$at/"
+        wait $!
+    fi
+
     step "$place: a request that reached the program is not retried"
     replica "${place%:*}"
     for path in close reset; do
