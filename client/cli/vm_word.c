@@ -3,8 +3,8 @@
  * name. vm/NAME is a VM that is no copy of an app.
  *
  * An edge knows ids alone. Names are looked for here, and first: a short name may begin another
- * VM's id, and that one must not be destroyed in its place. Whole ids, which scripts have, cost no
- * extra call.
+ * VM's id. The exact name then wins, except for `destroy`, which refuses to guess. Whole ids, which
+ * scripts have, cost no extra call.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +30,7 @@ struct search {
     const char *name;
     const char *id;                 /* or its beginning; "": the word is none */
     bool no_app;                    /* copies of apps do not fit */
+    bool name_wins;                 /* over the beginning of an id */
     uint32_t count;                 /* of VMs that fit */
     bool whole;                     /* every VM was looked at */
     bool names_known;               /* those whose name begins with the word were */
@@ -95,16 +96,23 @@ static void add_copy(struct search *search, const Fly__V1__Vm *vm)
 static void look_at(struct search *search, const Fly__V1__Vm *vm)
 {
     char *hint = search->failure.hint;
-    size_t used = strlen(hint);
+    const bool exact = strcasecmp(vm->name, search->name) == 0;
     bool begins = search->id[0] != '\0' && strncmp(vm->id, search->id, strlen(search->id)) == 0;
     bool again =
         search->names_known && strncasecmp(vm->name, search->name, strlen(search->name)) == 0;
 
-    if (again || (!begins && strcasecmp(vm->name, search->name) != 0) ||
-        (search->no_app && app_groups_release(vm) != 0)) {
+    if (again || (!begins && !exact) || (search->no_app && app_groups_release(vm) != 0)) {
         return;
     }
-    if (!begins) {
+    if (search->name_wins && !exact && search->found[0] != '\0') {
+        return;
+    }
+    if (search->name_wins && exact && search->found[0] == '\0') {
+        search->count = 0; /* forgets the VMs that matched by id */
+        hint[0] = '\0';
+    }
+    const size_t used = strlen(hint);
+    if (!begins || (search->name_wins && exact)) {
         (void)snprintf(search->found, sizeof search->found, "%s", vm->id);
         add_copy(search, vm);
     }
@@ -212,12 +220,13 @@ static void take_time(struct command *command, int64_t begun_ms)
     session_limit(&command->session, 0, 0); /* who follows a log has no limit */
 }
 
-const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
+static const char *resolve(struct command *command, int index, bool name_wins,
+                           char out[static VMID_TEXT_SIZE])
 {
     const int64_t begun_ms = fly_clock_boot_ms();
     const bool no_app = strncmp(command->words[index], "vm/", 3) == 0;
     const char *word = command->words[index] + (no_app ? 3 : 0);
-    struct search search = {.id = out, .no_app = no_app};
+    struct search search = {.id = out, .no_app = no_app, .name_wins = name_wins};
     struct failure failure = {0};
     struct fly_error error = {0};
     struct keytext text;
@@ -266,4 +275,15 @@ const char *command_vm_word(struct command *command, int index, char out[static 
     /* else the beginning of an id: the edge counts those of destroyed VMs too */
     take_time(command, begun_ms);
     return out;
+}
+
+const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE])
+{
+    return resolve(command, index, true, out);
+}
+
+const char *command_vm_word_strict(struct command *command, int index,
+                                   char out[static VMID_TEXT_SIZE])
+{
+    return resolve(command, index, false, out);
 }

@@ -9,6 +9,9 @@
 /* The VM that a word of the command line means, by id, beginning of an id or name, as an edge takes
  * it. Ends the process when it means none, or several. */
 const char *command_vm_word(struct command *command, int index, char out[static VMID_TEXT_SIZE]);
+/* The same, but a name that also begins another VM's id means several VMs. */
+const char *command_vm_word_strict(struct command *command, int index,
+                                   char out[static VMID_TEXT_SIZE]);
 /* Whether that word is the full id of a VM, and therefore not a name. */
 bool command_word_is_id(struct command *command, int index);
 

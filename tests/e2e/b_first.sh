@@ -47,8 +47,10 @@ expect_exit 0 flyrpc destroy "$other"
 expect_exit 1 flyrpc logs "$other"
 expect_text "$err" "was destroyed"
 
-step "a name that begins another VM's id destroys neither"
+step "a name that begins another VM's id wins, but destroys neither"
 expect_exit 0 flyrpc launch --region DEN --memory 1 --cores 1 --name "${first:0:11}" --json
+expect_exit 0 flyrpc status "${first:0:11}" --json
+expect_json ".name == \"${first:0:11}\" and .id != \"$first\""
 expect_exit 1 flyrpc destroy "${first:0:11}"
 expect_text "$err" "$first ("
 expect_exit 0 flyrpc status "$first" --json

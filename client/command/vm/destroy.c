@@ -30,7 +30,7 @@ COMMAND_MAIN(command_destroy)
     int code = EXIT_DONE;
 
     command_begin(&command, &spec, argc, argv);
-    request.vm = (char *)(uintptr_t)command_vm_word(&command, 0, vm);
+    request.vm = (char *)(uintptr_t)command_vm_word_strict(&command, 0, vm);
     if (command_try(&command, &rpc_edge_destroy, &request.base, &reply, &failure) != FLY_OK) {
         code = command_fail_vm(&command, &failure, true);
     } else {
