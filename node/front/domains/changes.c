@@ -156,6 +156,24 @@ static void commit(struct domains *d, struct rpc_call *call, const struct gate_p
     domains_push(d, next, on_pushed, held);
 }
 
+static bool may_order(struct domains *d, struct rpc_call *call, const struct gate_peer *user,
+                      const struct domain_entry *entry, const Fly__V1__DomainRecord *next)
+{
+    if (is_admin(user) || !allowance_is_needed(entry != NULL ? entry->record : NULL, next)) {
+        return true;
+    }
+    const int64_t wait_ms = allowance_take(&d->allowances, user->subject, fly_clock_boot_ms());
+    if (wait_ms > 0) {
+        front_turn_away(call, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_NONE, false,
+                        "wait, or ask an admin to make the change",
+                        "a user may order %d certificates at once, and then one every %d minutes: "
+                        "try again in %d s",
+                        ALLOWANCE_BURST, ALLOWANCE_INTERVAL_MS / 60000,
+                        (int)((wait_ms + 999) / 1000));
+    }
+    return wait_ms == 0;
+}
+
 static bool take_certificate(struct rpc_call *call, struct domain_request *request,
                              struct certificate *c)
 {
@@ -246,7 +264,7 @@ static void decide(struct front *f, struct rpc_call *call, const struct gate_pee
         take_certificate(call, &request, &c)) {
         if (!domain_change(set, &request, &next, &why)) {
             refuse(call, &why);
-        } else if (can_order(f, call, &next)) {
+        } else if (can_order(f, call, &next) && may_order(d, call, user, entry, &next)) {
             commit(d, call, user, &next);
         }
     }

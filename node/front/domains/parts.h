@@ -4,6 +4,7 @@
 #ifndef FLY_NODE_FRONT_DOMAINS_PARTS_H
 #define FLY_NODE_FRONT_DOMAINS_PARTS_H
 
+#include "node/domains/allowance.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/domains/table.h"
 #include "node/names/domain_proxy.h"
@@ -27,6 +28,9 @@ struct domains {
     struct domain_proxy *proxy; /* NULL: this node has none */
     struct domain_table table;
     bool closed;
+
+    /* changes.c */
+    struct allowances allowances;
 
     /* view.c */
     uint64_t resolved_table;

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "node/domains/allowance.h"
 #include "node/domains/change.h"
 #include "node/domains/lego_output.h"
 #include "node/domains/order.h"
@@ -225,6 +226,32 @@ static void failures_back_off_and_success_resets(void **state)
     assert_int_equal(order_due_ms(&r) - c.obtained_ms, 5 * DAY_MS);
 }
 
+static void each_user_has_an_allowance_of_orders(void **state)
+{
+    static struct allowances all;
+    const Fly__V1__DomainRecord first = record_of("shop.example.org", "ada");
+    Fly__V1__DomainRecord next = first;
+
+    (void)state;
+    for (int i = 0; i < ALLOWANCE_BURST; i++) {
+        assert_int_equal(allowance_take(&all, "ada", DAY_MS), 0);
+    }
+    assert_int_equal(allowance_take(&all, "ada", DAY_MS + MINUTE_MS), MINUTE_MS);
+    for (int i = 0; i < 2 * ALLOWANCE_USERS_MAX; i++) {
+        const char other[] = {(char)('A' + i / 26), (char)('a' + i % 26), '\0'};
+        assert_int_equal(allowance_take(&all, other, DAY_MS + MINUTE_MS), 0);
+    }
+    assert_int_equal(allowance_take(&all, "ada", DAY_MS + 2 * MINUTE_MS), 0);
+    assert_int_equal(allowance_take(&all, "ada", DAY_MS + 2 * MINUTE_MS), 2 * MINUTE_MS);
+
+    assert_true(allowance_is_needed(NULL, &first));
+    assert_false(allowance_is_needed(&first, &next)); /* a repeated request */
+    next.revision++;
+    assert_true(allowance_is_needed(&first, &next));
+    next = domain_tombstone(&next, DAY_MS);
+    assert_false(allowance_is_needed(&first, &next));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +262,7 @@ int main(void)
         cmocka_unit_test(another_user_cannot_add_a_related_name),
         cmocka_unit_test(the_older_claim_wins_after_a_partition),
         cmocka_unit_test(failures_back_off_and_success_resets),
+        cmocka_unit_test(each_user_has_an_allowance_of_orders),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
