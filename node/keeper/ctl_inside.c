@@ -15,6 +15,7 @@
 #include "node/keeper/ctl_parts.h"
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/dev_null.h"
+#include "node/keeper/oci/shares.h"
 #include "proto/base/check.h"
 #include "proto/base/start_script.h"
 
@@ -174,6 +175,7 @@ static bool run(struct ctl_client *client, bool terminal, int process, int sessi
     const struct child_way way = {
         .argv = argv,
         .fds = {fds[0], terminal ? fds[0] : fds[1], terminal ? fds[0] : fds[2], session, process},
+        .oom_score_adj = shares_oom_score(ctl->vm),
         .terminal = terminal,
         .without_unified = ctl->without_unified};
 

@@ -69,6 +69,17 @@ static void run_read_only(const char *const *argv)
     }
 }
 
+/* The command matters more than its score, so a failure is ignored. */
+static void set_oom_score(int adjustment)
+{
+    const int fd = adjustment != 0 ? open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC) : -1;
+
+    if (fd >= 0) {
+        (void)dprintf(fd, "%d", adjustment);
+        (void)close(fd);
+    }
+}
+
 static _Noreturn void become(const struct child_way *way, pid_t keeper)
 {
     const struct sigaction standard = {.sa_handler = SIG_DFL};
@@ -83,6 +94,7 @@ static _Noreturn void become(const struct child_way *way, pid_t keeper)
     if (getppid() != keeper) {
         _exit(CHILD_NOT_RUN); /* it was killed meanwhile */
     }
+    set_oom_score(way->oom_score_adj);
     if (place_fds(way->fds) && (!way->without_unified || hide_unified()) &&
         (way->prepare == NULL || way->prepare()) &&
         (!way->terminal || (setsid() >= 0 && ioctl(STDIN_FILENO, TIOCSCTTY, 0) == 0))) {

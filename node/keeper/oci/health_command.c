@@ -12,6 +12,7 @@
 
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/dev_null.h"
+#include "node/keeper/oci/shares.h"
 #include "proto/base/check.h"
 
 enum { EXIT_SIGNAL = 128 };
@@ -68,6 +69,7 @@ static bool start_runtime(struct health_command *c, int output, int session)
     const int process = memfd_create("process", MFD_CLOEXEC);
     const struct child_way way = {.argv = argv,
                                   .fds = {input, output, output, session, process},
+                                  .oom_score_adj = shares_oom_score(vm),
                                   .without_unified = c->run->cgroup->hybrid};
     char *text = bundle_process(vm, vm->check.command, NULL);
 

@@ -37,3 +37,8 @@ bool shares_memory(const struct vm *vm)
 {
     return RESERVED(vm).memory_bytes < vm->memory_bytes;
 }
+
+int shares_oom_score(const struct vm *vm)
+{
+    return shares_memory(vm) ? OOM_SCORE_SHARED : 0;
+}

@@ -21,5 +21,7 @@ bool shares_memory(const struct vm *vm);
 /* The oom_score_adj of such a VM. The agent normally acts first (node/agent/pressure). If the
  * kernel has to, it prefers these VMs to the node, to etcd and to every other VM. */
 enum { OOM_SCORE_SHARED = 1000 };
+/* `crun exec` ignores oomScoreAdj, so its process must inherit this value. */
+int shares_oom_score(const struct vm *vm);
 
 #endif
