@@ -143,14 +143,13 @@ static json_t *machine_of(const struct row *row, const struct host_facts *facts)
     if (facts != NULL) {
         host_facts_fill(&host, facts);
     }
-    return json_pack(
-        "{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:s,s:o*}", "index", (json_int_t)row->index, "name",
-        shape_text(m->name), "region", shape_text(row->region), "slice", slice, "cores",
-        api_number(m->cores), "cores_free", api_number(m->cores_free), "memory",
-        api_number(m->memory_bytes), "memory_free", api_number(m->memory_free_bytes), "cordoned",
-        (int)m->cordoned, "state",
-        machine_state(!m->unreachable, m->cordoned, m->cores_free, m->memory_free_bytes), "host",
-        facts != NULL ? shape_host(&host.pb) : NULL);
+    return json_pack("{s:I,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:s,s:o*}", "index",
+                     (json_int_t)row->index, "name", shape_text(m->name), "region",
+                     shape_text(row->region), "slice", slice, "cores", api_number(m->cores),
+                     "cores_free", api_number(m->cores_free), "memory", api_number(m->memory_bytes),
+                     "memory_free", api_number(m->memory_free_bytes), "cordoned", (int)m->cordoned,
+                     "state", machine_state(!m->unreachable, m->cordoned, m->memory_free_bytes),
+                     "host", facts != NULL ? shape_host(&host.pb) : NULL);
 }
 
 /* Of what these slices have the picture holds nothing. */

@@ -1,7 +1,6 @@
 #include "proto/model/machine.h"
 
-const char *machine_state(bool reachable, bool cordoned, uint32_t cores_free,
-                          uint64_t memory_free_bytes)
+const char *machine_state(bool reachable, bool cordoned, uint64_t memory_free_bytes)
 {
     if (!reachable) {
         return "unreachable";
@@ -9,5 +8,5 @@ const char *machine_state(bool reachable, bool cordoned, uint32_t cores_free,
     if (cordoned) {
         return "cordoned";
     }
-    return cores_free == 0 || memory_free_bytes == 0 ? "full" : "free";
+    return memory_free_bytes == 0 ? "full" : "free";
 }

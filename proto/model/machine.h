@@ -9,9 +9,8 @@
 #include <stdint.h>
 
 /* "unreachable": its slice's owner cannot be asked, and what else is said of it was true when the
- * owner was last heard; "cordoned": takes no new VMs; "full": no core or no memory is free; "free".
- * The first that is so. */
-const char *machine_state(bool reachable, bool cordoned, uint32_t cores_free,
-                          uint64_t memory_free_bytes);
+ * owner was last heard; "cordoned": takes no new VMs; "full": no memory is free; "free". The first
+ * that is so. Cores do not count, because a VM that shares the CPU needs no free core. */
+const char *machine_state(bool reachable, bool cordoned, uint64_t memory_free_bytes);
 
 #endif

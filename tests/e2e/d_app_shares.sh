@@ -49,9 +49,13 @@ use_edges regions,launch,run,read,destroy,exec,admin one
 refused launch --region SIN --cores 0.01 --memory 10MB
 refused scale shop 4
 expect_text "$err" "0.25 cores"
+expect_exit 0 flyrpc machines --json
+expect_json '.[0] | .cores_free == 0 and .state == "free"'
 expect_exit 0 flyrpc run site -- true
 expect_exit 0 flyrpc exec shop -- sh -c 'cd /sys/fs/cgroup; cat cpu.max cpu*/cpu.cfs_quota_us 2>/dev/null; true'
 expect_text "$out" 25000
+expect_exit 0 flyrpc exec shop -- cat /proc/1/oom_score_adj /proc/self/oom_score_adj
+expect_equal "$(xargs <"$out")" "1000 1000" "the OOM scores of the program and of a command"
 
 step "a quota counts reservations"
 expect_exit 0 flyrpc quota set "$(flyrpc status last --json | jq -r .subject)" --cores 1

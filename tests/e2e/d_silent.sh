@@ -95,7 +95,7 @@ step "a machine is found by its name in any case, and says how it stands"
 told 'map(.name) == ["sin-01"] and .[0].state == "free"' flyrpc machines --name SIN-01
 launch_in SIN 16
 beta_slice=$slice
-told '.[0].state == "full"' flyrpc machines --name sin-11
+told '.[0] | .cores_free == 0 and .state == "free"' flyrpc machines --name sin-11
 expect_exit 0 flyrpc destroy "$id"
 
 step "a cordoned machine is cordoned, not full and not free"

@@ -54,9 +54,7 @@ static void take(int key, const char *value, void *user)
 /* An edge of the previous release only tells of cordons. */
 static const char *state_of(const Fly__V1__Machine *m)
 {
-    return m->state[0] != '\0'
-               ? m->state
-               : machine_state(true, m->cordoned, m->cores_free, m->memory_free_bytes);
+    return m->state[0] != '\0' ? m->state : machine_state(true, m->cordoned, m->memory_free_bytes);
 }
 
 /* "AMD EPYC (amd64), load 0.42, 21.9 GB of 25.3 GB free, up 6 h, node 20.20.2": as much as fits. */

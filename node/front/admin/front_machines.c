@@ -224,7 +224,7 @@ static void send_page(struct front *f, struct rpc_call *call, const struct page 
         machines[i].cordoned = m->cordoned;
         machines[i].state =
             (char *)machine_state(catalog_slice_reachable(f->config.catalog, page->slices[i]),
-                                  m->cordoned, m->cores_free, m->memory_free_bytes);
+                                  m->cordoned, m->memory_free_bytes);
         pointers[i] = &machines[i];
     }
     struct host_message *hosts = fill_hosts(f, page, machines);
