@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { vmOf } from '../src/lib/api'
 import { word } from '../src/lib/format'
-import { changeLook, whyText } from '../src/lib/status'
+import { changeLook, cpuText, whyText } from '../src/lib/status'
 
 const ended = { want: 'run', memory: 1e9, state: 'failed', exit_code: null, signal: null, reason: null, restarts: 0 }
 
@@ -11,6 +11,8 @@ test.each([
   ['an exit code', { ...ended, exit_code: 3 }, 'exit code 3'],
   ['a signal', { ...ended, signal: 9 }, 'killed by signal 9'],
   ['memory', { ...ended, signal: 9, reason: 'memory' }, 'killed: exceeded its 1 GB of memory'],
+  ['memory, and it runs again', { ...ended, state: 'started', reason: 'memory' }, 'was killed: exceeded its 1 GB of memory'],
+  ['host memory', { ...ended, reason: 'host_memory' }, 'was killed above its reservation when the host ran out of memory'],
   ['it runs again', { ...ended, state: 'started', exit_code: 3, restarts: 1 }, ''],
   ['it runs, and is not well', { ...ended, state: 'started', reason: 'unhealthy' }, 'the program does not answer its health check'],
   ['what only a newer node knows', { ...ended, reason: 'sulking' }, 'sulking'],
@@ -25,6 +27,13 @@ test.each([
 ])('a browser is sent to pages only: %s', (url, to) => {
   expect(vmOf({ ...ended, url }).program?.url).toBe(to)
 })
+
+test.each([
+  [{ cores: 2 }, '2 cores'],
+  [{ cores: 1, reserved_millicores: 0 }, 'shared CPU'],
+  [{ cores: 1, reserved_millicores: 250 }, '0.25 cores'],
+  [{ cores: 1, reserved_millicores: 1000 }, '1 core'],
+])('the CPU of %o', (vm, text) => expect(cpuText(vmOf(vm))).toBe(text))
 
 test('a change says what the VM is now', () => {
   expect(changeLook('vm_changed', 'failed')).toEqual({ tone: 'bad', word: 'VM failed' })

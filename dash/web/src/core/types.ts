@@ -96,6 +96,8 @@ export interface Vm {
   readonly region: string
   readonly machine: string
   readonly cores: number
+  /** 0: it shares the CPU; null: all of `cores` are reserved. */
+  readonly reservedCores: number | null
   readonly memory: number
   readonly state: string
   readonly slice: string

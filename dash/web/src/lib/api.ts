@@ -138,12 +138,14 @@ function releaseOf(from: Json): number {
 }
 
 export function vmOf(from: Json): Vm {
+  const millicores = numberOrNull(from, 'reserved_millicores')
   return {
     id: text(from, 'id'),
     name: text(from, 'name'),
     region: text(from, 'region'),
     machine: text(from, 'machine'),
     cores: number(from, 'cores'),
+    reservedCores: millicores === null ? null : millicores / 1000,
     memory: number(from, 'memory'),
     state: text(from, 'state'),
     slice: text(from, 'slice'),

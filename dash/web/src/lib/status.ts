@@ -2,7 +2,7 @@
  * status - words and shapes for what things are: one place, so that all views say it alike.
  */
 import type { Detail, Member, Region, Vm } from '../core/types'
-import { bytes, count } from './format'
+import { bytes, count, plural } from './format'
 import { isSilent } from '../core/words'
 
 /** Runs; needs care; is down; has ended; is on its way; takes nothing new. */
@@ -43,7 +43,7 @@ export function machineLook(machine: Detail, unreachable: boolean): Look {
   if (machine.cordoned) {
     return { tone: 'shut', word: 'cordoned' }
   }
-  if (machine.coresFree === 0 || machine.memoryFree === 0) {
+  if (machine.memoryFree === 0) {
     return { tone: 'ok', word: 'full' }
   }
   return { tone: 'ok', word: 'free' }
@@ -75,8 +75,18 @@ export function vmLook(state: string, reason = ''): Look {
   }
 }
 
+/** "2 cores", "0.25 cores" or "shared CPU". */
+export function cpuText(vm: Vm): string {
+  const { reservedCores } = vm
+  if (reservedCores === null) {
+    return plural(vm.cores, 'core')
+  }
+  return reservedCores === 0 ? 'shared CPU' : `${reservedCores} ${reservedCores === 1 ? 'core' : 'cores'}`
+}
+
 const REASONS: Readonly<Record<string, string>> = {
   disk: 'the disk is full',
+  host_memory: 'was killed above its reservation when the host ran out of memory',
   sleeping: 'the next connection wakes the program',
   processes: 'process limit reached',
   unhealthy: 'the program does not answer its health check',
@@ -92,7 +102,7 @@ export function whyText(vm: Vm): string {
     return ''
   }
   if (program.reason === 'memory') {
-    return `killed: exceeded its ${bytes(vm.memory)} of memory`
+    return `${vm.state === 'started' ? 'was ' : ''}killed: exceeded its ${bytes(vm.memory)} of memory`
   }
   if (program.reason === 'host' && vm.state === 'failed') {
     return 'host lost: waiting for a host with capacity and the release'

@@ -109,6 +109,7 @@ class Vms {
         region: change.region,
         machine: change.machine,
         cores: change.cores,
+        reservedCores: known?.reservedCores ?? null,
         memory: change.memory,
         state: change.state,
         slice: change.slice,

@@ -6,6 +6,7 @@
   import { age, bytes, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { poll } from '../lib/poll'
+  import { cpuText } from '../lib/status'
   import Chart, { MINUTES } from './Chart.svelte'
 
   interface Props {
@@ -22,8 +23,12 @@
   let error = $state.raw<ApiError | null>(null)
 
   const now = $derived(samples.at(-1))
+  // A shared CPU has no limit, so the chart grows with the use.
+  const scale = $derived(
+    vm.reservedCores === 0 ? Math.ceil(Math.max(1, ...samples.map((one) => one.cores))) : (vm.reservedCores ?? vm.cores),
+  )
   function ofCores(used: number): string {
-    return `${used.toFixed(2)} of ${plural(vm.cores, 'core')}`
+    return vm.reservedCores === 0 ? `${used.toFixed(2)} cores` : `${used.toFixed(2)} of ${cpuText(vm)}`
   }
   function ofMemory(used: number): string {
     return `${bytes(used)} of ${bytes(vm.memory)}`
@@ -55,8 +60,8 @@
       title="CPU"
       now={ofCores(now.cores)}
       most={ofCores(Math.max(...samples.map((one) => one.cores)))}
-      limit={plural(vm.cores, 'core')}
-      points={samples.map(({ timeMs, cores }) => ({ timeMs, part: cores / vm.cores }))}
+      limit={vm.reservedCores === 0 ? `${plural(scale, 'core')}, shared` : cpuText(vm)}
+      points={samples.map(({ timeMs, cores }) => ({ timeMs, part: cores / scale }))}
     />
     <Chart
       title="Memory"

@@ -1,9 +1,9 @@
 <!-- VmTable - VMs as rows; on a small screen each has its name, and the rest below that. -->
 <script lang="ts">
   import type { Vm } from '../core/types'
-  import { age, bytes, plural } from '../lib/format'
+  import { age, bytes } from '../lib/format'
   import { live } from '../lib/live.svelte'
-  import { vmLook, whyText } from '../lib/status'
+  import { cpuText, vmLook, whyText } from '../lib/status'
   import { vmTrouble } from '../lib/trouble'
   import Shape from './Shape.svelte'
 
@@ -52,7 +52,7 @@
         </td>
         <td class="wide"><span class="tag" class:loud={unwell !== null}><Shape {tone} />{word}</span></td>
         {#if !together}<td class="wide"><a class="plain cut" href="/machine/{vm.machine}" title={vm.machine}>{vm.machine}</a></td>{/if}
-        <td class="wide right numbers muted">{plural(vm.cores, 'core')}, {bytes(vm.memory)}</td>
+        <td class="wide right numbers muted">{cpuText(vm)}, {bytes(vm.memory)}</td>
         <td class="wide right numbers muted">{age(live.now - vm.createdMs)}</td>
         {#if ondestroy !== undefined}
           <td class="wide right">

@@ -46,7 +46,7 @@
       coresFree += region.coresFree
       unreachable += region.unreachable
       cordoned += region.cordoned
-      room ||= region.coresFree > 0 && region.memoryFree > 0
+      room ||= region.memoryFree > 0
     }
     const left = room ? 'with free capacity' : cordoned > 0 ? 'but full or cordoned' : 'but full'
     return { cores, coresFree, unreachable, left }

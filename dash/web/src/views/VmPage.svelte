@@ -6,12 +6,12 @@
   import { untrack } from 'svelte'
   import type { Change, Vm } from '../core/types'
   import { ApiError, history, oneVm, vmSaid } from '../lib/api'
-  import { age, bytes, plural, stamp } from '../lib/format'
+  import { age, bytes, stamp } from '../lib/format'
   import { launcher } from '../lib/launcher.svelte'
   import { lifeOf, saidOf, type Said } from '../lib/life'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
-  import { vmLook, whyText } from '../lib/status'
+  import { cpuText, vmLook, whyText } from '../lib/status'
   import { vmTrouble } from '../lib/trouble'
   import { vms } from '../lib/vms.svelte'
   import Controls from '../parts/Controls.svelte'
@@ -119,7 +119,7 @@
         <a href={vm.program.url} target="_blank" rel="noreferrer" data-url>{vm.program.url.replace(/^https?:\/\//, '')}</a>
       {/if}
       <span class="muted numbers">
-        {plural(vm.cores, 'core')} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}
+        {cpuText(vm)} and {bytes(vm.memory)} on <a href="/machine/{vm.machine}">{vm.machine}</a>, {live.region(vm.region)?.city || vm.region}
       </span>
       <span class="muted numbers" title={stamp(vm.createdMs)}>
         {launchedHere ? `launched in ${Math.round(launcher.tookMs)} ms` : `launched ${age(live.now - vm.createdMs)} ago`}
@@ -152,7 +152,7 @@
 
 {#if vm !== null}
   {#if vm.program === null}
-    <p class="muted gap">This VM runs no program: it is an allocation that reserves {plural(vm.cores, 'core')} and {bytes(vm.memory)}.</p>
+    <p class="muted gap">This VM runs no program: it is an allocation that reserves {cpuText(vm)} and {bytes(vm.memory)}.</p>
   {:else if gone === 0 && barred !== ''}
     <p class="muted gap" data-why>{barred}</p>
   {/if}
