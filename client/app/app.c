@@ -11,8 +11,11 @@
 #include "client/app/app_parts.h"
 #include "client/lib/input/nametext.h"
 #include "proto/base/check.h"
+#include "proto/base/reservation.h"
 #include "proto/base/small_file.h"
 #include "proto/base/time.h"
+
+enum { CORES_MAX = 1024 };
 
 void app_init(struct app *app)
 {
@@ -20,9 +23,10 @@ void app_init(struct app *app)
                         .env = json_object(),
                         .cron = json_object(),
                         .mounts = json_array(),
-                        .notes = json_array()};
+                        .notes = json_array(),
+                        .places = json_object()};
     FLY_CHECK(app->processes != NULL && app->env != NULL && app->cron != NULL &&
-              app->mounts != NULL && app->notes != NULL);
+              app->mounts != NULL && app->notes != NULL && app->places != NULL);
 }
 
 void app_fini(struct app *app)
@@ -34,6 +38,7 @@ void app_fini(struct app *app)
     json_decref(app->check.headers);
     json_decref(app->mounts);
     json_decref(app->notes);
+    json_decref(app->places);
 }
 
 /* "fly.toml:12: " */
@@ -41,6 +46,17 @@ static int put_place(const struct app_file *file, unsigned line, char *out, size
 {
     return line == 0 ? snprintf(out, max, "%s: ", file->name)
                      : snprintf(out, max, "%s:%u: ", file->name, line);
+}
+
+/* A text that is not UTF-8, or was cut within a character, is reduced to ASCII. */
+static json_t *valid_string(char *text)
+{
+    json_t *string = json_string(text);
+
+    for (char *at = text; string == NULL && *at != '\0'; at++) {
+        *at = (unsigned char)*at > 0x7f ? '?' : *at;
+    }
+    return string != NULL ? string : json_string(text);
 }
 
 void app_note(const struct app_file *file, unsigned line, const char *format, ...)
@@ -52,20 +68,25 @@ void app_note(const struct app_file *file, unsigned line, const char *format, ..
     va_start(arguments, format);
     (void)vsnprintf(text + size, sizeof text - (size_t)size, format, arguments);
     va_end(arguments);
-    json_t *note = json_string(text);
-    if (note != NULL) { /* else it was cut within a character */
-        FLY_CHECK(json_array_append_new(file->app->notes, note) == 0);
-    }
+    FLY_CHECK(json_array_append_new(file->app->notes, valid_string(text)) == 0);
 }
 
-void app_note_rest(const struct app_file *file, const json_t *table)
+void app_set_place_at(const struct app_file *file, unsigned line, const char *key,
+                      const char *setting)
 {
-    const char *key = NULL;
-    const json_t *value = NULL;
+    char text[APP_WORD_SIZE];
 
-    json_object_foreach((json_t *)(uintptr_t)table, key, value)
-    {
-        app_note(file, toml_line(&file->toml, table, key), "unknown key %.64s is ignored", key);
+    (void)snprintf(text, sizeof text, "%s:%u: %.64s", file->name, line, key);
+    FLY_CHECK(json_object_set_new(file->app->places, setting, valid_string(text)) == 0);
+}
+
+void app_set_place(const struct app_file *file, const json_t *table, const char *key,
+                   const char *setting)
+{
+    const unsigned line = toml_line(&file->toml, table, key);
+
+    if (line != 0) {
+        app_set_place_at(file, line, key, setting);
     }
 }
 
@@ -142,7 +163,7 @@ json_t *app_take(json_t *table, const char *key)
     return value;
 }
 
-static bool put_text(const json_t *value, char *out, size_t max)
+bool app_value_text(const json_t *value, char *out, size_t max)
 {
     const int size =
         json_is_string(value)    ? snprintf(out, max, "%s", json_string_value(value))
@@ -158,13 +179,20 @@ static bool put_text(const json_t *value, char *out, size_t max)
     return true;
 }
 
+/* Returns `valid`. */
+static bool remove_if(bool valid, json_t *table, const char *key)
+{
+    if (valid) {
+        (void)json_object_del(table, key);
+    }
+    return valid;
+}
+
 bool app_take_text(json_t *table, const char *key, char *out, size_t max)
 {
-    json_t *value = app_take(table, key);
-    const bool taken = put_text(value, out, max);
+    const json_t *value = json_object_get(table, key);
 
-    json_decref(value);
-    return taken;
+    return remove_if(app_value_text(json_is_boolean(value) ? NULL : value, out, max), table, key);
 }
 
 void app_take_name(const struct app_file *file, json_t *table, const char *key)
@@ -173,6 +201,7 @@ void app_take_name(const struct app_file *file, json_t *table, const char *key)
     struct fly_error why = {0};
     char name[APP_WORD_SIZE];
 
+    app_set_place(file, table, key, "name");
     if (app_take_text(table, key, name, sizeof name) &&
         nametext_read(name, file->app->name, &why) != FLY_OK) {
         app_note(file, line, "%s: %s", key, why.text);
@@ -180,47 +209,46 @@ void app_take_name(const struct app_file *file, json_t *table, const char *key)
     }
 }
 
-uint32_t app_take_number(json_t *table, const char *key, uint32_t max)
+uint32_t app_get_number(const json_t *table, const char *key, uint32_t max)
 {
     char text[16];
-    const bool there = app_take_text(table, key, text, sizeof text);
+    const bool there = app_value_text(json_object_get(table, key), text, sizeof text);
     const unsigned long long number =
         there && text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
 
     return number <= max ? (uint32_t)number : 0;
 }
 
+uint32_t app_take_number(json_t *table, const char *key, uint32_t max)
+{
+    const uint32_t number = app_get_number(table, key, max);
+
+    return remove_if(number != 0, table, key) ? number : 0;
+}
+
+uint32_t app_take_millicores(json_t *table, const char *key)
+{
+    char text[32];
+    uint64_t millicores = 0;
+    const bool valid = app_value_text(json_object_get(table, key), text, sizeof text) &&
+                       millicores_parse(text, &millicores) && millicores != 0 &&
+                       millicores <= (uint64_t)CORES_MAX * MILLICORES;
+
+    return remove_if(valid, table, key) ? (uint32_t)millicores : 0;
+}
+
 uint64_t app_take_memory(json_t *table, const char *key)
 {
-    const bool plain = json_is_integer(json_object_get(table, key));
     char text[32];
     uint64_t bytes = 0;
 
-    if (!app_take_text(table, key, text, sizeof text - 2)) {
+    if (!app_value_text(json_object_get(table, key), text, sizeof text - 2)) {
         return 0;
     }
-    if (plain || text[strspn(text, "0123456789")] == '\0') {
+    if (text[strspn(text, "0123456789")] == '\0') {
         (void)snprintf(text + strlen(text), 3, "MB");
     }
-    return fly_size_parse(text, &bytes) ? bytes : 0;
-}
-
-void app_take_variables(const struct app_file *file, json_t *table)
-{
-    const char *name = NULL;
-    json_t *value = NULL;
-    char text[APP_TEXT_SIZE];
-
-    json_object_foreach(table, name, value)
-    {
-        if (put_text(value, text, sizeof text)) {
-            FLY_CHECK(json_object_set_new(file->app->env, name, json_string(text)) == 0);
-        } else {
-            app_note(file, toml_line(&file->toml, table, name),
-                     "environment variable %.64s is not a string", name);
-        }
-    }
-    json_decref(table);
+    return remove_if(fly_size_parse(text, &bytes) && bytes != 0, table, key) ? bytes : 0;
 }
 
 /* Where it is; false: nowhere, or outside: a link or "../" of a folder that somebody else wrote

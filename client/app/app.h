@@ -87,6 +87,9 @@ struct app {
     json_t *cron;                 /* by name: "TIMES\nCOMMAND" */
     json_t *mounts;               /* of volumes: "NAME:/PATH:SIZE" */
     json_t *notes;                /* "fly.toml:12: …": what is not as the files want it */
+    /* Where a setting is written, such as "fly.toml:12: internal_port". The key is the option that
+     * overrides the setting, "env NAME" or "process NAME". */
+    json_t *places;
 };
 
 void app_init(struct app *app);
@@ -94,6 +97,8 @@ void app_fini(struct app *app);
 
 /* INVALID_ARGUMENT: a file is wrong, "fly.toml:12: …"; NOT_FOUND: nothing says how to start it. */
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);
+/* Adds notes about the configuration files in the directory that app_find does not read. */
+void app_note_other_files(struct app *app, const char *folder);
 
 /* Where in its folder an app has the packages of Python. */
 #define APP_PYTHON_PACKAGES ".packages"

@@ -33,34 +33,25 @@ static void take_text(const struct app_file *file, json_t *build, const char *ke
 static void take_args(const struct app_file *file, json_t *build)
 {
     const unsigned line = toml_line(&file->toml, build, "args");
-    json_t *table = app_take(build, "args");
+    json_t *table = json_object_get(build, "args");
     json_t *args = json_object();
     const char *name = NULL;
     json_t *value = NULL;
+    void *next = NULL;
 
-    if (table != NULL && !json_is_object(table)) {
-        app_note(file, line, "args is ignored: use a table, as in [build.args]");
-    }
-    json_object_foreach(table, name, value)
+    app_take_strings(file, table, args);
+    json_object_foreach_safe(args, next, name, value)
     {
-        json_t *text = json_is_string(value) ? json_incref(value)
-                       : json_is_boolean(value)
-                           ? json_string(json_is_true(value) ? "true" : "false")
-                       : json_is_integer(value) ? json_sprintf("%lld", json_integer_value(value))
-                                                : NULL;
-        if (text == NULL || name[0] == '\0' || strchr(name, '=') != NULL) {
+        if (name[0] == '\0' || strchr(name, '=') != NULL) {
             app_note(file, toml_line(&file->toml, table, name),
                      "the build argument %.64s is ignored: write it as NAME = \"value\"", name);
-        } else {
-            (void)json_object_set(args, name, text);
+            (void)json_object_del(args, name);
         }
-        json_decref(text);
     }
     if (json_object_size(args) > 0) {
         store(file, line, "args", json_incref(args));
     }
     json_decref(args);
-    json_decref(table);
 }
 
 void fly_toml_take_build_settings(const struct app_file *file, json_t *build)

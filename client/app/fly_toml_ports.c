@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/app/app_parts.h"
 #include "proto/base/check.h"
@@ -36,13 +37,8 @@ static enum fly_status take_http_options(const struct app_file *file, json_t *ta
 {
     json_t *options = json_object_get(table, "http_options");
 
-    if (!json_is_object(options)) {
-        return FLY_OK;
-    }
-    const enum fly_status status = take_switch(file, options, "h2_backend", &file->app->http2);
-    app_note_rest(file, options);
-    (void)json_object_del(table, "http_options");
-    return status;
+    return file->app->wanted == NULL ? take_switch(file, options, "h2_backend", &file->app->http2)
+                                     : FLY_OK;
 }
 
 static bool has_handler(const json_t *port, const char *name)
@@ -76,19 +72,26 @@ static enum fly_status take_one(const struct app_file *file, json_t *table, uint
 {
     const bool range = json_object_get(table, "start_port") != NULL;
     const unsigned line = toml_line(&file->toml, table, range ? "start_port" : "port");
-    const uint32_t first = app_take_number(table, range ? "start_port" : "port", PORT_MAX);
-    const uint32_t last = range ? app_take_number(table, "end_port", PORT_MAX) : first;
+    const uint32_t first = app_get_number(table, range ? "start_port" : "port", PORT_MAX);
+    const uint32_t last = range ? app_get_number(table, "end_port", PORT_MAX) : first;
     const char *handler = unsupported_handler(table);
     char text[64];
 
-    if (line == 0) {
+    if (first == 0 || last < first) {
+        app_ignore(file, table, NULL, "an entry of ports needs a port from 1 to 65535");
         return FLY_OK;
     }
-    if (first == 0 || last < first) {
-        app_note(file, line, "an entry of ports is ignored: it needs a port from 1 to %d",
-                 PORT_MAX);
-    } else if (!udp && !range && (first == 80 || first == 443)) { /* the proxy has these */
-        if (!has_handler(table, "http")) {
+    (void)json_object_del(table, range ? "start_port" : "port");
+    if (range) {
+        (void)json_object_del(table, "end_port");
+        app_ignore(file, table, "port", "start_port overrides it");
+    } else {
+        app_ignore(file, table, "end_port", "start_port is missing");
+    }
+    if (!udp && !range && (first == 80 || first == 443)) { /* the proxy has these */
+        if (file->app->wanted != NULL) {
+            app_note(file, line, "port %u is served only for the main process", first);
+        } else if (!has_handler(table, "http")) {
             app_note(file, line, "port %u is served as HTTP, by the app's name", first);
         }
     } else if (handler != NULL) {
@@ -103,34 +106,48 @@ static enum fly_status take_one(const struct app_file *file, json_t *table, uint
     return FLY_OK;
 }
 
+void fly_toml_take_handlers(json_t *service)
+{
+    static const char *const known[] = {"http", "tls", "pg_tls", "proxy_proto", "edge_http"};
+    json_t *port = NULL;
+
+    for (size_t i = 0; (port = app_table_at(json_object_get(service, "ports"), i)) != NULL; i++) {
+        size_t count = 0;
+        for (size_t k = 0; k < FLY_ARRAY_COUNT(known); k++) {
+            count += has_handler(port, known[k]);
+        }
+        if (count > 0 && count == json_array_size(json_object_get(port, "handlers"))) {
+            (void)json_object_del(port, "handlers");
+        }
+    }
+}
+
 bool fly_toml_is_udp(const json_t *service)
 {
     const char *protocol = json_string_value(json_object_get(service, "protocol"));
 
-    return protocol != NULL && strcmp(protocol, "udp") == 0;
+    return protocol != NULL && strcasecmp(protocol, "udp") == 0;
 }
 
 bool fly_toml_is_raw(const json_t *service)
 {
-    const json_t *ports = json_object_get(service, "ports");
-    bool raw = json_array_size(ports) > 0;
+    json_t *ports = json_object_get(service, "ports");
+    bool raw = app_table_at(ports, 0) != NULL;
 
-    for (size_t i = 0; i < json_array_size(ports); i++) {
-        raw = raw && !has_handler(json_array_get(ports, i), "http");
+    for (size_t i = 0; app_table_at(ports, i) != NULL; i++) {
+        raw = raw && !has_handler(app_table_at(ports, i), "http");
     }
     return raw;
 }
 
 enum fly_status fly_toml_take_ports(const struct app_file *file, json_t *service)
 {
-    json_t *copy = json_copy(service); /* the caller still needs internal_port */
-    const uint32_t target = app_take_number(copy, "internal_port", PORT_MAX);
-    const json_t *ports = json_object_get(service, "ports");
+    const uint32_t target = app_get_number(service, "internal_port", PORT_MAX);
+    json_t *ports = json_object_get(service, "ports");
     enum fly_status status = take_http_options(file, service);
 
-    json_decref(copy);
-    for (size_t i = 0; status == FLY_OK && i < json_array_size(ports); i++) {
-        json_t *port = json_array_get(ports, i);
+    for (size_t i = 0; status == FLY_OK && app_table_at(ports, i) != NULL; i++) {
+        json_t *port = app_table_at(ports, i);
         status = take_one(file, port, target, fly_toml_is_udp(service));
         status = status == FLY_OK ? take_http_options(file, port) : status;
     }

@@ -37,6 +37,7 @@ static enum fly_status take_auto_stop(const struct app_file *file, json_t *servi
                  "not 0");
     } else {
         file->app->sleep_ms = AUTO_STOP_MS;
+        app_set_place_at(file, line, "auto_stop_machines", "sleep");
         if (suspends) {
             app_note(file, line,
                      "auto_stop_machines: idle replicas are stopped, not suspended, so they lose "
@@ -59,7 +60,11 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file)
     if (line == 0) {
         return json_is_object(service) ? take_auto_stop(file, service) : FLY_OK;
     }
-    json_decref(app_take(service, "auto_stop_machines"));
+    app_set_place(file, table, "sleep", "sleep");
+    const unsigned auto_stop_line = toml_line(&file->toml, service, "auto_stop_machines");
+    if (json_object_del(service, "auto_stop_machines") == 0) {
+        app_note(file, auto_stop_line, "auto_stop_machines is ignored: sleep overrides it");
+    }
     if (!app_take_text(table, "sleep", text, sizeof text) ||
         !sleep_time_parse(text, &file->app->sleep_ms)) {
         return app_refuse(file, line, "sleep must be a time in quotes: " SLEEP_TIME_RULE);

@@ -29,6 +29,7 @@ enum fly_status app_add_process(const struct app_file *file, unsigned line, cons
 {
     json_t *processes = file->app->processes;
     char name[APP_PROCESS_NAME_SIZE];
+    char setting[APP_WORD_SIZE];
 
     if (!app_process_name(declared, name)) {
         return app_refuse(file, line,
@@ -44,6 +45,8 @@ enum fly_status app_add_process(const struct app_file *file, unsigned line, cons
         return app_refuse(file, line, "an app is limited to %d processes", APP_PROCESSES_MAX);
     }
     *process = json_object();
+    (void)snprintf(setting, sizeof setting, "process %s", name);
+    app_set_place_at(file, line, name, setting);
     FLY_CHECK(json_object_set_new(processes, name, *process) == 0);
     return FLY_OK;
 }
@@ -67,14 +70,22 @@ static bool has_program(const json_t *process)
     return json_object_get(process, "command") != NULL || json_object_get(process, "image") != NULL;
 }
 
+static const char *place_of(const struct app *app, const char *name)
+{
+    char setting[APP_WORD_SIZE];
+
+    (void)snprintf(setting, sizeof setting, "process %s", name);
+    return json_string_value(json_object_get(app->places, setting));
+}
+
 enum fly_status app_check_processes(struct app *app, struct fly_error *error)
 {
     const char *name = NULL;
     json_t *process = json_object_get(app->processes, app->main);
 
     if (process != NULL && has_program(process)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the process %s is declared twice",
-                             app->main);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s: the process %s is declared twice",
+                             place_of(app, app->main), app->main);
     }
     if (process != NULL) { /* settings for the main process of a Procfile */
         apply_to_main(app, process);
@@ -84,7 +95,8 @@ enum fly_status app_check_processes(struct app *app, struct fly_error *error)
     {
         if (!has_program(process)) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "the process %s needs a command or an image", name);
+                                 "%s: the process %s needs a command or an image",
+                                 place_of(app, name), name);
         }
     }
     return FLY_OK;
@@ -119,6 +131,9 @@ static enum fly_status take_size(const struct app_file *file, json_t *table, jso
     const uint32_t millicores = app_take_millicores(table, "cpus");
     const uint64_t memory = app_take_memory(table, "memory");
 
+    if (zero) {
+        (void)json_object_del(table, "count");
+    }
     if (count_line != 0 && count == 0 && !zero) {
         return app_refuse(file, count_line, "count must be %d to %d", is_main, COUNT_MAX);
     }
@@ -152,7 +167,6 @@ static enum fly_status read_entry(const struct app_file *file, unsigned line, js
     enum fly_status status = take_text(file, entry, "command", APP_TEXT_SIZE, process);
     status = status == FLY_OK ? take_text(file, entry, "image", APP_WORD_SIZE, process) : status;
     status = status == FLY_OK ? take_size(file, entry, process, is_main) : status;
-    app_note_rest(file, entry);
     return status;
 }
 
@@ -169,6 +183,12 @@ static enum fly_status take_main(const struct app_file *file, unsigned line, con
     if (app->wanted == NULL) {
         apply_to_main(app, process);
     }
+    app_set_place(file, entry, "count", "count");
+    app_set_place(file, entry, "cpus", "cores");
+    app_set_place(file, entry, "memory", "memory");
+    if (command != NULL) {
+        app_set_place_at(file, line, name, "command");
+    }
     if (has_program(process)) {
         (void)snprintf(app->start, sizeof app->start, "%s", command != NULL ? command : "");
         (void)snprintf(app->image, sizeof app->image, "%s", image != NULL ? image : "");
@@ -177,6 +197,21 @@ static enum fly_status take_main(const struct app_file *file, unsigned line, con
     }
     json_decref(process);
     return status;
+}
+
+static enum fly_status take_other(const struct app_file *file, unsigned line, const char *name,
+                                  json_t *entry)
+{
+    const size_t count = json_object_size(file->app->processes);
+    json_t *process = NULL;
+    const enum fly_status status = app_add_process(file, line, name, &process);
+
+    if (status != FLY_OK) {
+        return status;
+    }
+    return json_object_size(file->app->processes) == count
+               ? app_refuse(file, line, "the process %s is declared twice", name)
+               : read_entry(file, line, entry, process, false);
 }
 
 static json_t *first(json_t *value)
@@ -211,34 +246,45 @@ static const char *choose_main(const struct app_file *file, json_t *processes)
 enum fly_status fly_toml_take_processes(const struct app_file *file,
                                         char process[static FLY_NAME_SIZE])
 {
+    static const char replaced[] = "only the command after -- is started";
     struct app *app = file->app;
-    json_t *processes = app_take(file->toml.root, "processes");
+    json_t *processes = json_object_get(file->toml.root, "processes");
     const char *chosen = choose_main(file, processes);
+    json_t *used = json_array();
     enum fly_status status = FLY_OK;
     const char *name = NULL;
     json_t *entry = NULL;
+    size_t i = 0;
 
     json_object_foreach(processes, name, entry)
     {
         const unsigned line = toml_line(&file->toml, processes, name);
         const json_t *command = json_is_object(entry) ? json_object_get(entry, "command") : entry;
-        json_t *other = NULL;
         if (strcmp(name, chosen) == 0) {
             status = take_main(file, line, name, entry);
         } else if (app->command == NULL) {
-            status = app_add_process(file, line, name, &other);
-            status = status == FLY_OK ? read_entry(file, line, entry, other, false) : status;
+            status = take_other(file, line, name, entry);
         } else if (app_has_command(app, json_string_value(command))) {
             (void)snprintf(app->process, sizeof app->process, "%s", name);
+            app_ignore(file, entry, NULL, replaced);
+        } else {
+            app_ignore(file, processes, name, replaced);
+            app_ignore(file, entry, NULL, replaced);
+            continue;
         }
         if (status != FLY_OK) {
             break;
         }
+        FLY_CHECK(json_array_append_new(used, json_string(name)) == 0);
     }
     (void)snprintf(process, FLY_NAME_SIZE, "%s",
                    app->wanted != NULL       ? app->wanted
                    : app->process[0] != '\0' ? app->process
                                              : chosen);
-    json_decref(processes);
+    json_array_foreach(used, i, entry)
+    {
+        (void)json_object_del(processes, json_string_value(entry));
+    }
+    json_decref(used);
     return status;
 }

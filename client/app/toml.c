@@ -124,7 +124,7 @@ enum fly_status toml_read(struct toml *toml, const char *text, struct fly_error 
     struct toml_reader r = {.at = text, .line = 1, .toml = toml, .error = error};
     enum fly_status status = FLY_OK;
 
-    *toml = (struct toml){.root = json_object(), .lines = json_object()};
+    *toml = (struct toml){.root = json_object(), .lines = json_object(), .decimals = json_object()};
     r.at += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
     r.made = json_object();
     r.scratch = malloc(size + 1);

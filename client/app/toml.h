@@ -17,6 +17,7 @@ enum { TOML_DEPTH_MAX = 32, TOML_KEY_SIZE = 1024 };
 struct toml {
     json_t *root;      /* the file's table */
     json_t *lines;     /* by table and key */
+    json_t *decimals;  /* likewise: numbers with a fraction or an exponent, as written */
     unsigned nul_line; /* of the last \u0000, which is read as U+2400; 0: there is none */
 };
 
@@ -26,5 +27,7 @@ enum fly_status toml_read(struct toml *toml, const char *text, struct fly_error 
 void toml_fini(struct toml *toml);
 /* Where a key of one of its tables stands; 0: nowhere. */
 unsigned toml_line(const struct toml *toml, const json_t *table, const char *key);
+/* The text of a decimal number, such as 3.10; NULL: the key has another value. */
+const char *toml_decimal(const struct toml *toml, const json_t *table, const char *key);
 
 #endif

@@ -57,6 +57,23 @@ unsigned toml_line(const struct toml *toml, const json_t *table, const char *key
     return (unsigned)json_integer_value(json_object_get(toml->lines, name));
 }
 
+const char *toml_decimal(const struct toml *toml, const json_t *table, const char *key)
+{
+    char name[TAG_SIZE];
+
+    tag(table, key, name);
+    return json_string_value(json_object_get(toml->decimals, name));
+}
+
+void toml_keep_decimal(struct toml_reader *r, const struct toml_place *place, const char *text)
+{
+    char name[TAG_SIZE];
+
+    tag(place->in, place->key, name);
+    FLY_CHECK(json_object_set_new(r->toml->decimals, name,
+                                  json_stringn(text, (size_t)(r->at - text))) == 0);
+}
+
 enum toml_made toml_made(const struct toml_reader *r, const json_t *table)
 {
     char name[TAG_SIZE];
@@ -97,5 +114,6 @@ void toml_fini(struct toml *toml)
 {
     json_decref(toml->root);
     json_decref(toml->lines);
+    json_decref(toml->decimals);
     *toml = (struct toml){.root = NULL};
 }

@@ -38,6 +38,8 @@ enum toml_made toml_made(const struct toml_reader *r, const json_t *table);
 void toml_set_made(struct toml_reader *r, const json_t *table, enum toml_made made);
 /* The value is the table's or array's then. ALREADY_EXISTS, and refused: so is the key. */
 enum fly_status toml_put(struct toml_reader *r, const struct toml_place *place, json_t *value);
+/* Keeps the text of a decimal number, which ends at r->at. */
+void toml_keep_decimal(struct toml_reader *r, const struct toml_place *place, const char *text);
 
 /* The size of the date, the time or both at `text`; 0: there is no valid one. */
 size_t toml_time_size(const char *text);

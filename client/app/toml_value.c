@@ -304,7 +304,11 @@ enum fly_status toml_read_value(struct toml_reader *r, const struct toml_place *
             value = *r->at++ == '[' ? json_array() : json_object();
             nest.in[nest.depth++] = value;
         } else {
+            const char *text = r->at;
             status = read_scalar(r, &value);
+            if (json_is_real(value)) {
+                toml_keep_decimal(r, &at, text);
+            }
         }
         status = status == FLY_OK ? toml_put(r, &at, value) : status;
         status = status == FLY_OK ? next_place(r, &nest, opens, &at) : status;

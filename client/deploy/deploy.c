@@ -37,6 +37,12 @@ static void prefer_region(struct deploy *d)
             command_region_list(wish, d->plan.input.region);
         }
     }
+    if (hello != NULL && region_is_any(d->plan.input.region) && d->plan.app.region[0] != '\0' &&
+        !region_is_any(d->plan.app.region)) {
+        command_say(&d->command, "%s is ignored: the cluster has no region %s",
+                    json_string_value(json_object_get(d->plan.app.places, "region")),
+                    d->plan.app.region);
+    }
 }
 
 static int build(void *user)

@@ -11,10 +11,10 @@
 #include "client/deploy/deploy_target.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/scratch.h"
+#include "client/redeploy/file_settings.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "client/spec/vm_sleep.h"
-#include "client/spec/vm_stop.h"
 #include "proto/base/check.h"
 
 enum { LIKELY_WORKER_MS = 10000 };
@@ -181,6 +181,7 @@ static void put_plan_json(const struct deploy_plan *plan)
         (int)input->program.workload.sleep_ms, "publish",
         publishing_list_of(&input->program.workload), "private",
         input->program.workload.unpublished);
+    (void)json_object_set_new(all, "file_settings", file_settings_describe(app));
     (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
     deploy_source_put_plan(&plan->source, all);
     command_put_json(all);
@@ -353,21 +354,8 @@ void deploy_plan_mount(struct deploy_plan *plan)
 
 void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *command)
 {
-    struct program *program = &plan->input.program;
-    const struct app *app = &plan->app;
-    const char *name = NULL;
-    json_t *value = NULL;
-
-    json_object_foreach(app->env, name, value)
-    {
-        struct fly_error error = {0};
-        char text[APP_TEXT_SIZE + APP_WORD_SIZE];
-        (void)snprintf(text, sizeof text, "%s=%s", name, json_string_value(value));
-        if (!variables_take_image(&program->variables, text, &error)) {
-            command_say(command, "ignored: %s", error.text);
-        }
-    }
-    deploy_cron_take(app, &program->variables);
+    file_settings_take_variables(&plan->app, &plan->input.program.variables, command);
+    deploy_cron_take(&plan->app, &plan->input.program.variables);
 }
 
 /* The program as `launch` would have it. */
@@ -484,7 +472,11 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         }
         app->worker = true;
     }
-    vm_stop_take_file(&plan->input.program.workload, app->kill_timeout, app->kill_signal);
+    if (plan->source.kind != DEPLOY_IMAGE) {
+        app_note_other_files(app, plan->source.path);
+    }
+    file_settings_note_overrides(app, plan->options, &plan->input);
+    file_settings_take_stop(app, &plan->input.program.workload);
     if (json_object_get(plan->options, "sleep") == NULL &&
         json_object_get(plan->options, "worker") == NULL) {
         plan->input.program.workload.sleep_ms = app->sleep_ms;

@@ -58,19 +58,6 @@ void vm_stop_take_signal(Fly__V1__Workload *workload, const char *value)
     }
 }
 
-void vm_stop_take_file(Fly__V1__Workload *workload, const char *timeout, const char *signal)
-{
-    if (workload->stop_timeout_ms == 0 && timeout[0] != '\0' &&
-        !vm_stop_parse_timeout(timeout, &workload->stop_timeout_ms)) {
-        command_usage("kill_timeout: invalid time '%s': must be 0 to 24h, such as 30 or \"5m\"",
-                      timeout);
-    }
-    if (workload->stop_signal == 0 && signal[0] != '\0' &&
-        !vm_stop_parse_signal(signal, &workload->stop_signal)) {
-        command_usage("kill_signal: unknown signal '%s': use a name such as \"SIGINT\"", signal);
-    }
-}
-
 void vm_stop_put_options(const Fly__V1__Workload *workload)
 {
     if (workload->stop_timeout_ms != 0) {

@@ -17,8 +17,6 @@ bool vm_stop_parse_signal(const char *text, uint32_t *out);
 /* These take an option's value, and call command_usage if it is invalid. */
 void vm_stop_take_timeout(Fly__V1__Workload *workload, const char *value);
 void vm_stop_take_signal(Fly__V1__Workload *workload, const char *value);
-/* The same for the values of fly.toml; "": not given. Options take precedence. */
-void vm_stop_take_file(Fly__V1__Workload *workload, const char *timeout, const char *signal);
 /* Prints the options on stderr, as part of a command that repeats a launch. */
 void vm_stop_put_options(const Fly__V1__Workload *workload);
 

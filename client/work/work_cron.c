@@ -65,8 +65,9 @@ int work_cron(int argc, char **argv)
         .args_doc = "[QUEUE [NAME TIMES]]",
         .doc = "Adds jobs to a queue on a schedule, or lists schedules.\v"
                "TIMES is a cron expression in UTC: minute, hour, day, month and day of the week. "
-               "For example, '0 3 * * *' is daily at 03:00. @hourly, @daily, @weekly and @monthly "
-               "also work. Reusing a name updates the schedule; 'flyrpc work cancel ID' removes "
+               "For example, '0 3 * * *' is daily at 03:00. @hourly, @daily, @weekly, @monthly "
+               "and @yearly also work. Reusing a name updates the schedule; 'flyrpc work cancel "
+               "ID' removes "
                "the schedule.",
         .words_max = 3,
         .options = options,

@@ -74,6 +74,14 @@ static bool get_field(const char **at, const struct field *f, uint64_t *out)
     }
 }
 
+const char *cron_expand(const char *text)
+{
+    if (strcmp(text, "@yearly") == 0 || strcmp(text, "@annually") == 0) {
+        return "0 0 1 1 *";
+    }
+    return strcmp(text, "@midnight") == 0 ? "0 0 * * *" : text;
+}
+
 bool cron_parse(const char *text, struct cron *out)
 {
     static const struct field fields[] = {

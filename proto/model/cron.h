@@ -19,6 +19,9 @@ struct cron {
     bool any_weekday;
 };
 
+/* The five fields for @yearly, @annually or @midnight; any other text is returned as it is. Stored
+ * schedules never have these words, because nodes of 0.12 cannot read them. */
+const char *cron_expand(const char *text);
 /* False: it is none, or never comes. */
 bool cron_parse(const char *text, struct cron *out);
 /* The first time after this one, on the wall clock; 0: never. */

@@ -80,7 +80,8 @@ static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *aren
     enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
     if (status == FLY_RESOURCE_EXHAUSTED) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "too many arguments or environment variables: move some into a file");
+                            "too many arguments or environment variables: let the program read "
+                            "some from a configuration file");
     }
     if (status != FLY_OK) {
         return NULL;
@@ -88,7 +89,8 @@ static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *aren
     Fly__V1__Workload *w = (Fly__V1__Workload *)(void *)validate_unpack(type, packed, arena);
     if (w->n_env > WORKLOAD_VARIABLES_MAX) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT,
-                            "too many environment variables (%zu, limit %d): move some into a file",
+                            "too many environment variables (%zu, limit %d): let the program read "
+                            "some from a configuration file",
                             w->n_env, WORKLOAD_VARIABLES_MAX);
         return NULL;
     }

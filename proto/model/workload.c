@@ -103,10 +103,10 @@ static enum fly_status check_command(const Fly__V1__Workload *w, struct fly_erro
 static enum fly_status check_env(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->n_env > WORKLOAD_VARIABLES_MAX) {
-        return fly_error_set(
-            error, FLY_INVALID_ARGUMENT,
-            "too many environment variables (%zu, limit %d): move some into a file", w->n_env,
-            WORKLOAD_VARIABLES_MAX);
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "too many environment variables (%zu, limit %d): let the program read "
+                             "some from a configuration file",
+                             w->n_env, WORKLOAD_VARIABLES_MAX);
     }
     for (size_t i = 0; i < w->n_env; i++) {
         const char *name = w->env[i]->name;
@@ -389,7 +389,8 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     enum fly_status status = validate_message(type, packed, arena->size, NULL, error);
     if (status == FLY_RESOURCE_EXHAUSTED) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "too many arguments or environment variables: move some into a file");
+                             "too many arguments or environment variables: let the program read "
+                             "some from a configuration file");
     }
     if (status != FLY_OK) {
         return status;

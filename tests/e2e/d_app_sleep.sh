@@ -62,7 +62,7 @@ expect_json '.sleep_ms == 0 and .count == 2 and (.notes[0] | test("min_machines_
 plan 'auto_stop_machines = true' 'auto_start_machines = false'
 expect_json '.sleep_ms == 0 and (.notes[0] | test("auto_start_machines"))'
 plan 'auto_stop_machines = "suspend"' 'sleep = "90s"'
-expect_json '.sleep_ms == 90000 and .notes == []'
+expect_json '.sleep_ms == 90000 and (.notes[0] | test("sleep overrides"))'
 
 step "an idle app sleeps, which is not an outage"
 expect_exit 0 flyrpc deploy "$app"

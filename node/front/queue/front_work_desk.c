@@ -105,10 +105,11 @@ static bool read_plan(struct rpc_call *call, const Fly__V1__WorkRequest *q, stru
                        nearest);
         return false;
     }
-    if (!fly_copy_string(c->times, sizeof c->times, q->times) || !cron_parse(c->times, &cron)) {
+    if (!fly_copy_string(c->times, sizeof c->times, cron_expand(q->times)) ||
+        !cron_parse(c->times, &cron)) {
         refuse_request(call,
                        "minute, hour, day, month and day of the week, such as '0 3 * * *' or "
-                       "'*/10 9-17 * * mon-fri'; or @hourly, @daily, @weekly, @monthly",
+                       "'*/10 9-17 * * mon-fri'; or @hourly, @daily, @weekly, @monthly, @yearly",
                        "invalid cron schedule '%.64s'", q->times);
         return false;
     }

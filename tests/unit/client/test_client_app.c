@@ -183,10 +183,10 @@ static void test_manifests(void **state)
                        "[[services]]\ninternal_port = '8080'\n[[services.ports]]\nforce_https = "
                        "true\n"},
           {"index.html", ""}},
-         "site '' by index.html port=8080\nfly.toml:7: force_https: HTTP redirects to HTTPS only "
-         "at "
-         "a domain: see 'flyrpc domains add'\nfly.toml:1: swap_size_mb: VMs have no "
-         "swap\nfly.toml:3: unknown key auto_rollbck is ignored"},
+         "site '' by index.html port=8080\nfly.toml:1: swap_size_mb: VMs have no swap\n"
+         "fly.toml:3: unknown key auto_rollbck is ignored\n"
+         "fly.toml:7: services.ports.force_https is ignored: an entry of ports needs a port from 1 "
+         "to 65535"},
         {{{"fly.toml", "app = 'a'\n"}, {"Procfile", "web: ./w"}},
          "program './w' by Procfile: web name=a"},
         {{{"fly.toml", "[processes]\napp = 'run me'\n[http_service]\ninternal_port = 80\n"},
@@ -197,14 +197,16 @@ static void test_manifests(void **state)
           {"Procfile", "web: ./w"}},
          "program './w' by Procfile: web release='make db' [\"my-data:/data:2gb\"]"},
         {{{"fly.toml", "[[mounts]]\nsource = 'x'\n"}, {"Procfile", "release: ./m\nworker: ./w"}},
-         "program './w' by Procfile: worker worker release='./m'\nfly.toml:1: a volume needs a "
-         "source and a destination, such as source = \"data\" and destination = \"/data\": this "
-         "volume is ignored"},
+         "program './w' by Procfile: worker worker release='./m'\nfly.toml:2: mounts.source is "
+         "ignored: "
+         "a volume needs a source and a destination, such as source = \"data\" and destination = "
+         "\"/data\""},
         {{{"fly.toml", "[processes]\njobs = './j'\nserver = './s'\n[http_service]\nprocesses = "
                        "['server']\n[[vm]]\nsize = 'performance-2x'\n"}},
-         "program './s' by fly.toml: processes.server cores=2 +jobs={\"command\":\"./j\"}"},
+         "program './s' by fly.toml: processes.server cores=2 memory=4000000000 "
+         "+jobs={\"command\":\"./j\"}"},
         {{{"fly.toml", "a = \n"}}, "fly.toml:1: the value is missing"},
-        {{{"shipwreck.toml", "\n[app]\nname=\"goat\"\nversion=\"1\"\nauthor=\"me\"\n[config]\n"
+        {{{"shipwreck.toml", "\n[app]\nname=\"goat\"\n[config]\n"
                              "lang=\"python3\"\ntest=\"\"\nrun=\"python3 ./m.py\"\nport=9000\n"
                              "[env-vars]\nA=\"b c\""}},
          "program 'python3 ./m.py' by shipwreck.toml: config.run name=goat port=9000 "
@@ -215,7 +217,7 @@ static void test_manifests(void **state)
           {"package.json", "{\"scripts\": {\"start\": \"node a.js\"}}"}},
          "program 'node a.js' by shipwreck.toml: config.run"},
         {{{"shipwreck.toml", "[app]\nnam=\"x\"\n"}, {"server.js", ""}},
-         "program 'node server.js' by server.js\nshipwreck.toml:2: unknown key nam is ignored"},
+         "program 'node server.js' by server.js\nshipwreck.toml:2: unknown key app.nam is ignored"},
         {{{"shipwreck.toml", "[ppa]\nx=1\n"}},
          "shipwreck.toml:1: unknown table [ppa]: expected [app], [config] or [env-vars]"},
         {{{"Procfile", "web node\n"}},
@@ -295,6 +297,15 @@ static void test_no_setting_is_lost(void **state)
         {{{"flylight.toml", "sleep = 5\n"}}, "flylight.toml:1: sleep must be a time"},
         {{{"fly.toml", "[http_service]\nauto_stop_machines = 'yes'\n"}},
          "fly.toml:2: auto_stop_machines must be"},
+        {{{"Procfile", "web: w\rrelease: m\r"}}, "'w' by Procfile: web release='m'"},
+        {{{"fly.toml", "processes.web = 'w'\nmount = {source = 'a', destination = '/a'}\n"
+                       "[[compute]]\ncpus = 3\n"}},
+         "cores=3 worker [\"a:/a\"]"},
+        {{{"Procfile", "web: a\nweb: b"}}, "'b' by Procfile: web\nProcfile:1: web is ignored"},
+        {{{"fly.toml", "processes.web = 'w'\nhttp_service.internal_port = 80\nenv.PORT = 81\n"}},
+         "fly.toml:3: env.PORT is ignored: PORT is always the app's port, which is 80"},
+        {{{"fly.toml", "[processes]\nweb = 'w'\njobs = 'a'\nJobs = 'b'\n"}},
+         "fly.toml:4: the process Jobs is declared twice"},
         {{{"fly.toml", "kill_timeout = [1]\n"}}, "fly.toml:1: kill_timeout is invalid"},
     };
     char got[ROOM];

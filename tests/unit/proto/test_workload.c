@@ -108,7 +108,7 @@ static void test_bounds(void **state)
     expect("an empty program", &w, "specify the program");
     words[0] = "word";
     w.n_env = WORKLOAD_VARIABLES_MAX + 1;
-    expect("a variable too many", &w, "into a file");
+    expect("a variable too many", &w, "from a configuration file");
     w.n_env = 2;
     w.port = UINT16_MAX + 1;
     expect("port 65536", &w, "1 to 65535");
