@@ -17,7 +17,7 @@ static const char uv_install[] =
     "SSL_CERT_FILE=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt} "
     "PATH=$PATH:/data/.build/tool/bin && "
     "{ command -v uv >/dev/null || { need pip3 python3-pip && " PIP "/data/.build/tool uv; }; } && "
-    "run uv export --quiet --frozen --no-dev --no-editable --no-hashes -o /data/.build/uv.txt && "
+    "run uv export --quiet --locked --no-dev --no-editable --no-hashes -o /data/.build/uv.txt && "
     "run uv pip install --target " APP_PYTHON_PACKAGES " -r /data/.build/uv.txt";
 
 /* Its arguments are a file's name and a version specifier. */
