@@ -3,6 +3,11 @@
 # namespace without a route, and a script stands in for Docker.
 if [ -z "${FLY_PRIVATE_NETWORK:-}" ]; then
     unshare --net true 2>/dev/null || { echo "d_dockerfile: skipped: needs network namespaces"; exit 77; }
+    (
+        . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+        . "$root/tests/unpacked.sh"
+        unpacked docker-registry docker-registry
+    ) || exit
     FLY_PRIVATE_NETWORK=1 exec unshare --net bash "$0"
 fi
 ip link set lo up

@@ -10,7 +10,7 @@
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/unpacked.sh"
 for name in lego pebble pebble-challtestsrv; do
-    unpacked "$name" lego pebble
+    unpacked "$name" pebble
     ln -s "$program" "$tmp/tools/$name"
 done
 
