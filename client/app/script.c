@@ -7,15 +7,25 @@
 /* Follows the copy and the install steps, so that a restart of the same VM skips them. */
 static const char copied[] = " && echo \"$FLY_VM\" >$d/vm || exit 1; fi; cd $d/app; ";
 
+/* dash removes environment variables with names such as discovery.type, and bash passes them on.
+ * If there are any, the script starts again in bash, which skips the finished copy. */
+#define KEEP_ALL_VARIABLES                                                                         \
+    "if [ -z \"${BASH:-}\" ] && grep -qszv '^[A-Za-z0-9_]*=' /proc/$$/environ && "                 \
+    "command -v bash >/dev/null; then "                                                            \
+    "fly_quote() { LC_ALL=C sed -z \"$1; s/'/'\\\\\\\\''/g; s/.*/'&' /\" /proc/$$/$2 | tr -d "     \
+    "'\\0'; }; "                                                                                   \
+    "eval \"exec env $(fly_quote '/^[A-Za-z0-9_]*=/d' environ) bash $(fly_quote 1d cmdline)\"; "   \
+    "fi; "
+
 /* What programs find elsewhere: Debian has no `python`. What stands behind the script runs in place
  * of the program. */
 static const char around[] =
-    "command -v python >/dev/null || ln -sf /usr/bin/python3 $d/bin/python; "
-    "export HOME=/data PYTHONPATH=\"$d/app/" APP_PYTHON_PACKAGES
-    "${PYTHONPATH:+:$PYTHONPATH}\" PYTHONUNBUFFERED=1 "
-    "NODE_ENV=\"${NODE_ENV:-production}\" "
-    "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES "/bin:$d/app/" APP_TOOLS
-    "/bin:$PATH:$d/bin\"; ";
+    KEEP_ALL_VARIABLES "command -v python >/dev/null || ln -sf /usr/bin/python3 $d/bin/python; "
+                       "export HOME=/data PYTHONPATH=\"$d/app/" APP_PYTHON_PACKAGES
+                       "${PYTHONPATH:+:$PYTHONPATH}\" PYTHONUNBUFFERED=1 "
+                       "NODE_ENV=\"${NODE_ENV:-production}\" "
+                       "PATH=\"$d/app/node_modules/.bin:$d/app/" APP_PYTHON_PACKAGES
+                       "/bin:$d/app/" APP_TOOLS "/bin:$PATH:$d/bin\"; ";
 static const char arguments[] = "[ $# -eq 0 ] || exec \"$@\"; ";
 
 bool app_has_steps(const struct app *app)
