@@ -28,11 +28,22 @@ struct survey {
     json_t *found;       /* array: those that the context includes */
 };
 
+/* The untracked files that git ignores. Untracked .env files count even without a .gitignore. */
 static json_t *list_git_ignored(const char *root)
 {
-    const char *const argv[] = {"git",         "-C",       root,        "ls-files",
-                                "-z",          "--others", "--ignored", "--exclude-standard",
-                                "--directory", NULL};
+    const char *const argv[] = {"git",
+                                "-C",
+                                root,
+                                "ls-files",
+                                "-z",
+                                "--others",
+                                "--ignored",
+                                "--exclude-standard",
+                                "--exclude=.env",
+                                "--exclude=.env.local",
+                                "--exclude=.env.*.local",
+                                "--directory",
+                                NULL};
     FILE *output = tool_ask(argv);
     char *path = NULL;
     size_t room = 0;

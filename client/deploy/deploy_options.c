@@ -36,8 +36,8 @@ static const char doc[] =
     "Deploys a directory (default: the current one), git repository or image.\v"
     "A command after -- overrides the detected start command. The old release stops once the new "
     "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
-    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env "
-    "and --build-arg.";
+    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env, "
+    "--env-file and --build-arg.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",

@@ -296,12 +296,16 @@ static void say_notes(const struct deploy_plan *plan, const struct command *comm
     }
 }
 
-/* Folders with packages of this machine, which the VM gets for itself. */
+/* Folders with packages of this machine, which the VM gets for itself. .npmrc may contain a token,
+ * and a site without a build does not need it. */
 static const char *const *stays(const struct app *app)
 {
-    static const char *names[6];
+    static const char *names[7];
     size_t count = 0;
 
+    if (app->kind == APP_SITE && !app_has_steps(app)) {
+        names[count++] = ".npmrc";
+    }
     if (app->npm[0] != '\0') {
         names[count++] = "node_modules";
     }

@@ -18,6 +18,17 @@ expect_exit 0 plan "$app" --json
 expect_json '.upload | .files == 6 and .bytes == 37 and .git_ignored == [".env", "logs/", "src/.env"]'
 expect_text "$err" "may be private: .env, logs/, src/.env"
 
+step "an untracked .env causes a warning without a .gitignore, and an unused .npmrc is not uploaded"
+mkdir "$tmp/plain"
+touch "$tmp/plain/"{index.html,.env,.env.example,.npmrc}
+git -C "$tmp/plain" init -q
+expect_exit 0 plan "$tmp/plain" --json
+expect_json '.upload.git_ignored == [".env"]'
+uploads '[".env", ".env.example", "index.html"]'
+git -C "$tmp/plain" add -f .env
+expect_exit 0 plan "$tmp/plain"
+refuse_text "$err" "private"
+
 step ".flylightignore extends .dockerignore"
 printf '**/.env\nlogs\n.*\n' >"$app/.dockerignore"
 expect_exit 0 plan "$app/" --json
