@@ -43,7 +43,7 @@ enum fly_status node_find_steps(struct app *app, const char *folder, const json_
 enum fly_status frontend_find(struct app *app, const char *folder, const json_t *package,
                               struct fly_error *error);
 enum fly_status go_find(struct app *app, const char *folder, struct fly_error *error);
-/* Takes a bundler's output as a single-page app. */
+/* Takes a site generator's output as a site, or a bundler's as a single-page app. */
 void frontend_find_bundler(struct app *app, const json_t *package);
 
 /* Takes a Python file with a usual name. */

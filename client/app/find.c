@@ -237,6 +237,11 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     }
     node_find_file(app, folder, package);
     python_find_file(app, folder);
+    if (app->kind == APP_UNKNOWN && !declared_site && node_depends_on(package, "@types/bun")) {
+        app->dockerfile = "FROM oven/bun:1\nWORKDIR /app\nCOPY . .\nRUN bun install\n"
+                          "CMD [\"bun\", \"run\", \"src/index.ts\"]\n";
+        return fly_error_set(error, FLY_NOT_FOUND, "package.json: Bun apps need a Dockerfile");
+    }
     return app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
 }
 

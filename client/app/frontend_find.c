@@ -109,7 +109,14 @@ void frontend_find_bundler(struct app *app, const json_t *package)
 {
     static const char *const bundlers[] = {"vite",   "react-scripts", "@vue/cli-service",
                                            "parcel", "@angular/cli",  "webpack-dev-server"};
+    static const char *const generators[] = {"@11ty/eleventy", "@docusaurus/core", "gatsby", "hexo",
+                                             "vitepress"};
 
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(generators) && app->kind == APP_UNKNOWN; i++) {
+        if (node_depends_on(package, generators[i]) && node_script(package, "build") != NULL) {
+            take_site(app, generators[i]);
+        }
+    }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(bundlers) && app->kind == APP_UNKNOWN; i++) {
         if (node_depends_on(package, bundlers[i]) && node_script(package, "build") != NULL) {
             take_site(app, bundlers[i]);

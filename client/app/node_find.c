@@ -65,14 +65,28 @@ static bool has_words(const char *command, const char *words)
 /* Many templates call their development server "start". Their build is deployed instead. */
 static bool starts_development_server(const json_t *package, const char *start)
 {
-    static const char *const servers[] = {
-        "vite",     "astro dev", "astro preview",       "next dev",
-        "ng serve", "parcel",    "react-scripts start", "vue-cli-service serve",
-        "nuxt dev", "vite dev",  "webpack serve",       "webpack-dev-server"};
+    static const char *const servers[] = {"vite",
+                                          "astro dev",
+                                          "astro preview",
+                                          "next dev",
+                                          "ng serve",
+                                          "parcel",
+                                          "react-scripts start",
+                                          "vue-cli-service serve",
+                                          "nuxt dev",
+                                          "vite dev",
+                                          "webpack serve",
+                                          "webpack-dev-server",
+                                          "docusaurus start",
+                                          "gatsby develop",
+                                          "hexo server",
+                                          "vitepress dev"};
     const char *dev = has_words(start, "run dev") ? node_script(package, "dev") : NULL;
+    const char *command = dev != NULL ? dev : start;
+    const bool eleventy = strstr(command, "eleventy") != NULL && has_words(command, "--serve");
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
-        if (has_words(dev != NULL ? dev : start, servers[i])) {
+        if (eleventy || has_words(command, servers[i])) {
             return node_script(package, "build") != NULL && strstr(start, "node ") == NULL;
         }
     }

@@ -40,7 +40,8 @@ static const char send_packages[] =
 
 /* Finds the topmost directory in which the build wrote an index.html, or else takes $1. */
 static const char send_site[] =
-    "out=$(find . \\( -name node_modules -o -name '.?*' \\) -prune -o -name index.html "
+    "out=$(find . \\( -name node_modules -o -name '.?*' ! -name .vitepress \\) -prune -o -name "
+    "index.html "
     "-cnewer $d/began -printf '%d %h\\n' | sort -n | head -n 1 | cut -d' ' -f2-); out=${out:-$1}; "
     "[ -n \"$out\" ] && [ -f \"$out/index.html\" ] || { echo 'the build wrote no index.html: if "
     "the app is a server, add a start script to package.json' >&2; exit 1; }; "
@@ -256,7 +257,10 @@ int deploy_packages(struct deploy_plan *plan, struct command *command, bool *ins
     if (!plan->isolated) {
         registry_add(&p.variables, &plan->app);
     }
-    if (!package_cache_open(&p.cache, plan, hello != NULL ? hello->cluster : "", &p.variables)) {
+    const struct package_inputs inputs = {&plan->app, plan->source.path,
+                                          hello != NULL ? hello->cluster : "", plan->input.arch,
+                                          &p.variables};
+    if (!package_cache_open(&p.cache, &inputs)) {
         command_say(command, "cannot store packages: %s", strerror(errno));
         return EXIT_ERROR;
     }

@@ -9,6 +9,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/deploy_cron.h"
 #include "client/deploy/deploy_target.h"
+#include "client/deploy/packages/plan_lines.h"
 #include "client/lib/output/shape_size.h"
 #include "client/lib/scratch.h"
 #include "client/redeploy/file_settings.h"
@@ -249,11 +250,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     if (app->kind != APP_PROGRAM && (app->command != NULL || app->start[0] != '\0')) {
         command_put_line("starts", app->command != NULL ? app->command : app->start);
     }
-    if (app->npm[0] != '\0' || app->pip[0] != '\0') {
-        command_put_line("installs", app->npm[0] == '\0'   ? "Python packages"
-                                     : app->pip[0] == '\0' ? "npm packages"
-                                                           : "npm and Python packages");
-    }
+    plan_lines_put_steps(app);
     if (plan->input.program.workload.port != 0) {
         (void)snprintf(text, sizeof text, "%u", plan->input.program.workload.port);
         command_put_line("port", text);
@@ -308,6 +305,8 @@ static const char *const *stays(const struct app *app)
     }
     if (app->npm[0] != '\0') {
         names[count++] = "node_modules";
+    } else {
+        names[count++] = ".npmrc"; /* it may contain a token, and no build needs it */
     }
     if (app->pip[0] != '\0') {
         names[count++] = ".venv";

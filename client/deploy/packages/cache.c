@@ -64,8 +64,7 @@ static void hash_pip_inputs(crypto_generichash_state *state, const char *directo
     }
 }
 
-static void make_key(const struct deploy_plan *plan, const char *cluster,
-                     const struct variables *variables, char out[static 2 * KEY_SIZE + 1])
+static void make_key(const struct package_inputs *inputs, char out[static 2 * KEY_SIZE + 1])
 {
     char path[PACKAGE_CACHE_PATH_SIZE];
     crypto_generichash_state state;
@@ -73,8 +72,8 @@ static void make_key(const struct deploy_plan *plan, const char *cluster,
     uint8_t sum[KEY_SIZE] = {0}; /* of the variables, whose order varies */
     bool pip_settings = false;
 
-    for (size_t i = 0; i < variables->count; i++) {
-        const Fly__V1__Variable *one = variables->list[i];
+    for (size_t i = 0; i < inputs->variables->count; i++) {
+        const Fly__V1__Variable *one = inputs->variables->list[i];
         if (one->secret || strncmp(one->name, "FLYLIGHT_", strlen("FLYLIGHT_")) != 0) {
             (void)crypto_generichash_init(&state, NULL, 0, sizeof key);
             hash_text(&state, one->name);
@@ -85,16 +84,16 @@ static void make_key(const struct deploy_plan *plan, const char *cluster,
         }
     }
     (void)crypto_generichash_init(&state, sum, sizeof sum, sizeof key);
-    hash_text(&state, plan->app.npm);
-    hash_text(&state, plan->app.pip);
-    hash_text(&state, cluster);
-    hash_text(&state, plan->input.arch != NULL ? plan->input.arch : "");
+    hash_text(&state, inputs->app->npm);
+    hash_text(&state, inputs->app->pip);
+    hash_text(&state, inputs->cluster);
+    hash_text(&state, inputs->arch != NULL ? inputs->arch : "");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(manifests); i++) {
-        (void)snprintf(path, sizeof path, "%s/%s", plan->source.path, manifests[i]);
+        (void)snprintf(path, sizeof path, "%s/%s", inputs->directory, manifests[i]);
         hash_file(&state, path, manifests[i]);
     }
     if (pip_settings) {
-        hash_pip_inputs(&state, plan->source.path);
+        hash_pip_inputs(&state, inputs->directory);
     }
     (void)crypto_generichash_final(&state, key, sizeof key);
     fly_hex_encode(key, sizeof key, out);
@@ -127,8 +126,7 @@ static bool find_root(struct package_cache *cache)
     return cache->temporary;
 }
 
-bool package_cache_open(struct package_cache *cache, const struct deploy_plan *plan,
-                        const char *cluster, const struct variables *variables)
+bool package_cache_open(struct package_cache *cache, const struct package_inputs *inputs)
 {
     char key[2 * KEY_SIZE + 1];
     char link[LINK_SIZE];
@@ -137,11 +135,11 @@ bool package_cache_open(struct package_cache *cache, const struct deploy_plan *p
     if (!find_root(cache)) {
         return false;
     }
-    make_key(plan, cluster, variables, key);
+    make_key(inputs, key);
     (void)snprintf(cache->entry, sizeof cache->entry, "%s/%s", cache->root, key);
     (void)snprintf(cache->fresh, sizeof cache->fresh, "%s/%s.%d", cache->root, key, (int)getpid());
     (void)snprintf(link, sizeof link, "%s.arch", cache->entry);
-    cache->hit = !plan->app.installs_own && plan->app.build_npm[0] == '\0' &&
+    cache->hit = !inputs->app->installs_own && inputs->app->build_npm[0] == '\0' &&
                  utimensat(AT_FDCWD, cache->entry, NULL, 0) == 0;
     if (cache->hit && utimensat(AT_FDCWD, link, NULL, AT_SYMLINK_NOFOLLOW) == 0 &&
         readlink(link, cache->arch, sizeof cache->arch - 1) < 0) {

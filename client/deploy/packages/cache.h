@@ -5,8 +5,9 @@
 #ifndef FLY_CLIENT_DEPLOY_PACKAGES_CACHE_H
 #define FLY_CLIENT_DEPLOY_PACKAGES_CACHE_H
 
-#include "client/deploy/deploy_plan.h"
+#include "client/app/app.h"
 #include "client/lib/scratch.h"
+#include "client/spec/variables.h"
 
 enum { PACKAGE_CACHE_PATH_SIZE = SCRATCH_PATH_SIZE + 128 };
 
@@ -19,9 +20,17 @@ struct package_cache {
     bool hit;
 };
 
-/* `variables`: those of the build. False: see errno. */
-bool package_cache_open(struct package_cache *cache, const struct deploy_plan *plan,
-                        const char *cluster, const struct variables *variables);
+/* Everything that an installation depends on. */
+struct package_inputs {
+    const struct app *app;
+    const char *directory;
+    const char *cluster;
+    const char *arch; /* NULL: any */
+    const struct variables *variables;
+};
+
+/* False: see errno. */
+bool package_cache_open(struct package_cache *cache, const struct package_inputs *inputs);
 /* Moves `fresh` to `entry`, unless a concurrent deploy was first. False: see errno. */
 bool package_cache_store(struct package_cache *cache);
 void package_cache_close(struct package_cache *cache);

@@ -110,6 +110,11 @@ static void test_start(void **state)
 {
     static const struct row rows[] = {
         {{{"package.json", BUILDS("vite")}, {"main.js", ""}}, "single page []"},
+        {{{"package.json", "{\"scripts\": {\"start\": \"eleventy --serve\", \"build\": \"b\"},"
+                           "\"dependencies\": {\"@11ty/eleventy\": \"3\"}}"}},
+         "site []"},
+        {{{"package.json", DEPENDS("\"a\": \"workspace:*\"")}}, "deploy the workspace's root"},
+        {{{"package.json", BUILDS("@types/bun")}}, "Bun apps need a Dockerfile"},
         {{{"package.json", BUILDS("astro")}}, "site []"},
         {{{"package.json", BUILDS("next")}}, "program [next start]"},
         {{{"package.json", BUILDS("next")}, {"next.config.js", "output: 'export'"}}, "site []"},
