@@ -92,6 +92,14 @@ static enum fly_status find_manager(struct manager *m, const struct app_file *fi
             app_has(folder, ".yarnrc.yml") || detect_contains(folder, "yarn.lock", "\n__metadata:");
         m->name = "yarn";
         (void)snprintf(m->version, sizeof m->version, "%s", berry ? "4" : "1");
+    } else if (json_object_get(json_object_get(package, "engines"), "pnpm") != NULL) {
+        const char *range =
+            json_string_value(json_object_get(json_object_get(package, "engines"), "pnpm"));
+        const char *major = range != NULL ? strpbrk(range, "123456789") : NULL;
+        m->name = "pnpm";
+        (void)snprintf(m->version, sizeof m->version, "%.*s",
+                       major != NULL ? (int)strspn(major, "0123456789") : 1,
+                       major != NULL ? major : "9");
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(locks); i++) {
         if (app_has(folder, locks[i][1]) && strcmp(locks[i][0], m->name) == 0) {
