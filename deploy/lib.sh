@@ -23,8 +23,13 @@ packages_missing() {
     packages_of "$@" | while read -r name; do
         # one of another architecture may be there too, or alone
         dpkg-query -W -f '${Architecture} ${db:Status-Status}\n' "$name" 2>/dev/null |
-            grep -qxE "(all|$native) installed" || printf '%s\n' "$name"
+            grep -qxE "(all|$native) installed" || is_provided "$name" || printf '%s\n' "$name"
     done
+}
+
+# is_provided NAME - an installed package stands in for it, as some builds of nodejs do for npm
+is_provided() {
+    dpkg-query -W -f '${db:Status-Status} ${Provides},\n' | grep -E "^installed (.*, )?$1[, ]" >/dev/null
 }
 
 # packages_install SECTION... - installs what is missing; needs root only then
