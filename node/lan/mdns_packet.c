@@ -18,7 +18,7 @@ static uint16_t get_u16(struct fly_reader *r)
 {
     const uint8_t *p = fly_get_bytes(r, 2);
 
-    return p != NULL ? (uint16_t)(p[0] << 8 | p[1]) : 0;
+    return (uint16_t)(p != NULL ? p[0] << 8 | p[1] : 0);
 }
 
 static void put_u16(struct fly_writer *w, unsigned value)
