@@ -5,7 +5,7 @@
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/e2e/floating.sh"
 
-held_only_by() { [[ $(floating_holders 1 2) == $1 ]] && [ "$(floating_page shop 2)" = open ]; }
+held_only_by() { [[ $(floating_holders 1 2) =~ ^$1$ ]] && [ "$(floating_page shop 2)" = open ]; }
 # Each edge has then had time to take the address twice.
 has_probed() { [ "$(at "$laptop" nft list counter arp watch probes | awk '$1 == "packets" { print $2 }')" -ge 32 ]; }
 
