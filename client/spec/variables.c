@@ -222,13 +222,12 @@ struct variables variables_open(const struct variables *v)
     return out;
 }
 
+/* The text is valid until the next call. */
 static char *read_file(const char *path, size_t *size)
 {
     FILE *file = fopen(path, "re");
-    const size_t room = FILE_SIZE_MAX + FILE_SIZE_MAX / 2 + 1; /* UTF-16 grows */
-    char *text = malloc(room + 1);
+    static char text[FILE_SIZE_MAX + FILE_SIZE_MAX / 2 + 2]; /* UTF-16 grows */
 
-    FLY_CHECK(text != NULL);
     *size = file != NULL ? fread(text, 1, FILE_SIZE_MAX + 1, file) : 0;
     if (file == NULL || ferror(file) != 0) {
         command_usage("--env-file: %.200s: %s", path, strerror(errno));
@@ -237,7 +236,7 @@ static char *read_file(const char *path, size_t *size)
     if (*size > FILE_SIZE_MAX) {
         command_usage("--env-file: %.200s is larger than the limit of 1 MiB", path);
     }
-    FLY_CHECK(fly_text_decode(text, size, room));
+    FLY_CHECK(fly_text_decode(text, size, sizeof text - 1));
     text[*size] = '\0';
     return text;
 }
@@ -272,7 +271,6 @@ void variables_take_file(struct variables *v, const char *path)
 
     file.text = read_file(path, &file.size);
     json_t *found = envfile_read(&file, &error);
-    free(file.text);
     if (found == NULL) {
         command_usage("--env-file: %s", error.text);
     }
