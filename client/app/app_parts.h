@@ -95,7 +95,7 @@ enum fly_status fly_toml_take_sleep(const struct app_file *file);
 /* Takes args, build-target and ignorefile from the table [build], which may be NULL. */
 void fly_toml_take_build_settings(const struct app_file *file, json_t *build);
 /* The value of a top-level key, or else of another name that fly.io accepts for it. */
-json_t *fly_toml_tables(const struct app_file *file, const char *key, const char *alias);
+json_t *app_tables(const struct app_file *file, const char *key, const char *alias);
 /* The declared processes other than the main one, by name. */
 json_t *fly_toml_others(const struct app *app);
 /* Whether the table's `processes` allow it for this process. "": the main process, which has no

@@ -14,19 +14,6 @@
 #include "proto/model/app_cron.h"
 #include "proto/model/cron.h"
 
-json_t *fly_toml_tables(const struct app_file *file, const char *key, const char *alias)
-{
-    json_t *tables = json_object_get(file->toml.root, key);
-    json_t *others = json_object_get(file->toml.root, alias);
-    char reason[APP_WORD_SIZE];
-
-    (void)snprintf(reason, sizeof reason, "the file also has %s: use only that name", key);
-    for (size_t i = 0; tables != NULL && app_table_at(others, i) != NULL; i++) {
-        app_ignore(file, app_table_at(others, i), NULL, reason);
-    }
-    return tables != NULL ? tables : others;
-}
-
 /* fly.io's volumes have names with "_". `mounts` is NULL if the volume is another process's. */
 static void take_mount(const struct app_file *file, json_t *mount, json_t *mounts)
 {
@@ -63,7 +50,7 @@ static void take_mount(const struct app_file *file, json_t *mount, json_t *mount
 static void take_mounts(const struct app_file *file, const char *process)
 {
     const struct app *app = file->app;
-    json_t *tables = fly_toml_tables(file, "mounts", "mount");
+    json_t *tables = app_tables(file, "mounts", "mount");
     json_t *mount = NULL;
 
     for (size_t i = 0; (mount = app_table_at(tables, i)) != NULL; i++) {

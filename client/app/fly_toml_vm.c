@@ -136,7 +136,7 @@ static void take_table(const struct app_file *file, json_t *tables, json_t *vm, 
 
 void fly_toml_take_vms(const struct app_file *file, const char *process)
 {
-    json_t *tables = fly_toml_tables(file, "vm", "compute");
+    json_t *tables = app_tables(file, "vm", "compute");
     json_t *vm = NULL;
 
     for (size_t i = 0; (vm = app_table_at(tables, i)) != NULL; i++) {

@@ -203,3 +203,16 @@ void app_settings_end(struct app_file *file, const struct app_rule *rules)
     free(s);
     file->settings = NULL;
 }
+
+json_t *app_tables(const struct app_file *file, const char *key, const char *alias)
+{
+    json_t *tables = json_object_get(file->toml.root, key);
+    json_t *others = json_object_get(file->toml.root, alias);
+    char reason[APP_WORD_SIZE];
+
+    (void)snprintf(reason, sizeof reason, "the file also has %s: use only that name", key);
+    for (size_t i = 0; tables != NULL && app_table_at(others, i) != NULL; i++) {
+        app_ignore(file, app_table_at(others, i), NULL, reason);
+    }
+    return tables != NULL ? tables : others;
+}
