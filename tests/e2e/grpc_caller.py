@@ -1,4 +1,5 @@
 """grpc_caller ADDRESS TOKEN <METHODS - like fly_caller, but over gRPC: one line per method, with status and reason."""
+import os
 import sys
 
 import grpc
@@ -14,3 +15,5 @@ for method in sys.stdin.read().split():
         call.cancel()
     except grpc.RpcError:
         print(method, call.code().value[0], dict(call.trailing_metadata()).get("fly-reason", "NONE"))
+sys.stdout.flush()
+os._exit(0)  # the finalizers of grpcio can deadlock

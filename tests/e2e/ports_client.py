@@ -87,3 +87,5 @@ def grpc_call():
 
 
 globals()[command]()
+sys.stdout.flush()
+os._exit(0)  # the finalizers of grpcio can deadlock
