@@ -2,7 +2,7 @@
  * floating - decides whether this host holds the floating address, by ARP alone (after RFC 5227).
  *
  * A candidate probes for the address, and takes it when nobody has answered for a second. The
- * kernel of whoever has the address answers, so a candidate never takes it from another device.
+ * holder's kernel answers each probe, so a candidate never takes the address from another device.
  * Candidates that probe at the same time defer to the lowest MAC address, and so do two holders
  * that find each other after a partition. A holder that meets a device that does not defer gives
  * the address up.
