@@ -268,6 +268,9 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
     if (software < SOFTWARE_PORTS && (w->unpublished || w->http2 || w->n_publish > 0)) {
         return false;
     }
+    if (software < SOFTWARE_CONTAINERS && w->container != NULL) {
+        return false;
+    }
     if (software < SOFTWARE_GRACEFUL_STOP) {
         w->stop_timeout_ms = 0;
         w->stop_signal = 0;

@@ -46,6 +46,7 @@ enum {
     SOFTWARE_OWNED_PROGRAMS = 13 << 8,   /* only its owner or an admin destroys a program */
     SOFTWARE_FORWARDED_TOKENS = 13 << 8, /* edges forward calls that need the issuer key */
     SOFTWARE_DOMAINS = 13 << 8,          /* domains of apps, and their certificates */
+    SOFTWARE_CONTAINERS = 13 << 8,       /* Workload.container */
     SOFTWARE_APPS = 13 << 8,             /* app records, which nodes reconcile */
 };
 

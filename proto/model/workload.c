@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/placement.h"
 #include "proto/wire/validate.h"
@@ -407,6 +408,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK ? check_rest(w, error) : status;
     status = status == FLY_OK && w->image != NULL ? check_image(w->image, error) : status;
     status = status == FLY_OK && w->check != NULL ? health_settings_check(w->check, error) : status;
+    status = status == FLY_OK ? container_check_workload(w, error) : status;
     status = status == FLY_OK ? check_volumes(w, error) : status;
     status = status == FLY_OK ? check_links(w, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;

@@ -51,6 +51,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
                           : workload->folder.len > 0         ? SOFTWARE_FOLDERS
                                                              : SOFTWARE_RUNS;
         needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
+        needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =
