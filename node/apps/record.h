@@ -12,7 +12,7 @@
 #include "proto/base/reservation.h"
 
 enum {
-    APP_PROCESSES_MAX = 32,
+    APP_PROCESSES_MAX = 128,
     APP_REPLICAS_MAX = 1000, /* of one release */
     APP_SLOTS_MAX = 4096,
     APP_CHANGES_MAX = 64,

@@ -33,7 +33,7 @@ enum {
     WORKLOAD_DIGEST_MAX = 32,    /* bytes of a release's digest, as text */
     WORKLOAD_SOURCE_MAX = 100,   /* … and of what people read of it, of regions, of a branch */
     WORKLOAD_ADDRESS_MAX = 300,
-    WORKLOAD_PROCESS_MAX = 32, /* bytes of the name of a process */
+    WORKLOAD_PROCESS_MAX = 63, /* bytes of the name of a process */
 };
 #define WORKLOAD_LAYER_MAX (UINT64_C(32) << 30) /* bytes of one, as it travels */
 #define WORKLOAD_DISK_MIN UINT64_C(10000000)
