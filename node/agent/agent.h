@@ -72,6 +72,7 @@ enum agent_question {
     AGENT_STAGE,         /* `bytes`: a packed fly.v1.StagedWorkload; fails as agent_store does */
     AGENT_FOLDER_GET,    /* `bytes`: a packed fly.v1.FolderRequest */
     AGENT_FOLDER_PUT,    /* as agent_upload */
+    AGENT_TRANSFER,      /* `bytes`: a packed fly.v1.AgentTransferRequest */
 };
 enum {
     AGENT_QUESTION_LAST = AGENT_FOLDER_PUT,

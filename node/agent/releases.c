@@ -23,6 +23,7 @@
 #include "proto/model/archive.h"
 #include "proto/model/retention.h"
 #include "proto/model/software.h"
+#include "proto/model/volume/mounts.h"
 #include "proto/model/workload.h"
 
 enum {
@@ -269,6 +270,9 @@ static bool downgrade(Fly__V1__Workload *w, uint32_t software)
         return false;
     }
     if (software < SOFTWARE_CONTAINERS && w->container != NULL) {
+        return false;
+    }
+    if (software < SOFTWARE_MOUNTS && mounts_are_new(w)) {
         return false;
     }
     if (software < SOFTWARE_GRACEFUL_STOP) {

@@ -40,6 +40,7 @@ enum {
     SOFTWARE_BULK_CALLS = 13 << 8,       /* link connections have their own call limit */
     SOFTWARE_PRIVATE_NETWORK = 13 << 8,  /* UDP, links without a port, and over 16 links */
     SOFTWARE_VOLUME_MODES = 13 << 8,     /* read-only and shared volumes */
+    SOFTWARE_MOUNTS = 13 << 8,           /* file mounts, and the volumes of Compose projects */
     SOFTWARE_CANDIDATES = 13 << 8,       /* launches that name their machines */
     SOFTWARE_PORTS = 13 << 8,            /* published ports, private apps and HTTP/2 back ends */
     SOFTWARE_QUEUE_HOMES = 13 << 8,      /* queues stay in their slice when membership changes */

@@ -8,6 +8,7 @@
 #include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/placement.h"
+#include "proto/model/volume/mounts.h"
 #include "proto/wire/validate.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)
@@ -247,57 +248,6 @@ static enum fly_status check_image(const Fly__V1__Image *image, struct fly_error
     return FLY_OK;
 }
 
-/* Whether a volume may stand there: not over what every VM needs. */
-static bool place_ok(const char *path)
-{
-    static const char *const taken[] = {"/proc", "/sys", "/dev", "/run"};
-
-    for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++) {
-        size_t size = strlen(taken[i]);
-        if (strncmp(path, taken[i], size) == 0 && (path[size] == '/' || path[size] == '\0')) {
-            return false;
-        }
-    }
-    return path_ok(path) && path[1] != '\0';
-}
-
-static enum fly_status check_volumes(const Fly__V1__Workload *w, struct fly_error *error)
-{
-    if (w->owner[0] != '\0' && !fly_name_ok(w->owner)) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid volume owner '%.64s'", w->owner);
-    }
-    if (w->n_volumes > WORKLOAD_VOLUMES_MAX) {
-        return fly_error_set(error, FLY_INVALID_ARGUMENT, "a VM can have at most %d volumes",
-                             WORKLOAD_VOLUMES_MAX);
-    }
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        const Fly__V1__Volume *v = w->volumes[i];
-        if (!fly_name_ok(v->name) || !place_ok(v->path)) {
-            return fly_error_set(
-                error, FLY_INVALID_ARGUMENT,
-                "invalid volume '%.64s' at '%.64s': the name must use a-z, 0-9 and -, and the path "
-                "must be an absolute path other than /, /dev, /proc, /run or /sys",
-                v->name, v->path);
-        }
-        if (v->size_bytes != 0 &&
-            (v->size_bytes < WORKLOAD_DISK_MIN || v->size_bytes > WORKLOAD_DISK_MAX)) {
-            return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                 "the size of volume '%.64s' must be 10 MB to 10 TB (default 1 GB)",
-                                 v->name);
-        }
-        for (size_t k = 0; k < i; k++) {
-            if (strcmp(w->volumes[k]->name, v->name) == 0 ||
-                strcmp(w->volumes[k]->path, v->path) == 0) {
-                return fly_error_set(
-                    error, FLY_INVALID_ARGUMENT,
-                    "volume '%.64s' at '%.64s': another volume has the same name or path", v->name,
-                    v->path);
-            }
-        }
-    }
-    return FLY_OK;
-}
-
 static enum fly_status check_links(const Fly__V1__Workload *w, struct fly_error *error)
 {
     if (w->n_links > WORKLOAD_LINKS_MAX) {
@@ -409,7 +359,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK && w->image != NULL ? check_image(w->image, error) : status;
     status = status == FLY_OK && w->check != NULL ? health_settings_check(w->check, error) : status;
     status = status == FLY_OK ? container_check_workload(w, error) : status;
-    status = status == FLY_OK ? check_volumes(w, error) : status;
+    status = status == FLY_OK ? mounts_check(w, error) : status;
     status = status == FLY_OK ? check_links(w, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
     if (status == FLY_OK && digest != NULL) {

@@ -27,7 +27,7 @@ enum {
     WORKLOAD_LAYERS_MAX = 127,
     WORKLOAD_USER_MAX = 64, /* bytes */
     WORKLOAD_PATH_MAX = 255,
-    WORKLOAD_VOLUMES_MAX = 16,
+    WORKLOAD_VOLUMES_MAX = 200,
     WORKLOAD_LINKS_MAX = 1024,
     WORKLOAD_OLD_LINKS_MAX = 16, /* before SOFTWARE_PRIVATE_NETWORK */
     WORKLOAD_DIGEST_MAX = 32,    /* bytes of a release's digest, as text */

@@ -15,6 +15,7 @@
 #include "proto/model/app_volumes.h"
 #include "proto/model/failover.h"
 #include "proto/model/software.h"
+#include "proto/model/volume/mounts.h"
 #include "proto/model/workload.h"
 
 bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_workload *digest,
@@ -52,6 +53,7 @@ bool front_workload(struct rpc_call *call, struct fly_bytes packed, struct fly_w
                                                              : SOFTWARE_RUNS;
         needs->software = workload->unpublished ? SOFTWARE_PORTS : needs->software;
         needs->software = workload->container != NULL ? SOFTWARE_CONTAINERS : needs->software;
+        needs->software = mounts_are_new(workload) ? SOFTWARE_MOUNTS : needs->software;
         needs->workload = workload;
         needs->image = workload->image != NULL;
         needs->program =

@@ -1,0 +1,35 @@
+/*
+ * transfer - streams a volume to or from a file descriptor, which may be a pipe. Shell.
+ *
+ * Both directions continue through another edge when a connection breaks.
+ */
+#ifndef FLY_CLIENT_LIB_VOLUME_TRANSFER_H
+#define FLY_CLIENT_LIB_VOLUME_TRANSFER_H
+
+#include "client/lib/session/session.h"
+
+struct volume_transfer {
+    uint32_t slice;      /* of the host, as in HostVolume */
+    const char *name;    /* of the volume */
+    const char *subject; /* its owner, with the scope admin; NULL: the caller */
+    /* The disk image instead of a tar archive: uncompressed, without holes, and the same bytes for
+     * the same image. Only an admin can import one. */
+    bool image;
+    uint32_t snapshot; /* export; 0: a temporary snapshot, which does not count toward the limit */
+    bool replace;      /* import: without it, an existing volume is ALREADY_EXISTS */
+    uint64_t size_bytes; /* import of tar: as in OpenVolumeTransfer */
+    int fd;
+    /* May be NULL. `estimate_bytes` is 0 in an import. */
+    void (*progress)(void *user, uint64_t done_bytes, uint64_t estimate_bytes);
+    void *user;
+};
+
+/* Writes the volume as it was at one moment. After a failure, the output is incomplete. */
+enum fly_status volume_export(struct session *session, const struct volume_transfer *transfer,
+                              struct failure *failure);
+/* Reads to the end of the input, and then creates or replaces the volume atomically. A truncated or
+ * damaged stream changes nothing. FAILED_PRECONDITION: a running VM uses the volume. */
+enum fly_status volume_import(struct session *session, const struct volume_transfer *transfer,
+                              struct failure *failure);
+
+#endif
