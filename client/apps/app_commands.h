@@ -5,6 +5,7 @@
 #include "client/cli/dispatch.h"
 
 command_main apps_destroy_main;
+command_main apps_set_main;
 command_main apps_share_main;
 command_main apps_unshare_main;
 

@@ -166,6 +166,7 @@ COMMAND_MAIN(command_apps)
         const char *name;
         command_main *run;
     } subcommands[] = {{"show", show_main},
+                       {"set", apps_set_main},
                        {"destroy", apps_destroy_main},
                        {"share", apps_share_main},
                        {"unshare", apps_unshare_main}};
@@ -173,6 +174,7 @@ COMMAND_MAIN(command_apps)
         .name = "flyrpc apps",
         .doc = "Lists apps with their healthy and desired replicas.\v"
                "'flyrpc apps show APP' shows one app in detail.\n"
+               "'flyrpc apps set APP OPTION...' changes ports, schedules or volumes.\n"
                "'flyrpc apps share APP [USER...]' lists or adds collaborators.\n"
                "'flyrpc apps unshare APP USER...' removes collaborators.\n"
                "'flyrpc apps destroy APP' destroys an app and its replicas.",

@@ -130,6 +130,11 @@ void api_cancel_rollout(struct api *api, struct http_call *call, const char *res
 void api_share_app(struct api *api, struct http_call *call, const char *rest);
 void api_set_env(struct api *api, struct http_call *call, const char *rest);
 void api_set_secrets(struct api *api, struct http_call *call, const char *rest);
+void api_get_config(struct api *api, struct http_call *call, const char *rest);
+void api_get_diff(struct api *api, struct http_call *call, const char *rest);
+void api_set_ports(struct api *api, struct http_call *call, const char *rest);
+void api_set_schedules(struct api *api, struct http_call *call, const char *rest);
+void api_set_mounts(struct api *api, struct http_call *call, const char *rest);
 void api_deploy_archive(struct api *api, struct http_call *call, const char *rest);
 void api_upload_archive(struct api *api, struct http_call *call, const char *rest);
 void api_get_change(struct api *api, struct http_call *call, const char *rest);

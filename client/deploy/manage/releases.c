@@ -193,6 +193,28 @@ static void keep_size(struct deploy_process *p, const struct deploy_release *sto
     p->reserved = live != NULL ? VM_SIZE_RESERVED_OF(live) : stored->reserved;
 }
 
+static bool restores_env; /* --restore-env */
+
+/* Gives an earlier release the current secrets, and by default the variables of `flyrpc env`. */
+static void keep_persistent(struct variables *earlier, const struct variables *current)
+{
+    if (!restores_env) {
+        persistent_clear(earlier);
+        persistent_keep(earlier, current);
+        return;
+    }
+    for (size_t i = earlier->count; i > 0; i--) {
+        if (earlier->list[i - 1]->secret) {
+            (void)variables_drop(earlier, earlier->list[i - 1]->name);
+        }
+    }
+    for (size_t i = 0; i < current->count; i++) {
+        if (current->list[i]->secret) {
+            persistent_set(earlier, current->list[i]);
+        }
+    }
+}
+
 static int add_process(struct deploy_target *t, const struct deploy_release *stored)
 {
     struct deploy_process *p = &t->processes[t->process_count++];
@@ -201,8 +223,7 @@ static int add_process(struct deploy_target *t, const struct deploy_release *sto
     (void)fly_copy_string(p->name, sizeof p->name, stored->process);
     keep_size(p, stored, deploy_target_live(t, p->name));
     const int code = deploy_target_load_process(t, p, stored->number, stored->digest);
-    persistent_clear(&p->program->variables);
-    persistent_keep(&p->program->variables, &t->previous->variables);
+    keep_persistent(&p->program->variables, &t->previous->variables);
     return code;
 }
 
@@ -317,21 +338,27 @@ static int cancel_rollout(struct deploy_target *t, bool *done)
     return code;
 }
 
-enum { KEY_DETACH = 1, KEY_DOWNTIME };
+enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV };
 
 static void take_rollback_option(int key, const char *value, void *user)
 {
     struct deploy_target *t = user;
 
     (void)value;
-    *(key == KEY_DETACH ? &t->detaches : &t->allow_downtime) = true;
+    *(key == KEY_DETACH     ? &t->detaches
+      : key == KEY_DOWNTIME ? &t->allow_downtime
+                            : &restores_env) = true;
 }
 
 COMMAND_MAIN(command_rollback)
 {
     static struct deploy_target target;
     static const struct argp_option options[] = {
-        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME), DEPLOY_DETACH_OPTION(KEY_DETACH), {0}};
+        {"restore-env", KEY_RESTORE_ENV, NULL, 0,
+         "Also restore the release's variables and schedules; secrets stay", 0},
+        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
+        DEPLOY_DETACH_OPTION(KEY_DETACH),
+        {0}};
     const struct command_spec spec = {
         .name = "flyrpc rollback",
         .args_doc = "APP [RELEASE]",

@@ -89,6 +89,8 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     struct variables secrets;
     char *volumes[INPUT_ITEMS_MAX];
     char *command[INPUT_ITEMS_MAX];
+    char *files[INPUT_ITEMS_MAX];
+    char *profiles[INPUT_ITEMS_MAX];
 
     request.action = action;
     request.app = input_text(body, "name");
@@ -116,6 +118,10 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.failover = input_text(body, "failover");
     request.n_command = input_texts(body, "command", command);
     request.command = command;
+    request.n_compose_files = input_texts(body, "compose_files", files);
+    request.compose_files = files;
+    request.n_profiles = input_texts(body, "profiles", profiles);
+    request.profiles = profiles;
     request.worker = json_is_true(json_object_get(body, "worker"));
     deploys_start(api, call, &request);
 }
@@ -142,6 +148,8 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"failover", .type = INPUT_TEXT},
         {"command", .type = INPUT_TEXTS},
         {"worker", .type = INPUT_BOOLEAN},
+        {"compose_files", .type = INPUT_TEXTS},
+        {"profiles", .type = INPUT_TEXTS},
     };
     json_t *body = changes_params(call) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
 
@@ -186,6 +194,7 @@ static void act(struct api *api, struct http_call *call, const char *app,
     if (body != NULL) {
         request.action = action;
         request.app = (char *)(uintptr_t)app;
+        request.restore_env = json_is_true(json_object_get(body, "restore_env"));
         request.release = (uint32_t)input_number(body, "release");
         request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
         deploys_start(api, call, &request);
@@ -196,6 +205,7 @@ static void act(struct api *api, struct http_call *call, const char *app,
 void api_rollback_app(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"release", INPUT_NUMBER, 1, UINT32_MAX},
+                                                {"restore_env", .type = INPUT_BOOLEAN},
                                                 {"allow_downtime", .type = INPUT_BOOLEAN}};
 
     act(api, call, rest, FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK, fields,

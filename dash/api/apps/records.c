@@ -100,6 +100,7 @@ static void scale_size(struct api *api, struct http_call *call, const char *app,
 
     request.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE;
     request.app = (char *)(uintptr_t)app;
+    request.process = input_text(body, "process");
     request.n_count = input_has(body, "copies");
     request.count = &count;
     const uint32_t millicores = input_millicores(body, "cores");
@@ -114,6 +115,7 @@ void api_scale_app(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"copies", INPUT_NUMBER, 0, INPUT_COPIES_MAX},
                                                 {"processes", INPUT_COUNTS, 0, INPUT_COPIES_MAX},
+                                                {"process", .type = INPUT_TEXT},
                                                 {"memory_mb", INPUT_NUMBER, 1, INT32_MAX},
                                                 {"cores", .type = INPUT_CORES},
                                                 {"allow_downtime", .type = INPUT_BOOLEAN}};
@@ -129,12 +131,15 @@ void api_scale_app(struct api *api, struct http_call *call, const char *rest)
     } else if (input_has(body, "memory_mb") || input_has(body, "cores")) {
         scale_size(api, call, rest, body);
     } else if (input_has(body, "copies")) {
-        json_t *counts = json_pack("{s:O}", "", json_object_get(body, "copies"));
+        json_t *counts =
+            json_pack("{s:O}", input_text(body, "process"), json_object_get(body, "copies"));
         FLY_CHECK(counts != NULL);
         scale_counts(api, call, rest, counts);
         json_decref(counts);
     } else if (json_object_size(processes) > 0) {
         scale_counts(api, call, rest, processes);
+    } else if (input_has(body, "process")) {
+        api_refuse_input(call, "", "process needs copies, memory_mb or cores");
     } else {
         /* Without settings, the route restores the declared counts. */
         const Fly__V1__ChangeAppRequest request =

@@ -13,13 +13,14 @@
 #include "proto/model/env.h"
 #include "proto/model/git_source.h"
 
+enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16 };
 enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
 
 #define INVALID(...) fly_error_set(error, FLY_INVALID_ARGUMENT, __VA_ARGS__)
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
-    " region failover command worker millicores allow_downtime "
+    " region failover command worker millicores allow_downtime compose_files profiles "
 
 static const struct action {
     const char *command;
@@ -29,9 +30,9 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {"deploy", NULL, SETTINGS "follow "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {"deploy", "--plan", SETTINGS},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] = {"rollback", NULL,
-                                                        " release allow_downtime "},
+                                                        " release restore_env allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
-        {"scale", NULL, " count cores millicores memory_bytes region allow_downtime "},
+        {"scale", NULL, " count cores millicores memory_bytes region process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set", " env allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset", " names allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set",
@@ -39,6 +40,8 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
                                                              " names allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] = {"apps", "set",
+                                                         " settings process allow_downtime "},
 };
 
 static bool has_source(const Fly__V1__StartDeployRequest *q)
@@ -56,6 +59,9 @@ static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescript
 
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return *(const size_t *)(const void *)(base + field->quantifier_offset) > 0;
+    }
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        return *(void *const *)value != NULL;
     }
     if (field->type == PROTOBUF_C_TYPE_STRING) {
         return (*(char *const *)value)[0] != '\0';
@@ -89,7 +95,8 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
         return INVALID("follow and allow_downtime cannot be combined");
     }
     if (given == 0 && actions[q->action].subcommand != NULL && !has_source(q)) {
-        return INVALID("no variables are given");
+        return INVALID("no %s are given",
+                       strcmp(actions[q->action].command, "apps") == 0 ? "settings" : "variables");
     }
     return q->base.n_unknown_fields == 0
                ? FLY_OK
@@ -118,6 +125,18 @@ static enum fly_status check_source(const Fly__V1__StartDeployRequest *q, struct
     }
     if (q->branch[0] != '\0' && (!git || !git_branch_ok(q->branch))) {
         return INVALID("%s", git ? "branch is not a valid branch name" : "branch needs a git URL");
+    }
+    if (q->n_compose_files > COMPOSE_VALUES_MAX || q->n_profiles > COMPOSE_VALUES_MAX) {
+        return INVALID("compose_files and profiles: the limit for each is %d", COMPOSE_VALUES_MAX);
+    }
+    for (size_t i = 0; i < q->n_compose_files; i++) {
+        const char *path = q->compose_files[i];
+        if (path[0] == '\0' || path[0] == '/' || path[0] == '-' || strstr(path, "..") != NULL) {
+            return INVALID("compose_files must be relative paths inside the source");
+        }
+    }
+    if (q->follow && q->n_compose_files + q->n_profiles > 0) {
+        return INVALID("follow cannot be combined with compose_files or profiles");
     }
     if (q->follow && q->branch[0] == '\0') {
         return INVALID("follow needs a git URL and a branch");
@@ -161,6 +180,12 @@ static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct 
     if (q->n_env + q->n_secrets + q->n_names > variables_max) {
         return INVALID("this action takes at most %zu variables", variables_max);
     }
+    const Fly__V1__DeploySettings *s = q->settings;
+    if (s != NULL && s->n_publish + s->n_unpublish + s->n_schedule + s->n_unschedule + s->n_volume +
+                             s->n_unmount >
+                         SETTINGS_MAX) {
+        return INVALID("settings: the limit is %d values", SETTINGS_MAX);
+    }
     if (q->n_volumes > WORKLOAD_VOLUMES_MAX) {
         return INVALID("volumes: the limit is %d", WORKLOAD_VOLUMES_MAX);
     }
@@ -184,7 +209,7 @@ static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct 
 
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
-    if ((size_t)q->action >= FLY_ARRAY_COUNT(actions)) {
+    if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].command == NULL) {
         return INVALID("unknown action %d", (int)q->action);
     }
     if ((q->app[0] != '\0' || !has_source(q)) && (!fly_name_ok(q->app) || q->app[0] == '-')) {
@@ -263,6 +288,14 @@ static void add_variables(struct deploy_arguments *a, const char *prefix,
     }
 }
 
+static void add_texts(struct deploy_arguments *a, const char *option, char *const *values,
+                      size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        deploy_arguments_add(a, "--%s=%s", option, values[i]);
+    }
+}
+
 static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
 {
     if (q->git_url[0] != '\0') {
@@ -283,6 +316,8 @@ static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     for (size_t i = 0; i < q->n_volumes; i++) {
         deploy_arguments_add(a, "--volume=%s", q->volumes[i]);
     }
+    add_texts(a, "file", q->compose_files, q->n_compose_files);
+    add_texts(a, "profile", q->profiles, q->n_profiles);
     if (q->worker) {
         deploy_arguments_add(a, "--worker");
     }
@@ -296,6 +331,20 @@ static void add_deploy(struct deploy_arguments *a, const Fly__V1__StartDeployReq
 
 static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployRequest *q)
 {
+    const Fly__V1__DeploySettings *s = q->settings;
+
+    add_text(a, "process", q->process);
+    if (q->restore_env) {
+        deploy_arguments_add(a, "--restore-env");
+    }
+    if (s != NULL) {
+        add_texts(a, "publish", s->publish, s->n_publish);
+        add_texts(a, "unpublish", s->unpublish, s->n_unpublish);
+        add_texts(a, "schedule", s->schedule, s->n_schedule);
+        add_texts(a, "unschedule", s->unschedule, s->n_unschedule);
+        add_texts(a, "volume", s->volume, s->n_volume);
+        add_texts(a, "unmount", s->unmount, s->n_unmount);
+    }
     deploy_arguments_add(a, "%s", q->app);
     if (q->release != 0 || q->n_count > 0) {
         deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);

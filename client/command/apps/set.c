@@ -1,0 +1,386 @@
+/* flyrpc apps set - changes an app's published ports, schedules and mounts without its source. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/apps/app_commands.h"
+#include "client/cli/arguments.h"
+#include "client/deploy/deploy_rollout.h"
+#include "client/redeploy/persistent.h"
+#include "client/redeploy/publishing.h"
+#include "client/redeploy/record.h"
+#include "proto/base/check.h"
+#include "proto/model/app_cron.h"
+#include "proto/model/cron.h"
+
+enum {
+    KEY_PUBLISH = 0x200,
+    KEY_UNPUBLISH,
+    KEY_SCHEDULE,
+    KEY_UNSCHEDULE,
+    KEY_VOLUME,
+    KEY_UNMOUNT,
+    KEY_PROCESS,
+    KEY_DOWNTIME,
+    KEY_DETACH,
+    VALUES_MAX = 128,
+    CRON_FIELDS = 5,
+};
+
+struct values {
+    const char *list[VALUES_MAX];
+    size_t count;
+};
+
+static struct {
+    struct deploy_target target;
+    const char *process; /* NULL: the main process */
+    struct published publish;
+    struct published unpublish;
+    struct values schedule;
+    struct values unschedule;
+    struct vm_volumes volumes;
+    struct values unmount;
+} set;
+
+/* A copy that lasts until the process ends. Takes over `string`. */
+static char *keep(json_t *string)
+{
+    if (string == NULL) {
+        command_usage("the value is not UTF-8 text");
+    }
+    char *copy = deploy_allocate(json_string_length(string) + 1);
+    memcpy(copy, json_string_value(string), json_string_length(string));
+    json_decref(string);
+    return copy;
+}
+
+/* The digest of a process does not cover its workload, so `made_of` must reflect the change. */
+static void mark(const char *option, const char *value)
+{
+    deploy_release_mix(&set.target.of, option, strlen(option));
+    deploy_release_mix(&set.target.of, value, strlen(value));
+}
+
+/* --- ports --- */
+
+static void add_ports(struct published *list, const char *option, const char *text)
+{
+    struct fly_error error;
+
+    if (published_add(list, text, &error) != FLY_OK) {
+        command_usage("--%s: %s", option, error.text);
+    }
+}
+
+static bool has_port(const struct published *list, const Fly__V1__PublishedPort *port)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->ports[i].port == port->port && list->ports[i].udp == port->udp) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds the ports of `before` that the command line neither replaces nor removes. */
+static struct published merge_ports(const struct published *before)
+{
+    struct published after = set.publish;
+    char text[PUBLISHED_TEXT_SIZE];
+
+    for (size_t i = 0; i < before->count; i++) {
+        if (!has_port(&set.publish, &before->ports[i]) &&
+            !has_port(&set.unpublish, &before->ports[i])) {
+            published_format(&before->ports[i], text);
+            add_ports(&after, "publish", text);
+        }
+    }
+    return after;
+}
+
+/* The next deploy repeats the recorded --publish options of the main process. */
+static void record_ports(struct variables *variables)
+{
+    json_t *record = record_read(variables);
+    json_t *options = json_object_get(record, "options");
+    const char *at = json_string_value(json_object_get(options, "publish"));
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    struct published before = {.count = 0};
+    char text[PUBLISHED_TEXT_SIZE];
+
+    while (at != NULL) {
+        const size_t size = strcspn(at, ",");
+        (void)snprintf(text, sizeof text, "%.*s", (int)size, at);
+        add_ports(&before, "publish", text);
+        at = at[size] != '\0' ? at + size + 1 : NULL;
+    }
+    const struct published after = merge_ports(&before);
+    if (json_is_object(options)) {
+        (void)json_object_del(options, "publish");
+        for (size_t i = 0; i < after.count; i++) {
+            published_format(&after.ports[i], text);
+            publishing_take(options, "publish", text);
+        }
+        const size_t size = json_dumpb(record, NULL, 0, JSON_COMPACT | JSON_SORT_KEYS);
+        variable.name = (char *)(uintptr_t)RECORD_VARIABLE;
+        variable.value = deploy_allocate(size + 1);
+        (void)json_dumpb(record, variable.value, size, JSON_COMPACT | JSON_SORT_KEYS);
+        variables_replace(variables, &variable);
+    }
+    json_decref(record);
+}
+
+static void change_ports(struct deploy_process *p)
+{
+    Fly__V1__Workload *w = &p->program->workload;
+    struct published before = {.count = 0};
+
+    if (w->unpublished && set.publish.count > 0 && p == &set.target.processes[0]) {
+        command_usage("%s is private: deploy it with --unset private to publish its ports",
+                      set.target.name);
+    }
+    for (; before.count < w->n_publish && before.count < PUBLISHED_MAX; before.count++) {
+        before.ports[before.count] = *w->publish[before.count];
+    }
+    for (size_t i = 0; i < set.unpublish.count; i++) {
+        const Fly__V1__PublishedPort *port = &set.unpublish.ports[i];
+        if (!has_port(&before, port) || has_port(&set.publish, port)) {
+            command_usage("--unpublish %u/%s: %s", port->port, published_protocol(port->udp),
+                          has_port(&before, port) ? "this command line also publishes that port"
+                                                  : "the process does not publish this port");
+        }
+    }
+    const struct published after = merge_ports(&before);
+    json_t *list = publishing_list(&after);
+    publishing_set(w, list);
+    w->unpublished = w->unpublished && after.count == 0;
+    mark("publish", p->name);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        mark("publish", json_string_value(json_array_get(list, i)));
+    }
+    json_decref(list);
+    if (p == &set.target.processes[0]) {
+        record_ports(&p->program->variables);
+    }
+}
+
+/* --- schedules --- */
+
+static char *schedule_variable(const char *option, const char *name, size_t size)
+{
+    char copy[APP_CRON_NAME_SIZE + 1];
+
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)size, name);
+    if (!app_cron_name_ok(copy)) {
+        command_usage("--%s: a schedule's name must be 1 to 32 letters, digits and _", option);
+    }
+    return keep(json_sprintf(APP_CRON_VARIABLE "%s", copy));
+}
+
+/* "clean=0 3 * * * node clean.js" becomes a variable as in proto/model/app_cron.h. */
+static Fly__V1__Variable parse_schedule(const char *text, bool in_image)
+{
+    static char before[APP_SCRIPT_SIZE];
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    const size_t name_size = strcspn(text, "=");
+    const char *start = text + name_size + (text[name_size] != '\0');
+    const char *end = start + strspn(start, " ");
+    char times[APP_QUEUE_SIZE];
+    struct cron cron;
+
+    variable.name = schedule_variable("schedule", text, name_size);
+    start = end;
+    for (int i = *start == '@' ? 1 : CRON_FIELDS; i > 0; i--) {
+        end += strspn(end, " ");
+        end += strcspn(end, " \n");
+    }
+    const char *command = end + strspn(end, " \n");
+    (void)snprintf(times, sizeof times, "%.*s", (int)(end - start), start);
+    if ((size_t)(end - start) >= sizeof times || !cron_parse(cron_expand(times), &cron) ||
+        *command == '\0') {
+        command_usage("schedule %.*s needs five crontab fields or @daily, and then a command, as "
+                      "in: 0 3 * * * ./clean",
+                      (int)name_size, text);
+    }
+    app_script_beside(before);
+    variable.value =
+        keep(json_sprintf("# %s\n%s%s", cron_expand(times), in_image ? "" : before, command));
+    return variable;
+}
+
+static void change_schedules(struct program *program)
+{
+    if (set.schedule.count > 0 && workload_is_site(&program->workload)) {
+        command_usage("%s is a static site, which cannot run commands", set.target.name);
+    }
+    for (size_t i = 0; i < set.unschedule.count; i++) {
+        const char *name = set.unschedule.list[i];
+        if (!persistent_unset(&program->variables,
+                              schedule_variable("unschedule", name, strlen(name)))) {
+            command_usage("--unschedule: %s has no schedule %s", set.target.name, name);
+        }
+    }
+    for (size_t i = 0; i < set.schedule.count; i++) {
+        const Fly__V1__Variable variable =
+            parse_schedule(set.schedule.list[i], program->workload.image != NULL);
+        persistent_set(&program->variables, &variable);
+    }
+}
+
+/* --- mounts --- */
+
+/* Returns `count` if no volume has this name or path. */
+static size_t find_mount(Fly__V1__Volume *const *list, size_t count, const char *word)
+{
+    size_t i = 0;
+
+    while (i < count && strcmp(list[i]->name, word) != 0 && strcmp(list[i]->path, word) != 0) {
+        i++;
+    }
+    return i;
+}
+
+static void change_mounts(struct deploy_process *p)
+{
+    Fly__V1__Workload *w = &p->program->workload;
+    Fly__V1__Volume **list = (Fly__V1__Volume **)deploy_allocate(
+        (w->n_volumes + set.volumes.count + 1) * sizeof(void *));
+    size_t count = 0;
+
+    for (; count < w->n_volumes; count++) {
+        list[count] = w->volumes[count];
+    }
+    mark("mounts", p->name);
+    for (size_t i = 0; i < set.unmount.count; i++) {
+        const size_t at = find_mount(list, count, set.unmount.list[i]);
+        if (at == count) {
+            command_usage("--unmount: the process %s has no volume '%.80s'", p->name,
+                          set.unmount.list[i]);
+        }
+        memmove((void *)&list[at], (void *)&list[at + 1], (--count - at) * sizeof(void *));
+        mark("unmount", set.unmount.list[i]);
+    }
+    for (size_t i = 0; i < set.volumes.count; i++) {
+        Fly__V1__Volume *volume = set.volumes.list[i];
+        const size_t other = find_mount(list, count, volume->path);
+        if (other < count && strcmp(list[other]->name, volume->name) != 0) {
+            command_usage("volume '%s' is already mounted at %s: unmount it first",
+                          list[other]->name, volume->path);
+        }
+        const size_t at = find_mount(list, count, volume->name);
+        list[at] = volume;
+        count += at == count;
+        mark("volume", set.volumes.given[i]);
+    }
+    w->volumes = list;
+    w->n_volumes = count;
+}
+
+/* --- the command --- */
+
+static struct deploy_process *find_process(struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (set.process == NULL || strcmp(t->processes[i].name, set.process) == 0) {
+            return &t->processes[i];
+        }
+    }
+    command_usage("%s has no process '%.40s': see `flyrpc apps show %s`", t->name, set.process,
+                  t->name);
+}
+
+static int apply(struct deploy_target *t, void *user)
+{
+    const bool ports = set.publish.count + set.unpublish.count > 0;
+    const bool schedules = set.schedule.count + set.unschedule.count > 0;
+    const bool mounts = set.volumes.count + set.unmount.count > 0;
+    struct deploy_process *p = find_process(t);
+    const int code = deploy_target_load(t);
+
+    (void)user;
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (schedules && p != &t->processes[0]) {
+        command_usage("schedules run in the main process, which is %s", t->processes[0].name);
+    }
+    if (ports) {
+        change_ports(p);
+    }
+    if (mounts) {
+        change_mounts(p);
+    }
+    change_schedules(p->program);
+    (void)snprintf(t->what, sizeof t->what, "%s changed",
+                   ports + schedules + mounts > 1 ? "settings"
+                   : ports                        ? "ports"
+                   : mounts                       ? "volumes"
+                                                  : "schedules");
+    return EXIT_DONE;
+}
+
+static void add_value(struct values *values, const char *value)
+{
+    if (values->count == VALUES_MAX) {
+        command_usage("an option can be repeated at most %d times", VALUES_MAX);
+    }
+    values->list[values->count++] = value;
+}
+
+static void take(int key, const char *value, void *user)
+{
+    (void)user;
+    if (key == KEY_PUBLISH) {
+        add_ports(&set.publish, "publish", value);
+    } else if (key == KEY_UNPUBLISH) {
+        add_ports(&set.unpublish, "unpublish", value);
+    } else if (key == KEY_VOLUME) {
+        vm_volumes_take(&set.volumes, value);
+    } else if (key == KEY_PROCESS) {
+        set.process = value;
+    } else if (key == KEY_DOWNTIME || key == KEY_DETACH) {
+        *(key == KEY_DETACH ? &set.target.detaches : &set.target.allow_downtime) = true;
+    } else {
+        add_value(key == KEY_SCHEDULE     ? &set.schedule
+                  : key == KEY_UNSCHEDULE ? &set.unschedule
+                                          : &set.unmount,
+                  value);
+    }
+}
+
+int apps_set_main(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        {"publish", KEY_PUBLISH, "PORT[:TARGET][/udp]", 0, "Publish a port on every edge", 0},
+        {"unpublish", KEY_UNPUBLISH, "PORT[/udp]", 0, "Stop publishing a port", 0},
+        {"schedule", KEY_SCHEDULE, "'NAME=TIMES COMMAND'", 0, "Add or replace a schedule", 0},
+        {"unschedule", KEY_UNSCHEDULE, "NAME", 0, "Remove a schedule", 0},
+        {"volume", KEY_VOLUME, "NAME:PATH[:SIZE]", 0, "Mount a volume", 0},
+        {"unmount", KEY_UNMOUNT, "NAME", 0, "Unmount a volume, and keep its data", 0},
+        {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
+        DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
+        DEPLOY_DETACH_OPTION(KEY_DETACH),
+        {0},
+    };
+    const struct command_spec spec = {
+        .name = "flyrpc apps set",
+        .example = "shop --schedule 'clean=@daily ./clean'",
+        .args_doc = "APP",
+        .doc = "Changes an app's ports, schedules or volumes in a new release.\v"
+               "What the app's own files declare returns with the next deploy.",
+        .options = options,
+        .take = take,
+        .words_min = 1,
+        .words_max = 1,
+    };
+    struct command command;
+
+    command_begin(&command, &spec, argc, argv);
+    if (set.publish.count + set.unpublish.count + set.schedule.count + set.unschedule.count +
+            set.volumes.count + set.unmount.count ==
+        0) {
+        command_usage("no change is given: see `flyrpc apps set --help`");
+    }
+    deploy_target_init(&set.target, &command, command_plain(command.words[0]));
+    return command_end(&command, deploy_rollout_change(&set.target, apply, NULL));
+}

@@ -1,0 +1,36 @@
+/* reading - a request about one app that takes several calls to an edge, as a single task. */
+#ifndef FLY_DASH_APPS_READING_H
+#define FLY_DASH_APPS_READING_H
+
+#include "dash/api/task.h"
+#include "fly/v1/apps.pb-c.h"
+#include "fly/v1/edge.pb-c.h"
+
+/* The task's `user`. */
+struct reading {
+    char name[FLY_NAME_SIZE];
+    char subject[TOKEN_SUBJECT_SIZE];
+    uint32_t from; /* release numbers; 0: not given */
+    uint32_t to;
+    bool partial;   /* an unreachable host does not fail the request */
+    json_t *result; /* the response, if the task ends with FLY_OK */
+};
+
+/* Runs `run` on a thread of the pool, and then responds. `wanted` may be NULL. */
+void reading_start(struct api *api, struct http_call *call, const char *name,
+                   const struct reading *wanted,
+                   void (*run)(struct task *task, struct session *session));
+
+/* --- on the task's thread --- */
+
+/* Replaces the task's reply, to which `request` may point. */
+bool reading_call(struct task *task, struct session *session, const struct rpc_method *method,
+                  const ProtobufCMessage *request);
+/* The record is then in the task's reply. NULL: the call failed, or the app has no record. */
+const Fly__V1__App *reading_record(struct task *task, struct session *session);
+/* The main process of the newest deployed release below a number. `app` may be NULL. */
+const Fly__V1__Release *reading_release_below(const Fly__V1__ReleasesReply *stored,
+                                              const Fly__V1__App *app, uint64_t below);
+void reading_fail_missing(struct task *task, const char *message);
+
+#endif
