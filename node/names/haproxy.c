@@ -167,8 +167,9 @@ static bool has_address(struct haproxy *h, pid_t old)
 static void start(struct haproxy *h, int64_t now_ms)
 {
     struct fly_error error;
-    pid_t old = haproxy_find(h->dir);
 
+    haproxy_adopt_unconfirmed(h->dir);
+    const pid_t old = haproxy_find(h->dir);
     h->since_ms = now_ms;
     h->ready = false;
     if (!has_address(h, old)) {

@@ -64,6 +64,9 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
                               const struct haproxy_layout *layout, struct fly_error *error);
 /* Whether it serves; from then on its socket is the one that the next two use. */
 bool haproxy_is_ready(int dir, const char *socket);
+/* A node can stop after it starts HAProxy and before haproxy_is_ready renames the socket. This
+ * renames that socket, so that haproxy_find returns the process which has the addresses. */
+void haproxy_adopt_unconfirmed(int dir);
 
 /* A copy's address and settings, as a configuration and "add server" have them. */
 enum { HAPROXY_SERVER_SIZE = 320 };

@@ -2,6 +2,8 @@
  * haproxy_tell - one command after the other through HAProxy's runtime socket (management.txt 9.3).
  * Each has a connection of its own, which HAProxy closes behind its answer.
  */
+#include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +88,26 @@ bool haproxy_is_ready(int dir, const char *socket)
 
     return ask(dir, socket, "show info\n", answer) && answer[0] != '\0' &&
            renameat(dir, socket, dir, runtime) == 0;
+}
+
+void haproxy_adopt_unconfirmed(int dir)
+{
+    const int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *entries = fd >= 0 ? fdopendir(fd) : NULL;
+
+    if (entries == NULL) {
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return;
+    }
+    for (const struct dirent *e = readdir(entries); e != NULL; e = readdir(entries)) {
+        const size_t digits = strspn(e->d_name, "0123456789");
+        if (digits > 0 && strcmp(e->d_name + digits, ".sock") == 0) {
+            (void)haproxy_is_ready(dir, e->d_name);
+        }
+    }
+    (void)closedir(entries);
 }
 
 uint64_t haproxy_refused(int dir)

@@ -1,4 +1,5 @@
 /* A real HAProxy gets more names than it has backends, and no request fails meanwhile. */
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -123,6 +124,18 @@ static void test_growth(void **state)
             assert_true(fly_clock_boot_ms() < until_ms);
         }
         assert_int_equal(get(config.names.address.port, app, counts[i]), 404);
+    }
+    /* a node that stops too early to rename the socket leaves this state to its successor */
+    haproxy_destroy(h, false);
+    const int state_dir = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    assert_int_equal(renameat(state_dir, "names/edge.sock", state_dir, "names/1.sock"), 0);
+    (void)close(state_dir);
+    assert_int_equal(haproxy_create(&h, &config, &error), FLY_OK);
+    want(h, 1, port);
+    while (!haproxy_serves(h, 1)) {
+        assert_int_not_equal(haproxy_state(h), HAPROXY_SHARED);
+        assert_true(fly_clock_boot_ms() < until_ms);
+        (void)poll(NULL, 0, 2);
     }
     haproxy_destroy(h, true);
     (void)close(app);
