@@ -10,7 +10,7 @@
 
 #include "proto/base/status.h"
 
-/* The lists are arrays of strings, and may be NULL. */
+/* The lists are arrays of strings, and may be NULL. Relative paths start at `directory`. */
 struct compose_request {
     const char *directory;   /* of the project; relative paths in the result start here */
     const json_t *files;     /* -f; empty: COMPOSE_FILE, or the default file and its override */
@@ -26,9 +26,10 @@ struct compose_project {
     /* As `docker compose config --format json --no-path-resolution`, except that a dollar sign is
      * not doubled. Keys that the reader does not know are passed on unchanged. */
     json_t *config;
-    json_t *files;    /* the paths that were read, in order */
-    json_t *warnings; /* sentences, such as for a variable that is not set */
-    json_t *origins;  /* for compose_origin */
+    json_t *files;     /* the paths that were read, in order */
+    json_t *warnings;  /* sentences, such as for a variable that is not set */
+    json_t *origins;   /* for compose_origin */
+    json_t *variables; /* what references saw; also for secrets and configs with `environment` */
 };
 
 /* The name of the default Compose file in `directory`, or NULL. */

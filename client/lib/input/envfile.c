@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/input/interpolate.h"
 #include "proto/base/check.h"
 #include "proto/model/env.h"
 #include "proto/wire/validate.h"
@@ -39,21 +38,38 @@ static void end_line(struct reader *r, char *line)
     *end = '\0';
 }
 
+static const char *find_outside(const struct reader *r, const char *name)
+{
+    const struct interpolation *compose = r->file->compose;
+
+    return compose != NULL ? compose->find(compose->user, name, true) : r->file->environment(name);
+}
+
 static const char *find(void *user, const char *name, bool braces)
 {
     const struct reader *r = user;
-    const json_t *earlier = json_object_get(r->variables, name);
+    const char *earlier =
+        json_string_value(json_object_get(json_object_get(r->variables, name), "value"));
+    const char *outside = find_outside(r, name);
 
-    return earlier != NULL ? json_string_value(json_object_get(earlier, "value"))
-           : braces        ? r->file->environment(name)
-                           : NULL;
+    if (r->file->compose != NULL) {
+        return outside != NULL ? outside : earlier;
+    }
+    return earlier != NULL || !braces ? earlier : outside;
+}
+
+static void report_unset(void *user, const char *name)
+{
+    const struct reader *r = user;
+
+    r->file->compose->unset(r->file->compose->user, name);
 }
 
 static enum fly_status put_reference(struct reader *r, const char **at)
 {
     struct fly_error cause;
-    const enum fly_status status =
-        interpolate(&(struct interpolation){find, r}, at, &r->values, &cause);
+    const struct interpolation with = {find, r, r->file->compose != NULL ? report_unset : NULL};
+    const enum fly_status status = interpolate(&with, at, &r->values, &cause);
 
     return status == FLY_OK
                ? FLY_OK
@@ -82,7 +98,11 @@ static enum fly_status put_value(struct reader *r, const char *text, char quote)
             text += 2;
         } else if (expands && interpolate_begins(text)) {
             status = put_reference(r, &text);
-        } else if (expands && (*text == '`' || (*text == '$' && strspn(text + 1, "$(") > 0))) {
+        } else if (r->file->compose != NULL && strncmp(text, expands ? "$$" : "\\'", 2) == 0) {
+            fly_put_u8(&r->values, (uint8_t)text[1]);
+            text += 2;
+        } else if (expands && r->file->compose == NULL &&
+                   (*text == '`' || (*text == '$' && strspn(text + 1, "$(") > 0))) {
             status = refuse(r, "programs disagree about `, $( and $$: put single quotes around the "
                                "value to keep it unchanged");
         } else {
@@ -112,7 +132,7 @@ static enum fly_status read_quoted(struct reader *r, char *value)
     char *end = value;
 
     for (; *end != quote; end++) {
-        end += quote == '"' && end[0] == '\\' && end[1] != '\0';
+        end += (quote == '"' || r->file->compose != NULL) && end[0] == '\\' && end[1] != '\0';
         if (*end == '\0') {
             return refuse(r, "missing closing quote");
         }
@@ -132,7 +152,7 @@ static enum fly_status read_value(struct reader *r, const char *name, char *rest
                                   const char **shown)
 {
     char *sign = rest + strspn(rest, " \t\r");
-    const char separator = *sign;
+    const char separator = *sign == ':' && r->file->compose != NULL ? (char)'=' : *sign;
     const char *inherited = NULL;
 
     if (separator != '=') {
@@ -140,7 +160,10 @@ static enum fly_status read_value(struct reader *r, const char *name, char *rest
     }
     *rest = '\0';
     if (separator == '\n' || separator == '\0' || separator == '#') {
-        inherited = r->file->environment(name);
+        inherited = find_outside(r, name);
+        if (inherited == NULL && r->file->compose != NULL) {
+            return FLY_OK;
+        }
     }
     if (separator != '=' && inherited == NULL) {
         return refuse(r, "a line must be NAME=VALUE, or the name of a variable of your shell");
@@ -166,7 +189,11 @@ static enum fly_status read_variable(struct reader *r, char *name, struct fly_er
     if (strncmp(name, "export", 6) == 0 && strspn(name + 6, blanks) > 0) {
         name += 6 + strspn(name + 6, blanks);
     }
-    enum fly_status status = read_value(r, name, name + strcspn(name, "= \t\r\n"), &shown);
+    const size_t size = strcspn(name, r->file->compose != NULL ? ":= \t\r\n" : "= \t\r\n");
+    enum fly_status status = read_value(r, name, name + size, &shown);
+    if (status == FLY_OK && shown != name) {
+        return FLY_OK; /* the line was skipped */
+    }
     if (status == FLY_OK && r->values.failed) {
         status = refuse(r, "the values expand to more than 4 MiB");
     }

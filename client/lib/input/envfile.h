@@ -16,6 +16,7 @@
 #include <jansson.h>
 #include <stddef.h>
 
+#include "client/lib/input/interpolate.h"
 #include "proto/base/status.h"
 
 struct envfile {
@@ -25,6 +26,10 @@ struct envfile {
     /* The caller's environment, as getenv. Earlier lines take precedence, and $NAME without braces
      * sees only them. */
     char *(*environment)(const char *name);
+    /* If present, the file belongs to a Compose project and Docker Compose's rules apply instead:
+     * these variables take precedence in references, $$ is a dollar sign, NAME: VALUE is accepted,
+     * and a bare name that is unset is skipped. */
+    const struct interpolation *compose;
 };
 
 /* An object that maps each name to {"value": …, "line": …}, in the order of the file. If a name has

@@ -66,6 +66,10 @@ static enum fly_status expand(const struct interpolation *with, const char **at,
     if (braces && *next++ != '}') {
         return malformed(error);
     }
+    if (value == NULL && with->unset != NULL) {
+        with->unset(with->user, name);
+        value = "";
+    }
     if (value == NULL) {
         return fly_error_set(error, FLY_NOT_FOUND, "%.64s is not set", name);
     }

@@ -16,6 +16,8 @@ struct interpolation {
     /* NULL: the variable is unset. `braces`: the reference has them. */
     const char *(*find)(void *user, const char *name, bool braces);
     void *user;
+    /* If present, an unset variable without a default is reported here and expands to nothing. */
+    void (*unset)(void *user, const char *name);
 };
 
 /* Whether a reference begins at `text`. */

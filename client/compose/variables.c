@@ -1,0 +1,119 @@
+/* variables - references to variables in a Compose file, and the files that define variables. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/compose/parts.h"
+#include "client/lib/input/envfile.h"
+#include "proto/base/check.h"
+
+enum { VALUE_MAX = 1 << 20 };
+
+struct scope {
+    struct compose_reader *reader;
+    const json_t *first; /* takes precedence over the project's variables; may be NULL */
+    const char *place;
+};
+
+const char *compose_variable(const struct compose_reader *r, const char *name)
+{
+    return compose_text(r->variables, name);
+}
+
+static const char *find(void *user, const char *name, bool braces)
+{
+    const struct scope *scope = user;
+    const char *value = compose_text(scope->first, name);
+
+    (void)braces;
+    return value != NULL ? value : compose_variable(scope->reader, name);
+}
+
+static void warn_unset(void *user, const char *name)
+{
+    const struct scope *scope = user;
+    struct compose_reader *r = scope->reader;
+
+    if (json_object_get(r->unset, name) == NULL) {
+        (void)json_object_set_new(r->unset, name, json_true());
+        (void)json_array_append_new(r->warnings,
+                                    json_sprintf("%s: the variable %s is not set, so it is empty",
+                                                 scope->place != NULL ? scope->place : "", name));
+    }
+}
+
+json_t *compose_interpolate(struct compose_reader *r, const json_t *origin, const char *text)
+{
+    struct scope scope = {.reader = r, .place = compose_text(origin, ORIGIN_LINE)};
+    const struct interpolation with = {find, &scope, warn_unset};
+    struct fly_error cause = {.status = FLY_OK};
+    enum fly_status status = FLY_OK;
+
+    if (strchr(text, '$') == NULL) {
+        return json_string_nocheck(text);
+    }
+    struct fly_writer out = fly_writer_over(malloc(VALUE_MAX), VALUE_MAX);
+    FLY_CHECK(out.data != NULL);
+    while (status == FLY_OK && *text != '\0') {
+        if (interpolate_begins(text)) {
+            status = interpolate(&with, &text, &out, &cause);
+        } else {
+            fly_put_u8(&out, (uint8_t)*text);
+            text += 1 + (strncmp(text, "$$", 2) == 0);
+        }
+    }
+    json_t *value = NULL;
+    if (status != FLY_OK || out.failed) {
+        (void)compose_refuse(r, origin, "%s",
+                             status != FLY_OK ? cause.text : "values are limited to 1 MiB");
+    } else {
+        value = json_stringn_nocheck((const char *)out.data, out.size);
+    }
+    free(out.data);
+    return value;
+}
+
+static bool read_raw(struct compose_reader *r, const char *path, char *text, json_t *into)
+{
+    char *rest = NULL;
+
+    for (char *line = strtok_r(text, "\r\n", &rest); line != NULL;
+         line = strtok_r(NULL, "\r\n", &rest)) {
+        char *name = line + strspn(line, " \t");
+        char *sign = strchr(name, '=');
+        const char *value = sign != NULL ? sign + 1 : compose_variable(r, name);
+        if (sign != NULL) {
+            *sign = '\0';
+        }
+        if (name[0] != '#' && value != NULL &&
+            json_object_set_new(into, name, json_string(value)) != 0) {
+            return compose_refuse(r, NULL, "%s is not valid UTF-8", path);
+        }
+    }
+    return true;
+}
+
+bool compose_env_file(struct compose_reader *r, const json_t *origin, const char *path, bool raw,
+                      json_t *into)
+{
+    struct scope scope = {.reader = r, .first = into, .place = path};
+    const struct interpolation with = {find, &scope, warn_unset};
+    struct envfile file = {.path = path, .compose = &with};
+    const char *name = NULL;
+    const json_t *one = NULL;
+
+    file.text = compose_file_text(r, origin, path, &file.size);
+    if (file.text == NULL) {
+        return false;
+    }
+    json_t *found = raw ? NULL : envfile_read(&file, r->error);
+    bool ok = raw ? read_raw(r, path, file.text, into) : found != NULL;
+    json_object_foreach(found, name, one)
+    {
+        json_t *value = json_object_get(one, "value");
+        (void)json_object_set(into, name, value);
+        ok = ok && compose_spend(r, origin, json_string_length(value));
+    }
+    json_decref(found);
+    free(file.text);
+    return ok;
+}
