@@ -14,8 +14,8 @@ bool reading_call(struct task *task, struct session *session, const struct rpc_m
     struct rpc_reply reply = {0};
 
     failure_fini(&task->failure);
-    task->status = session_call_again(session, method, request, left_ms > 0 ? left_ms : 1, &reply,
-                                      &task->failure);
+    task->status = (task->once ? session_call : session_call_again)(
+        session, method, request, left_ms > 0 ? left_ms : 1, &reply, &task->failure);
     rpc_reply_fini(&task->reply);
     rpc_reply_move(&task->reply, &reply);
     return task->status == FLY_OK;
@@ -73,6 +73,7 @@ const Fly__V1__Release *reading_release_below(const Fly__V1__ReleasesReply *stor
 
 static void reading_free(struct reading *reading)
 {
+    json_decref(reading->body);
     json_decref(reading->result);
     free(reading);
 }
@@ -83,7 +84,7 @@ static void on_read(struct task *task)
     struct reading *reading = task->user;
 
     if (call != NULL && task->status != FLY_OK) {
-        api_refuse_failure(call, &task->failure, false, NULL, NULL);
+        api_refuse_failure(call, &task->failure, task->once, NULL, NULL);
     } else if (call != NULL) {
         api_reply(call, 200, NULL, json_incref(reading->result));
     }

@@ -13,6 +13,7 @@ struct reading {
     uint32_t from; /* release numbers; 0: not given */
     uint32_t to;
     bool partial;   /* an unreachable host does not fail the request */
+    json_t *body;   /* of a request that changes something; the task owns it */
     json_t *result; /* the response, if the task ends with FLY_OK */
 };
 
@@ -23,7 +24,7 @@ void reading_start(struct api *api, struct http_call *call, const char *name,
 
 /* --- on the task's thread --- */
 
-/* Replaces the task's reply, to which `request` may point. */
+/* Replaces the task's reply, to which `request` may point. With `once`, it does not retry. */
 bool reading_call(struct task *task, struct session *session, const struct rpc_method *method,
                   const ProtobufCMessage *request);
 /* The record is then in the task's reply. NULL: the call failed, or the app has no record. */
