@@ -86,7 +86,9 @@ void adopt_now(struct app_draft *d, const struct app_view *v)
         draft_set_current(d, release);
         d->current.pb.adopted = true;
     }
-    take_slots(d, v);
+    if (d->current.processes[0].service == NULL) { /* an older client cannot scale services */
+        take_slots(d, v);
+    }
     for (size_t i = 0; i < v->replica_count; i++) {
         const uint32_t number = v->replicas[i]->release;
         app->last_number = number > app->last_number ? number : app->last_number;

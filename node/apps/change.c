@@ -25,13 +25,6 @@ static bool cancel(const struct change *c)
     return true;
 }
 
-static bool stop(const struct change *c)
-{
-    c->d->app.stopped = true;
-    (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED, "stopped the app");
-    return true;
-}
-
 static bool destroy(const struct change *c)
 {
     Fly__V1__App *app = &c->d->app;
@@ -43,6 +36,7 @@ static bool destroy(const struct change *c)
     app->last_number = 0;
     app->stopped = app->unmanaged = false;
     app->follow = NULL;
+    app->n_restarts = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, "destroyed the app");
     return true;
@@ -145,13 +139,14 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY] = {change_deploy, false, true, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL] = {cancel, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_SCALE] = {change_scale, false, true, false},
-    [FLY__V1__APP_CHANGE__APP_CHANGE_STOP] = {stop, false, true, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_STOP] = {change_stop, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_START] = {change_start, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY] = {destroy, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS] = {collaborators, true, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_MOVE] = {change_move, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW] = {follow, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)

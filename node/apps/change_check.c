@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "node/apps/change.h"
+#include "node/apps/services/depends.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/service/service.h"
 #include "proto/model/workload.h"
 
-enum { PROCESS_NAME_MAX = 32, TEXT_MAX = 300, MEMORY_MIN = 1000000, CORES_MAX = 1024 };
+enum { TEXT_MAX = 300, MEMORY_MIN = 1000000, CORES_MAX = 1024 };
 
 #define MEMORY_MAX UINT64_C(64000000000000)
 #define INVALID(refusal, ...)                                                                      \
@@ -45,11 +47,10 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
     const Fly__V1__AppRelease *release = q->rollout->release;
     const bool leased = release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
 
-    if (!consists_of(p->name, "abcdefghijklmnopqrstuvwxyz0123456789-_", PROCESS_NAME_MAX)) {
+    if (!service_process_name_ok(p->name)) {
         return INVALID(refusal,
-                       "invalid process name '%.40s': use up to 32 lower-case letters, digits, - "
-                       "and _",
-                       p->name);
+                       "invalid process name '%.64s': use up to %d letters, digits, ., - and _",
+                       p->name, WORKLOAD_PROCESS_MAX);
     }
     if (p->release != release->number ||
         !consists_of(p->digest, "0123456789abcdef", APP_DIGEST_MAX)) {
@@ -70,11 +71,11 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
     if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
         !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||
         !are_short_lines(p->links, p->n_links, WORKLOAD_LINKS_MAX) ||
-        (p->slice != 0 && p->n_volumes == 0)) {
+        (p->slice != 0 && !app_is_pinned(p))) {
         return INVALID(refusal, "process %s has an invalid architecture, host, volume or link",
                        p->name);
     }
-    if (p->n_volumes > 0 && p->count > 1) {
+    if (p->n_volumes > 0 && p->count > 1 && p->service == NULL) {
         return INVALID(refusal,
                        "%s has a volume and is limited to one replica: replicas cannot share a "
                        "volume",
@@ -88,6 +89,24 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
                    FLY_NAMED_MAX - labels);
 }
 
+static bool check_service(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppProcess *p,
+                          struct app_refusal *refusal)
+{
+    struct fly_error error;
+
+    if ((p->service == NULL) != (q->rollout->release->processes[0]->service == NULL) ||
+        (p->service == NULL && p->host_bound)) {
+        return INVALID(refusal, "either all processes of a release are services, or none is");
+    }
+    if (p->service != NULL && service_check(p->service, &error) != FLY_OK) {
+        return app_refuse(refusal, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, NULL, "%s",
+                          error.text);
+    }
+    return p->service == NULL ||
+           (strcmp(p->service->process, p->name) == 0 && strcmp(p->service->app, q->name) == 0) ||
+           INVALID(refusal, "the service of process %s names another app or process", p->name);
+}
+
 static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
 {
     const Fly__V1__AppRelease *release = q->rollout->release;
@@ -96,7 +115,7 @@ static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refus
 
     for (size_t i = 0; i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
-        if (!check_process(q, p, refusal)) {
+        if (!check_process(q, p, refusal) || !check_service(q, p, refusal)) {
             return false;
         }
         count += p->count;
@@ -106,7 +125,7 @@ static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refus
                 return INVALID(refusal, "processes %s and %s have the same name or digest",
                                other->name, p->name);
             }
-            if (app_share_a_volume(p, other)) {
+            if (p->service == NULL && app_share_a_volume(p, other)) {
                 return INVALID(refusal, "processes %s and %s cannot share a volume", other->name,
                                p->name);
             }
@@ -118,7 +137,8 @@ static bool check_processes(const Fly__V1__ChangeAppRequest *q, struct app_refus
     if (count > APP_REPLICAS_MAX) {
         return INVALID(refusal, "an app is limited to %d replicas", APP_REPLICAS_MAX);
     }
-    return command == NULL || check_process(q, command, refusal);
+    return depends_check(release, refusal) &&
+           (command == NULL || check_process(q, command, refusal));
 }
 
 static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal *refusal)
@@ -170,7 +190,8 @@ bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *re
                        fly_name_ok(q->name) ? q->owner : q->name);
     }
     if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_NONE ||
-        (unsigned)q->change > FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE ||
+        protobuf_c_enum_descriptor_get_value(&fly__v1__app_change__descriptor, (int)q->change) ==
+            NULL ||
         (q->id == 0 && !q->dry_run)) {
         return INVALID(refusal, "a change needs a known kind and an id other than 0");
     }

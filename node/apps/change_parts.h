@@ -20,5 +20,15 @@ bool change_deploy(const struct change *c);
 bool change_scale(const struct change *c);
 bool change_start(const struct change *c);
 bool change_move(const struct change *c);
+bool change_stop(const struct change *c);
+bool change_restart(const struct change *c);
+
+/* Marks the processes of the release that the request names, or all if it names none. */
+bool change_select(const struct change *c, const Fly__V1__AppRelease *release,
+                   bool selected[static APP_PROCESSES_MAX]);
+/* Adds an event such as "stopped web, worker". */
+void change_note_services(const struct change *c, Fly__V1__AppEventKind kind, const char *verb);
+/* In a stopped app, the services that are not selected stay stopped. `all`: see services_start. */
+void change_start_services(const struct change *c, const bool *selected, bool all);
 
 #endif

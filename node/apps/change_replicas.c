@@ -6,6 +6,9 @@
 #include "node/apps/change_parts.h"
 #include "node/apps/in_place.h"
 #include "node/apps/rollout.h"
+#include "node/apps/services/depends.h"
+#include "node/apps/services/services.h"
+#include "node/apps/services/volume_group.h"
 #include "node/apps/slots.h"
 #include "proto/base/time.h"
 #include "proto/model/region_list.h"
@@ -89,7 +92,8 @@ static void inherit_host(const struct change *c, Fly__V1__AppProcess *p,
 {
     for (size_t i = 0; from != NULL && i < from->n_processes; i++) {
         const Fly__V1__AppProcess *other = from->processes[i];
-        if (other->slice != 0 && app_share_a_volume(p, other) &&
+        const bool may_leave = p->n_volumes == 0 && app_is_refused_by(p, other->slice);
+        if (other->slice != 0 && app_share_a_volume(p, other) && !may_leave &&
             !view_host(c->v, other->slice)->forgotten) {
             p->slice = other->slice;
         }
@@ -110,22 +114,38 @@ static void take_staged(const struct change *c)
     }
 }
 
+/* A kept service gets its further replicas when the rollout has ended. */
+static bool try_growth(const struct change *c)
+{
+    struct app_draft *d = c->d;
+    const size_t before = d->app.n_slots;
+    bool fits = true;
+
+    for (size_t i = 0; i < d->next.pb.n_processes && !d->rollout.in_place; i++) {
+        const Fly__V1__AppProcess *p = &d->next.processes[i];
+        const Fly__V1__AppProcess *old = app_process_of(&d->app, p->release, p->digest);
+        for (uint32_t count = old->count; count < p->count && fits; count++) {
+            const uint32_t slice = place_choose(&d->app, c->v, p, 0);
+            fits = (slice != 0 && draft_add_slot(d, p, slice) != NULL) ||
+                   place_explain(&d->app, c->v, p, c->refusal);
+        }
+    }
+    d->app.n_slots = before;
+    return fits;
+}
+
 /* Places the release on trial, which also chooses the host of new volumes. */
 static bool try_placement(const struct change *c)
 {
     struct app_draft *d = c->d;
     const uint32_t number = d->next.pb.number;
-    const Fly__V1__AppProcess *displaced[APP_PROCESSES_MAX];
-    uint32_t hosts[APP_PROCESSES_MAX];
-    size_t count = 0;
+    uint32_t displaced[APP_PROCESSES_MAX] = {0}; /* slots of each current process */
 
     d->rollout.phase = FLY__V1__APP_PHASE__APP_PHASE_START;
     for (size_t i = 0; d->app.current != NULL && i < d->current.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->current.processes[i];
-        if (slots_displaced(&d->app, p) && app_slots(&d->app, p, p->slice, SLOTS_ACTIVE) > 0) {
-            displaced[count] = p;
-            hosts[count++] = p->slice;
-        }
+        displaced[i] =
+            slots_displaced(&d->app, p) ? app_slots(&d->app, p, p->slice, SLOTS_ACTIVE) : 0;
     }
     if (!rollout_place(d, c->v, c->refusal)) {
         d->rollout.in_place =
@@ -134,14 +154,19 @@ static bool try_placement(const struct change *c)
             return false;
         }
     }
+    if (!try_growth(c)) {
+        return false;
+    }
     for (size_t i = d->app.n_slots; i-- > 0;) {
         if (d->slots[i].release == number) {
             c->planned->slices[c->planned->count++] = d->slots[i].slice;
             draft_drop_slot(d, i);
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        (void)draft_add_slot(d, displaced[i], hosts[i]);
+    for (size_t i = 0; i < APP_PROCESSES_MAX; i++) {
+        for (; displaced[i] > 0; displaced[i]--) {
+            (void)draft_add_slot(d, &d->current.processes[i], d->current.processes[i].slice);
+        }
     }
     return true;
 }
@@ -165,6 +190,7 @@ bool change_deploy(const struct change *c)
 {
     struct app_draft *d = c->d;
     const uint32_t number = c->q->rollout->release->number;
+    bool selected[APP_PROCESSES_MAX];
 
     if (!app_exists(&d->app) && c->caller->name_taken[0] != '\0') {
         return app_refuse(c->refusal, FLY_ALREADY_EXISTS, FLY__V1__REASON__REASON_NAME_TAKEN,
@@ -177,9 +203,14 @@ bool change_deploy(const struct change *c)
     }
     take_rollout(c);
     if (!restrict_region(c) || !within_quota(c, use_of(d->app.current), use_of(&d->next.pb)) ||
-        !try_placement(c)) {
+        !change_select(c, &d->next.pb, selected) || !volume_groups_place(d, c->v, c->refusal)) {
         return false;
     }
+    services_keep(d, c->v, selected, c->q->recreate);
+    if (!try_placement(c)) {
+        return false;
+    }
+    services_hold_rollout(d, c->v);
     if (d->rollout.command != NULL) {
         inherit_host(c, &d->command, &d->next.pb);
     }
@@ -215,9 +246,11 @@ static bool run_all(const struct change *c, const uint32_t *before)
             if (grows != (pass == 1)) {
                 continue;
             }
-            if (grows && p->slice != 0 &&
-                !place_fits(&d->app, c->v, p, view_host(c->v, p->slice))) {
-                return place_explain(&d->app, c->v, p, c->refusal);
+            while (grows && p->slice != 0 && app_slots(&d->app, p, 0, SLOTS_ACTIVE) < p->count) {
+                if (!place_fits(&d->app, c->v, p, view_host(c->v, p->slice)) ||
+                    draft_add_slot(d, p, p->slice) == NULL) {
+                    return place_explain(&d->app, c->v, p, c->refusal);
+                }
             }
             if (!slots_repair(d, c->v, p, 0) && grows) {
                 return place_explain(&d->app, c->v, p, c->refusal);
@@ -239,7 +272,7 @@ static bool set_count(const struct change *c, const Fly__V1__AppCount *count)
                           "`flyrpc apps show` lists the app's processes",
                           "%s has no process '%.40s'", d->app.name, count->process);
     }
-    if (named->n_volumes > 0 && count->count > 1) {
+    if (named->n_volumes > 0 && count->count > 1 && named->service == NULL) {
         return app_refuse(
             c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, NULL,
             "%s has a volume and is limited to one replica: replicas cannot share a volume",
@@ -249,11 +282,23 @@ static bool set_count(const struct change *c, const Fly__V1__AppCount *count)
     return true;
 }
 
+static bool is_counted(const struct change *c, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < c->q->n_counts; i++) {
+        const char *name = c->q->counts[i]->process;
+        if (name[0] != '\0' ? strcmp(name, p->name) == 0 : p == &c->d->current.processes[0]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool change_scale(const struct change *c)
 {
     struct app_draft *d = c->d;
     const struct app_use used_before = use_of(d->app.current);
     uint32_t before[APP_PROCESSES_MAX] = {0};
+    bool starts[APP_PROCESSES_MAX] = {false};
     char text[APP_TEXT_SIZE] = "";
 
     for (size_t i = 0; i < d->current.pb.n_processes; i++) {
@@ -269,10 +314,13 @@ bool change_scale(const struct change *c)
                           NULL, "an app is limited to %d replicas", APP_REPLICAS_MAX);
     }
     for (size_t i = 0; i < d->current.pb.n_processes; i++) {
+        const Fly__V1__AppProcess *p = &d->current.processes[i];
         const size_t size = strlen(text);
-        (void)snprintf(text + size, sizeof text - size, "%s%s=%u", i > 0 ? " " : "",
-                       d->current.processes[i].name, d->current.processes[i].count);
+        starts[i] = d->app.stopped || p->count > before[i] || (p->stopped && is_counted(c, p));
+        (void)snprintf(text + size, sizeof text - size, "%s%s=%u", i > 0 ? " " : "", p->name,
+                       p->count);
     }
+    change_start_services(c, starts, false);
     draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SCALED, c->v->wall_ms, c->caller->subject,
                 "scaled to %s", text);
     return within_quota(c, used_before, use_of(d->app.current)) && run_all(c, before);
@@ -280,8 +328,14 @@ bool change_scale(const struct change *c)
 
 bool change_start(const struct change *c)
 {
-    draft_event(c->d, FLY__V1__APP_EVENT_KIND__APP_EVENT_STARTED, c->v->wall_ms, c->caller->subject,
-                "started the app");
+    bool selected[APP_PROCESSES_MAX];
+
+    if (!change_select(c, c->d->app.current, selected)) {
+        return false;
+    }
+    depends_add_required(c->d->app.current, selected);
+    change_start_services(c, selected, false);
+    change_note_services(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_STARTED, "started");
     return run_all(c, NULL);
 }
 

@@ -60,6 +60,11 @@ void draft_begin(struct app_draft *d, const Fly__V1__App *source)
         d->slots[i] = *source->slots[i];
         d->slot_pointers[i] = &d->slots[i];
     }
+    for (size_t i = 0; i < source->n_restarts; i++) {
+        d->restarts[i] = *source->restarts[i];
+        d->restart_pointers[i] = &d->restarts[i];
+    }
+    app->restarts = d->restart_pointers;
     copy_array(d->changes, source->changes, source->n_changes, sizeof d->changes[0]);
     copy_array(d->keepers, source->keepers, source->n_keepers, sizeof d->keepers[0]);
     copy_array(d->discarded, source->discarded, source->n_discarded, sizeof d->discarded[0]);
@@ -147,6 +152,30 @@ void draft_drop_orphans(struct app_draft *d)
             draft_drop_slot(d, i);
         }
     }
+}
+
+void draft_drop_restart(struct app_draft *d, size_t index)
+{
+    d->app.n_restarts--;
+    memmove(&d->restarts[index], &d->restarts[index + 1],
+            (d->app.n_restarts - index) * sizeof d->restarts[0]);
+    d->changed = true;
+}
+
+void draft_add_restart(struct app_draft *d, const Fly__V1__Vm *vm)
+{
+    if (app_restarts_vm(&d->app, vm)) {
+        return;
+    }
+    if (d->app.n_restarts == APP_RESTARTS_MAX) {
+        draft_drop_restart(d, 0);
+    }
+    Fly__V1__AppRestart *restart = &d->restarts[d->app.n_restarts];
+    *restart = (Fly__V1__AppRestart)FLY__V1__APP_RESTART__INIT;
+    restart->vm = vm->id;
+    restart->turn = vm->turn;
+    d->restart_pointers[d->app.n_restarts++] = restart;
+    d->changed = true;
 }
 
 void draft_revive(struct app_draft *d)

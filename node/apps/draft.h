@@ -27,6 +27,8 @@ struct app_draft {
     Fly__V1__AppFollow follow;
     Fly__V1__AppSlot slots[APP_SLOTS_MAX];
     Fly__V1__AppSlot *slot_pointers[APP_SLOTS_MAX];
+    Fly__V1__AppRestart restarts[APP_RESTARTS_MAX];
+    Fly__V1__AppRestart *restart_pointers[APP_RESTARTS_MAX];
     uint64_t changes[APP_CHANGES_MAX];
     uint32_t keepers[APP_KEEPERS];
     uint32_t discarded[APP_DISCARDED_MAX];
@@ -59,6 +61,9 @@ void draft_drop_slot(struct app_draft *d, size_t index);
 void draft_drop_slots_of(struct app_draft *d, const Fly__V1__AppProcess *p);
 /* Drops the slots of processes that the record no longer has. */
 void draft_drop_orphans(struct app_draft *d);
+/* Asks the VM's host to restart it once. A full list loses its oldest entry. */
+void draft_add_restart(struct app_draft *d, const Fly__V1__Vm *vm);
+void draft_drop_restart(struct app_draft *d, size_t index);
 /* Asks hosts to start the app's stopped and broken replicas, once. */
 void draft_revive(struct app_draft *d);
 

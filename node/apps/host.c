@@ -14,7 +14,9 @@ size_t app_all_processes(const Fly__V1__App *app,
         out[count++] = app->current->processes[i];
     }
     for (size_t i = 0; app->rollout != NULL && i < app->rollout->release->n_processes; i++) {
-        out[count++] = app->rollout->release->processes[i];
+        if (!app_is_kept(app, app->rollout->release->processes[i])) {
+            out[count++] = app->rollout->release->processes[i];
+        }
     }
     if (app->rollout != NULL && app->rollout->command != NULL) {
         out[count++] = app->rollout->command;
@@ -121,9 +123,21 @@ static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool
     }
 }
 
-static bool is_stopped(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+/* A service that has exited stays so, unless the record lists its replica for a restart. */
+static void keep_service(const struct app_share *s, const Fly__V1__AppProcess *p,
+                         const Fly__V1__AppReplica *r, struct app_actions *out)
 {
-    return app->stopped && app_release_of(app, p) == app->current;
+    const bool wants_stop = r->vm->want == FLY__V1__VM_WANT__VM_WANT_STOP;
+    const bool completed = app_vm_state(r->vm) == APP_REPLICA_STOPPED;
+
+    if (!app_restarts_vm(s->app, r->vm) && !(s->revives && wants_stop && !p->completed)) {
+        out->attention = out->attention || app_vm_interrupted(r->vm) ||
+                         (!wants_stop && completed != (p->completed != 0));
+    } else if (p->waiting) {
+        out->revived = out->revived && !wants_stop;
+    } else {
+        (void)add(out, APP_RESTART, p, r);
+    }
 }
 
 static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
@@ -136,11 +150,13 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
         out->attention = true;
     } else if (s->standby || app_is_command(s->app, p)) {
         return;
-    } else if (is_stopped(s->app, p)) {
+    } else if (app_is_stopped(s->app, p)) {
         if (!wants_stop) {
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
+    } else if (p->service != NULL) {
+        keep_service(s, p, r, out);
     } else if (s->revives &&
                (wants_stop || (app_release_of(s->app, p) == s->app->current &&
                                state != APP_REPLICA_HEALTHY && state != APP_REPLICA_STARTING))) {
@@ -158,9 +174,9 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
                  struct room *room, struct app_actions *out)
 {
     const uint32_t slots =
-        is_stopped(s->app, p) ? 0 : app_slots(s->app, p, s->slice, SLOTS_RUNNING);
+        app_is_stopped(s->app, p) ? 0 : app_slots(s->app, p, s->slice, SLOTS_RUNNING);
 
-    out->busy = out->busy || (present > slots && !is_stopped(s->app, p));
+    out->busy = out->busy || (present > slots && !app_is_stopped(s->app, p));
     if (present >= slots && !app_host_keeps(s->app, p, s->slice)) {
         return;
     }
@@ -168,7 +184,7 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     if (stock == APP_STOCK_UNKNOWN) {
         (void)add(out, APP_FETCH, p, NULL);
     }
-    if (present >= slots) {
+    if (present >= slots || p->waiting || p->completed) {
         return;
     }
     out->attention = out->attention || stock == APP_STOCK_REFUSED;
@@ -178,7 +194,7 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
         const bool fits =
             room->millicores >= needs.millicores && room->memory_bytes >= needs.memory_bytes;
         /* A retiring replica may hold the volume or the capacity. */
-        if ((out->retires && (p->n_volumes > 0 || !fits)) || !add(out, APP_LAUNCH, p, NULL)) {
+        if ((out->retires && (app_is_pinned(p) || !fits)) || !add(out, APP_LAUNCH, p, NULL)) {
             return;
         }
         room->millicores -= fits ? needs.millicores : 0;

@@ -104,7 +104,7 @@ static bool clear_host(const struct search *s, const struct app_host *host, stru
         struct cost least = {.down = NULL};
         for (size_t i = 0; host->up != NULL && i < app->current->n_processes; i++) {
             const Fly__V1__AppProcess *old = app->current->processes[i];
-            if (app_slots(app, old, host->slice, SLOTS_RUNNING) > 0) {
+            if (app_slots(app, old, host->slice, SLOTS_RUNNING) > 0 && !app_is_kept(app, old)) {
                 const struct cost cost = cost_of(s, old, host->slice);
                 if (cheapest == NULL || is_cheaper(cost, least)) {
                     cheapest = old;
@@ -164,7 +164,7 @@ static bool make_room(const struct search *s, Fly__V1__AppProcess *p, struct app
     }
     (void)clear_host(s, best, &least);
     (void)draft_add_slot(s->d, p, best->slice);
-    p->slice = p->n_volumes > 0 ? best->slice : 0;
+    p->slice = app_is_pinned(p) ? best->slice : 0;
     return true;
 }
 
@@ -183,6 +183,9 @@ Fly__V1__AppProcess *in_place_next(struct app_draft *d)
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
         const uint32_t slots = in_place_slots(&d->app, p);
+        if (p->waiting || app_is_kept(&d->app, p)) {
+            continue;
+        }
         if (slots == 0 && p->count > 0) {
             return p;
         }

@@ -12,7 +12,7 @@
 
 /* How many of its replicas a new process has slots for. */
 uint32_t in_place_slots(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
-/* The new process that gets the next slot; NULL: all have their slots. */
+/* The new process that gets the next slot; NULL: all have their slots, or wait. */
 Fly__V1__AppProcess *in_place_next(struct app_draft *d);
 /* Takes slots from the current release until one more replica of the process or release command
  * fits, and gives it a slot. False: nothing was changed. */

@@ -78,6 +78,7 @@ static struct room room_of(const Fly__V1__App *app, const struct app_view *v,
 enum obstacle {
     OBSTACLE_OTHER_HOST, /* the volumes are elsewhere, or the host's region is excluded */
     OBSTACLE_ARCH,
+    OBSTACLE_ACCESS,
     OBSTACLE_SIZE,
     OBSTACLE_UNREACHABLE,
     OBSTACLE_CORDON,
@@ -104,6 +105,9 @@ static enum obstacle obstacle_of(const Fly__V1__App *app, const struct app_view 
     if (p->arch[0] != '\0' && strcmp(p->arch, up->arch) != 0) {
         return OBSTACLE_ARCH;
     }
+    if (app_is_refused_by(p, host->slice)) {
+        return OBSTACLE_ACCESS;
+    }
     if (up->cordoned || up->evacuating) {
         return OBSTACLE_CORDON;
     }
@@ -124,6 +128,12 @@ bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1
                 const struct app_host *host)
 {
     return obstacle_of(app, v, p, host) == OBSTACLE_NONE;
+}
+
+bool place_suits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                 const struct app_host *host)
+{
+    return obstacle_of(app, v, p, host) >= OBSTACLE_FULL;
 }
 
 /* A replica that shares the CPU goes where the most memory is free. */
@@ -202,6 +212,13 @@ static bool explain_capacity(const Fly__V1__App *app, const struct app_view *v,
 
     (void)reservation_format(RESERVED_PB(p), asked);
     format_room(p, room, most);
+    if (p->slice != 0 && p->service != NULL) {
+        return app_refuse(
+            out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
+            too_small ? FLY__V1__REASON__REASON_TOO_LARGE : FLY__V1__REASON__REASON_REGION_FULL,
+            "services that share a volume run on one host: request less, or free capacity there",
+            "machine %s has only %s left for %s, not %s", host->name, most, p->name, asked);
+    }
     if (p->slice != 0) {
         return app_refuse(
             out, too_small ? FLY_FAILED_PRECONDITION : FLY_RESOURCE_EXHAUSTED,
@@ -270,6 +287,10 @@ bool place_explain(const Fly__V1__App *app, const struct app_view *v, const Fly_
         return app_refuse(out, FLY_FAILED_PRECONDITION, full,
                           "`flyrpc machines` shows each host's architecture",
                           "machine %s is %s, not %s", host->name, host->up->arch, p->arch);
+    case OBSTACLE_ACCESS:
+        return app_refuse(out, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_HOST_ACCESS, NULL,
+                          "machine %s%s does not allow the host access that %s needs", host->name,
+                          p->slice != 0 ? ", which has the app's volume," : "", p->name);
     case OBSTACLE_UNREACHABLE:
         return app_refuse(out, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                           "try again; `flyrpc members` shows why", "host %s%s is unreachable",
@@ -312,14 +333,14 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
                        host->name);
         return;
     }
-    if (p->n_volumes == 0 && !stays && place_choose(app, v, p, host->slice) == 0) {
+    if (!app_is_pinned(p) && !stays && place_choose(app, v, p, host->slice) == 0) {
         (void)place_explain(app, v, p, &why);
     }
     const bool stuck = why.status != FLY_OK && why.status != FLY_UNAVAILABLE;
     (void)snprintf(out, size, "host %s is unreachable%s%s", host->name,
-                   p->n_volumes > 0 ? ", and has the volume"
-                   : stays          ? ", and its replica is not replaced automatically"
-                   : stuck          ? ", and its replica cannot move: "
-                                    : "",
+                   p->n_volumes > 0         ? ", and has the volume"
+                   : stays || p->host_bound ? ", and its replica is not replaced automatically"
+                   : stuck                  ? ", and its replica cannot move: "
+                                            : "",
                    stuck ? why.text : "");
 }

@@ -29,6 +29,9 @@ uint32_t place_region_rank(const char *list, const char *region);
 /* Whether the host can take one more replica of the process, beside the app's other slots. */
 bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                 const struct app_host *host);
+/* The same, but apart from its free capacity. */
+bool place_suits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
+                 const struct app_host *host);
 /* The best host for one more replica, other than `except`; 0: none. Replicas spread over hosts. */
 uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
                       const Fly__V1__AppProcess *p, uint32_t except);

@@ -2,6 +2,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/rollout.h"
+#include "node/apps/services/services.h"
 #include "node/apps/slots.h"
 
 static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
@@ -16,7 +17,7 @@ static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
     if (app_slot_in(slot, SLOTS_LOST)) {
         return host->away_ms > 0 && !host->forgotten;
     }
-    if (p->n_volumes > 0 ||
+    if (app_is_pinned(p) ||
         app_release_of(app, p)->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
         return true;
     }
@@ -44,7 +45,7 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
     if (!app_exists(app)) {
         return true;
     }
-    if (app->rollout != NULL || app->unmanaged) {
+    if (app->rollout != NULL || app->unmanaged || services_wait(app)) {
         return false;
     }
     for (size_t i = 0; i < app->n_slots; i++) {
@@ -68,6 +69,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
     if (app_is_unmanaged(app)) {
         adopt_when_stable(d, v, timers);
     } else if (app_exists(app)) {
+        services_step(d, v, timers);
         if (app->rollout != NULL) {
             rollout_step(d, v, timers);
         }

@@ -39,10 +39,10 @@ bool app_record_valid(const Fly__V1__App *app)
     }
     return fly_name_ok(app->name) && app->owner[0] != '\0' &&
            strlen(app->owner) < FLY_SUBJECT_SIZE && app->n_changes <= APP_CHANGES_MAX &&
-           app->n_slots <= APP_SLOTS_MAX && app->n_history <= APP_HISTORY_MAX &&
-           app->n_superseded <= APP_SUPERSEDED_MAX && app->n_discarded <= APP_DISCARDED_MAX &&
-           app->n_collaborators <= APP_COLLABORATORS_MAX && app->n_keepers <= APP_KEEPERS &&
-           (app->current == NULL || release_valid(app->current)) &&
+           app->n_restarts <= APP_RESTARTS_MAX && app->n_slots <= APP_SLOTS_MAX &&
+           app->n_history <= APP_HISTORY_MAX && app->n_superseded <= APP_SUPERSEDED_MAX &&
+           app->n_discarded <= APP_DISCARDED_MAX && app->n_collaborators <= APP_COLLABORATORS_MAX &&
+           app->n_keepers <= APP_KEEPERS && (app->current == NULL || release_valid(app->current)) &&
            (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release)));
 }
 
@@ -124,6 +124,21 @@ const Fly__V1__AppProcess *app_process_of(const Fly__V1__App *app, uint32_t rele
                : process_in(rollout->release, release, digest);
 }
 
+const Fly__V1__AppProcess *app_process_stored(const Fly__V1__App *app, uint32_t number,
+                                              const char *digest)
+{
+    const Fly__V1__AppRelease *release =
+        app->current != NULL && app->current->number == number ? app->current : app_target(app);
+
+    for (size_t i = 0; release != NULL && release->number == number && i < release->n_processes;
+         i++) {
+        if (strcmp(release->processes[i]->digest, digest) == 0) {
+            return release->processes[i];
+        }
+    }
+    return app_process_of(app, number, digest);
+}
+
 const Fly__V1__AppProcess *app_process_named(const Fly__V1__AppRelease *release, const char *name)
 {
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
@@ -148,7 +163,34 @@ bool app_is_command(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
     return app_release_of(app, p)->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE &&
-           p->n_volumes == 0 && !app_is_command(app, p);
+           !app_is_pinned(p) && !app_is_command(app, p);
+}
+
+bool app_is_kept(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return p->service != NULL && app->rollout != NULL &&
+           process_in(app->current, p->release, p->digest) != NULL &&
+           process_in(app->rollout->release, p->release, p->digest) != NULL;
+}
+
+bool app_is_stopped(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    return p->stopped || (app->stopped && app_release_of(app, p) == app->current);
+}
+
+bool app_is_pinned(const Fly__V1__AppProcess *p)
+{
+    return p->n_volumes > 0 || p->host_bound;
+}
+
+bool app_is_refused_by(const Fly__V1__AppProcess *p, uint32_t slice)
+{
+    for (size_t i = 0; i < p->n_refused_by; i++) {
+        if (p->refused_by[i] == slice) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess *b)
@@ -160,7 +202,7 @@ bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess 
             }
         }
     }
-    return false;
+    return a->host_bound && b->host_bound;
 }
 
 bool app_names_include(char *const *names, size_t count, const char *name)
@@ -192,7 +234,7 @@ const Fly__V1__AppProcess *app_probed(const Fly__V1__App *app)
 
     for (size_t i = 0; next != NULL && app->current != NULL && i < next->n_processes; i++) {
         const Fly__V1__AppProcess *p = next->processes[i];
-        if (p->probe && p->web && !p->site && p->count > 0) {
+        if (p->probe && p->web && !p->site && p->count > 0 && !app_is_kept(app, p)) {
             return p;
         }
     }
@@ -232,6 +274,16 @@ bool app_has_replaced(const Fly__V1__App *app, const char *vm)
 {
     for (size_t i = 0; i < app->n_slots; i++) {
         if (strcmp(app->slots[i]->replaces, vm) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool app_restarts_vm(const Fly__V1__App *app, const Fly__V1__Vm *vm)
+{
+    for (size_t i = 0; i < app->n_restarts; i++) {
+        if (app->restarts[i]->turn == vm->turn && strcmp(app->restarts[i]->vm, vm->id) == 0) {
             return true;
         }
     }

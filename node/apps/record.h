@@ -15,6 +15,7 @@ enum {
     APP_PROCESSES_MAX = 128,
     APP_REPLICAS_MAX = 1000, /* of one release */
     APP_SLOTS_MAX = 4096,
+    APP_RESTARTS_MAX = 2 * APP_REPLICAS_MAX,
     APP_CHANGES_MAX = 64,
     APP_HISTORY_MAX = 40,
     APP_SUPERSEDED_MAX = 8,
@@ -44,12 +45,25 @@ const Fly__V1__AppProcess *app_process_of(const Fly__V1__App *app, uint32_t rele
                                           const char *digest);
 /* NULL: there is none. `release` may be NULL. */
 const Fly__V1__AppProcess *app_process_named(const Fly__V1__AppRelease *release, const char *name);
+/* The process whose workload hosts store under this release number and digest; NULL: none. */
+const Fly__V1__AppProcess *app_process_stored(const Fly__V1__App *app, uint32_t number,
+                                              const char *digest);
 /* The release that a process of this record belongs to. */
 const Fly__V1__AppRelease *app_release_of(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 bool app_process_is(const Fly__V1__AppProcess *p, uint32_t release, const char *digest);
 bool app_is_command(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 /* Whether the process's replicas have a lease, and so must never run twice. */
 bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
+/* Whether the process is a service whose replicas the rollout takes over from the current release.
+ */
+bool app_is_kept(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
+/* Whether a user has stopped the process, or the whole app. */
+bool app_is_stopped(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
+/* Whether volumes or host access tie the process to one host. */
+bool app_is_pinned(const Fly__V1__AppProcess *p);
+/* Whether the process's list of hosts that refuse its host access has this one. */
+bool app_is_refused_by(const Fly__V1__AppProcess *p, uint32_t slice);
+/* Host access counts as a volume. */
 bool app_share_a_volume(const Fly__V1__AppProcess *a, const Fly__V1__AppProcess *b);
 bool app_names_include(char *const *names, size_t count, const char *name);
 /* Whether the process lists every volume and link of the workload. */
@@ -74,6 +88,8 @@ uint32_t app_slots(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32
                    unsigned states);
 /* Whether a slot has taken the place of this VM. */
 bool app_has_replaced(const Fly__V1__App *app, const char *vm);
+/* Whether the record asks for a restart of the VM that has not happened yet. */
+bool app_restarts_vm(const Fly__V1__App *app, const Fly__V1__Vm *vm);
 bool app_is_keeper(const Fly__V1__App *app, uint32_t slice);
 
 #endif

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "node/apps/in_place.h"
+#include "node/apps/services/services.h"
+#include "node/apps/services/verdict_services.h"
 #include "node/apps/slots.h"
 #include "node/apps/verdict.h"
 
@@ -46,7 +48,11 @@ void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFai
         d->discarded[0] = number;
     }
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
-        (void)slots_repair(d, v, &d->current.processes[i], INT64_MAX);
+        Fly__V1__AppProcess *p = &d->current.processes[i];
+        if (app_slots(app, p, 0, SLOTS_ACTIVE) == 0 && !p->completed) {
+            services_hold(d, p);
+        }
+        (void)slots_repair(d, v, p, INT64_MAX);
     }
 }
 
@@ -59,8 +65,8 @@ static void remember_absent_hosts(struct app_draft *d, const struct app_view *v)
         const Fly__V1__AppProcess *old = app_process_of(&d->app, slot->release, slot->digest);
         const Fly__V1__AppProcess *p =
             old != NULL ? app_process_named(&d->next.pb, old->name) : NULL;
-        if (p != NULL && p != old && p->count > 1 && !app_is_leased(&d->app, p) &&
-            view_host(v, slot->slice)->up == NULL) {
+        if (p != NULL && p != old && !app_is_kept(&d->app, p) && !app_is_pinned(p) &&
+            p->count > 1 && !app_is_leased(&d->app, p) && view_host(v, slot->slice)->up == NULL) {
             slot->release = p->release;
             slot->digest = p->digest;
             slot->state = FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST;
@@ -78,6 +84,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
 
     event->release = d->next.pb.number;
     event->warning = d->warning;
+    services_hand_over(d);
     remember_absent_hosts(d, v);
     draft_set_current(d, &d->next.pb);
     draft_set_rollout(d, NULL);
@@ -98,7 +105,13 @@ static void drop_displaced(struct app_draft *d)
     }
 }
 
-/* NULL: every replica has a slot. */
+/* Whether the rollout starts replicas of this process of its release now. */
+static bool is_due(const struct app_draft *d, const Fly__V1__AppProcess *p)
+{
+    return !app_is_kept(&d->app, p) && (!p->waiting || app_slots(&d->app, p, 0, SLOTS_ALL) > 0);
+}
+
+/* NULL: every replica that is due has a slot. */
 static const Fly__V1__AppProcess *place_replicas(struct app_draft *d, const struct app_view *v)
 {
     const Fly__V1__AppProcess *unplaced = NULL;
@@ -106,7 +119,7 @@ static const Fly__V1__AppProcess *place_replicas(struct app_draft *d, const stru
     for (int pass = 0; pass < 2; pass++) { /* processes with volumes have no choice, and go first */
         for (size_t i = 0; i < d->next.pb.n_processes; i++) {
             Fly__V1__AppProcess *p = &d->next.processes[i];
-            if ((p->slice != 0) == (pass == 0) && !slots_repair(d, v, p, MOVE_MS) &&
+            if ((p->slice != 0) == (pass == 0) && is_due(d, p) && !slots_repair(d, v, p, MOVE_MS) &&
                 unplaced == NULL) {
                 unplaced = p;
             }
@@ -169,7 +182,8 @@ static void leave_prepare(struct app_draft *d, const struct app_view *v)
 /* Whether the new release takes a volume from this process of the current one. */
 static bool loses_volume(const struct app_draft *d, const Fly__V1__AppProcess *old)
 {
-    for (size_t i = 0; old != NULL && i < d->next.pb.n_processes; i++) {
+    for (size_t i = 0; old != NULL && !app_is_kept(&d->app, old) && i < d->next.pb.n_processes;
+         i++) {
         if (app_share_a_volume(old, &d->next.processes[i])) {
             return true;
         }
@@ -221,7 +235,7 @@ static bool await_place(struct app_draft *d, const struct app_view *v, const Fly
                         const struct app_timers *timers, struct delay *delay)
 {
     struct app_refusal why = {.retryable = true};
-    bool blocked = app_slots(&d->app, p, 0, SLOTS_ACTIVE) < p->count &&
+    bool blocked = app_slots(&d->app, p, 0, SLOTS_ACTIVE) < p->count && !p->waiting &&
                    d->rollout.phase != PREPARE && !d->rollout.in_place &&
                    !place_explain(&d->app, v, p, &why);
 
@@ -254,6 +268,9 @@ static struct delay await_all(struct app_draft *d, const struct app_view *v,
     for (size_t i = 0; i < count && !delay.failed; i++) {
         const Fly__V1__AppProcess *p = &processes[i];
         const int64_t limit_ms = p->slice != 0 ? VOLUME_HOST_MS : COMMAND_HOST_MS;
+        if (app_is_kept(&d->app, p)) {
+            continue;
+        }
         for (size_t k = 0; k < v->host_count && p->count > 0 && !delay.failed; k++) {
             const struct app_host *host = &v->hosts[k];
             if (p->slice == host->slice || app_slots(&d->app, p, host->slice, SLOTS_ACTIVE) > 0) {
@@ -277,7 +294,7 @@ static struct delay step_prepare(struct app_draft *d, const struct app_view *v,
     for (size_t i = 0; i < d->next.pb.n_processes && ready; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const struct app_host *host = view_host(v, p->slice);
-        ready = p->slice == 0 || p->count == 0 ||
+        ready = p->slice == 0 || p->count == 0 || app_is_kept(&d->app, p) ||
                 (host->up != NULL && host->report != NULL && host->report->stored == p->release);
     }
     if (ready && d->rollout.compares) {
@@ -338,10 +355,14 @@ static bool awaits_old_replica(const struct app_draft *d, const struct app_view 
     return false;
 }
 
-static int64_t start_limit_ms(const Fly__V1__AppRollout *rollout)
+static int64_t start_limit_ms(const struct app_draft *d, const struct app_view *v)
 {
+    const Fly__V1__AppRollout *rollout = &d->rollout;
     uint32_t start_period_ms = 0;
 
+    if (verdict_awaits_job(&d->app, v)) {
+        return rollout->command_timeout_ms != 0 ? rollout->command_timeout_ms : COMMAND_MS;
+    }
     for (size_t i = 0; i < rollout->release->n_processes; i++) {
         const uint32_t ms = rollout->release->processes[i]->start_period_ms;
         start_period_ms = ms > start_period_ms ? ms : start_period_ms;
@@ -374,18 +395,20 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
 {
     struct verdict verdict;
 
+    drop_displaced(d);
     (void)place_replicas(d, v);
     struct delay delay = await_all(d, v, d->next.processes, d->next.pb.n_processes, timers);
     if (delay.failed) {
         return delay;
     }
-    verdict_judge(d, v, timers->waited_ms >= start_limit_ms(&d->rollout) ? timers->waited_ms : 0,
-                  timers, &verdict);
+    verdict_judge(d, v, timers->waited_ms >= start_limit_ms(d, v) ? timers->waited_ms : 0, timers,
+                  &verdict);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
     } else if (verdict.deployed && d->rollout.in_place && in_place_next(d) != NULL) {
         replace_next(d, v, timers, &delay);
-    } else if (verdict.deployed && !d->changed) { /* the hosts have yet to act on moved slots */
+    } else if (verdict.deployed && !verdict.waits &&
+               !d->changed) { /* the hosts have yet to act on moved slots */
         rollout_succeed(d, v);
     }
     delay.paused = delay.paused || (verdict.lacks_replicas && awaits_old_replica(d, v));

@@ -22,13 +22,26 @@ struct work {
 
 static bool may_move(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
-    return p->n_volumes == 0 &&
+    return !app_is_pinned(p) &&
            app_release_of(app, p)->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF;
 }
 
 int64_t slots_patience_ms(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
-    return p->web && may_move(app, p) && !app->stopped ? APP_HEAL_MS : INT64_MAX;
+    return p->web && may_move(app, p) && !app->stopped && !p->stopped ? APP_HEAL_MS : INT64_MAX;
+}
+
+/* Whether `old` must end before `next` starts. A service yields to its own successor, but not to
+ * another service with which that successor shares the volume too. */
+static bool yields_volume(const Fly__V1__App *app, const Fly__V1__AppProcess *old,
+                          const Fly__V1__AppProcess *next)
+{
+    if (!app_share_a_volume(old, next) || next->waiting || app_is_kept(app, next)) {
+        return false;
+    }
+    const Fly__V1__AppProcess *successor = app_process_named(app->rollout->release, old->name);
+    return old->service == NULL || successor == NULL || successor == next ||
+           !app_share_a_volume(successor, next);
 }
 
 bool slots_displaced(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
@@ -39,8 +52,11 @@ bool slots_displaced(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
         (rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_COMMAND && !rollout->stops_first)) {
         return false;
     }
+    if (p->completed || app_is_kept(app, p)) {
+        return false;
+    }
     for (size_t i = 0; i < rollout->release->n_processes; i++) {
-        if (app_share_a_volume(p, rollout->release->processes[i])) {
+        if (yields_volume(app, p, rollout->release->processes[i])) {
             return true;
         }
     }
@@ -239,7 +255,7 @@ static void look_at_leaving(const struct work *w, size_t index, const struct app
 
 static void look_at_active(const struct work *w, size_t index, const struct app_host *host)
 {
-    if (w->p->n_volumes > 0 || (w->leased && succeed(w, index))) {
+    if (app_is_pinned(w->p) || (w->leased && succeed(w, index))) {
         return;
     }
     if (host->forgotten && (may_move(w->app, w->p) || w->patience_ms != INT64_MAX)) {
@@ -301,7 +317,7 @@ static bool yields(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
     return app->rollout != NULL && app->rollout->in_place &&
            app->rollout->phase != FLY__V1__APP_PHASE__APP_PHASE_PREPARE &&
-           app_release_of(app, p) == app->current;
+           app_release_of(app, p) == app->current && !app_is_kept(app, p);
 }
 
 static struct work work_of(struct app_draft *d, const struct app_view *v,
@@ -347,7 +363,7 @@ bool slots_repair(struct app_draft *d, const struct app_view *v, Fly__V1__AppPro
         if (slice == 0 || draft_add_slot(d, p, slice) == NULL) {
             return false;
         }
-        p->slice = p->n_volumes > 0 ? slice : 0;
+        p->slice = app_is_pinned(p) ? slice : 0;
     }
     return true;
 }
@@ -357,7 +373,7 @@ bool slots_vacate(struct app_draft *d, const struct app_view *v, const Fly__V1__
 {
     const struct work w = work_of(d, v, p, 0);
 
-    for (size_t i = d->app.n_slots; i-- > 0 && p->n_volumes == 0;) {
+    for (size_t i = d->app.n_slots; i-- > 0 && !app_is_pinned(p);) {
         if (is_its(&w, i) && d->slots[i].slice == slice && d->slots[i].state == ACTIVE &&
             !move(&w, i, LEAVING, "its host is being drained")) {
             return false;

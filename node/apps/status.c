@@ -5,6 +5,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/place.h"
+#include "node/apps/services/depends.h"
 
 enum { CAUSE_SIZE = 2 * APP_TEXT_SIZE };
 
@@ -29,9 +30,9 @@ static enum app_replica_state explain_host(const Fly__V1__App *app, const struct
     return APP_REPLICA_STARTING;
 }
 
-/* Why the process has too few healthy replicas. */
-static enum app_replica_state explain(const Fly__V1__App *app, const struct app_view *v,
-                                      const Fly__V1__AppProcess *p, char *cause)
+/* Why the process has too few healthy replicas, although it does not wait. */
+static enum app_replica_state explain_replicas(const Fly__V1__App *app, const struct app_view *v,
+                                               const Fly__V1__AppProcess *p, char *cause)
 {
     const Fly__V1__AppReplica *first = NULL;
     struct app_refusal refusal;
@@ -58,7 +59,7 @@ static enum app_replica_state explain(const Fly__V1__App *app, const struct app_
         return view_state(v, first);
     }
     if (place_choose(app, v, p, 0) != 0 ||
-        (app->rollout != NULL && (p->n_volumes > 0 || app->rollout->in_place))) {
+        (app->rollout != NULL && (app_is_pinned(p) || app->rollout->in_place))) {
         (void)snprintf(cause, CAUSE_SIZE, "a replica is being replaced");
         return APP_REPLICA_STARTING;
     }
@@ -67,16 +68,68 @@ static enum app_replica_state explain(const Fly__V1__App *app, const struct app_
     return APP_REPLICA_FAILED;
 }
 
+/* Names the dependency that a service waits for, and why that one is not ready. */
+static enum app_replica_state explain_wait(const Fly__V1__App *app, const struct app_view *v,
+                                           const Fly__V1__AppProcess *p, char *cause)
+{
+    const struct depends_wait wait = depends_wait_of(app, v, p);
+    char why[CAUSE_SIZE] = "";
+
+    if (wait.on == NULL) {
+        (void)snprintf(cause, CAUSE_SIZE, "is about to start");
+        return APP_REPLICA_STARTING;
+    }
+    const bool is_broken = !wait.on->waiting &&
+                           view_healthy_active(v, app, wait.on) < wait.on->count &&
+                           explain_replicas(app, v, wait.on, why) != APP_REPLICA_STARTING;
+    (void)snprintf(cause, CAUSE_SIZE, "waits for %.63s to %s%s%.500s", wait.on->name,
+                   depends_goal(wait.condition), is_broken ? ": " : "", is_broken ? why : "");
+    return wait.failed ? APP_REPLICA_FAILED : APP_REPLICA_STARTING;
+}
+
+/* Why the process has too few healthy replicas. */
+static enum app_replica_state explain(const Fly__V1__App *app, const struct app_view *v,
+                                      const Fly__V1__AppProcess *p, char *cause)
+{
+    return (p->waiting ? explain_wait : explain_replicas)(app, v, p, cause);
+}
+
+/* The app's cause names the service. */
+static void name_cause(const Fly__V1__AppProcess *p, const char *why, char *cause)
+{
+    (void)snprintf(cause, CAUSE_SIZE, "%.63s%s%.570s", p->service != NULL ? p->name : "",
+                   p->service == NULL ? ""
+                   : p->waiting       ? " "
+                                      : ": ",
+                   why);
+}
+
+/* Whether the wait of this service explains the app's state better than that of one found before.
+ */
+static bool waits_first(const Fly__V1__App *app, const struct app_view *v,
+                        const Fly__V1__AppProcess *p)
+{
+    const Fly__V1__AppProcess *on = p->waiting ? depends_wait_of(app, v, p).on : NULL;
+
+    return on != NULL && !on->waiting;
+}
+
 static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, char *cause)
 {
     const Fly__V1__AppRollout *rollout = app->rollout;
     const bool starts = rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
     char why[CAUSE_SIZE] = "";
 
-    for (size_t i = 0; i < rollout->release->n_processes && why[0] == '\0'; i++) {
+    for (size_t i = 0; i < rollout->release->n_processes; i++) {
         const Fly__V1__AppProcess *p = rollout->release->processes[i];
+        char its[CAUSE_SIZE];
+        if (app_is_kept(app, p) || p->completed ||
+            (why[0] != '\0' && !(starts && waits_first(app, v, p)))) {
+            continue;
+        }
         if (starts && view_healthy_active(v, app, p) < p->count) {
-            (void)explain(app, v, p, why);
+            (void)explain(app, v, p, its);
+            name_cause(p, its, why);
         } else if (!starts && p->slice != 0 && view_host(v, p->slice)->up == NULL) {
             (void)explain_host(app, v, view_host(v, p->slice), p, why);
         }
@@ -108,6 +161,38 @@ static uint32_t count_sleeping(const struct app_view *v, const Fly__V1__AppProce
     return count;
 }
 
+static const char *state_name(enum app_replica_state state)
+{
+    static const char *const names[] = {
+        [APP_REPLICA_HEALTHY] = "running",     [APP_REPLICA_UNKNOWN] = "unknown",
+        [APP_REPLICA_UNHEALTHY] = "unhealthy", [APP_REPLICA_STARTING] = "starting",
+        [APP_REPLICA_FAILED] = "failed",       [APP_REPLICA_STOPPING] = "stopping",
+        [APP_REPLICA_STOPPED] = "stopped",
+    };
+
+    return names[state];
+}
+
+/* `p` NULL: of the whole app. */
+static const char *idle_state(const struct app_view *v, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (view_state(v, r) != APP_REPLICA_UNKNOWN && !app_vm_exited(r->vm) &&
+            (p == NULL || app_process_is(p, r->release, r->digest))) {
+            return "stopping";
+        }
+    }
+    return "stopped";
+}
+
+static bool is_completed(const Fly__V1__App *app, const struct app_view *v,
+                         const Fly__V1__AppProcess *p)
+{
+    return p->service != NULL && !app_is_stopped(app, p) &&
+           (p->completed || depends_has_completed(app, v, p));
+}
+
 /* Returns the state of the process's most telling replica. */
 static enum app_replica_state fill_process(struct app_status *out, const Fly__V1__App *app,
                                            const struct app_view *v, const Fly__V1__AppProcess *p)
@@ -115,12 +200,13 @@ static enum app_replica_state fill_process(struct app_status *out, const Fly__V1
     const size_t at = out->pb.n_processes++;
     Fly__V1__AppProcessStatus *one = &out->processes[at];
     const Fly__V1__AppProcess *next = app_process_named(app_target(app), p->name);
-    const uint32_t healthy =
-        view_healthy(v, p, 0) + (next != NULL && next != p ? view_healthy(v, next, 0) : 0);
+    const bool replaced = next != NULL && next != p && !app_is_kept(app, p);
+    const uint32_t healthy = view_healthy(v, p, 0) + (replaced ? view_healthy(v, next, 0) : 0);
+    const bool completed = is_completed(app, v, p);
 
     *one = (Fly__V1__AppProcessStatus)FLY__V1__APP_PROCESS_STATUS__INIT;
     one->name = p->name;
-    one->desired = app->stopped ? 0 : p->count;
+    one->desired = app->stopped || p->stopped || completed ? 0 : p->count;
     one->healthy = healthy < one->desired ? healthy : one->desired;
     const uint32_t sleeping = count_sleeping(v, p);
     one->sleeping = sleeping < one->healthy ? sleeping : one->healthy;
@@ -130,14 +216,39 @@ static enum app_replica_state fill_process(struct app_status *out, const Fly__V1
     out->pb.desired += one->desired;
     out->pb.healthy += one->healthy;
     out->pb.sleeping += one->sleeping;
-    return one->healthy < one->desired ? explain(app, v, p, one->cause) : APP_REPLICA_HEALTHY;
+    const bool lacks = one->healthy < one->desired;
+    const enum app_replica_state state =
+        lacks ? explain(app, v, p, one->cause) : APP_REPLICA_HEALTHY;
+    one->state = (char *)(uintptr_t)(completed                       ? "completed"
+                                     : one->desired == 0             ? idle_state(v, p)
+                                     : lacks && p->waiting           ? "waiting"
+                                     : lacks && one->healthy > 0     ? "degraded"
+                                     : one->sleeping == one->desired ? "sleeping"
+                                                                     : state_name(state));
+    return state;
+}
+
+/* Whether a service waits, and none waits in vain. */
+static bool starts_services(const Fly__V1__App *app, const struct app_view *v)
+{
+    bool waits = false;
+
+    for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (p->waiting && !app_is_stopped(app, p) && depends_wait_of(app, v, p).failed) {
+            return false;
+        }
+        waits = waits || (p->waiting && !app_is_stopped(app, p));
+    }
+    return waits;
 }
 
 static void fill_hosts(struct app_status *out, const Fly__V1__App *app, const struct app_view *v)
 {
     Fly__V1__AppStatus *pb = &out->pb;
 
-    pb->settled = app->rollout == NULL && app_slots(app, NULL, 0, SLOTS_LEAVING) == 0;
+    pb->settled = app->rollout == NULL && app_slots(app, NULL, 0, SLOTS_LEAVING) == 0 &&
+                  !starts_services(app, v);
     for (size_t i = 0; i < v->host_count; i++) {
         const struct app_host *host = &v->hosts[i];
         bool involved = app_slots(app, NULL, host->slice, SLOTS_RUNNING) > 0;
@@ -154,29 +265,14 @@ static void fill_hosts(struct app_status *out, const Fly__V1__App *app, const st
     }
 }
 
-static const char *idle_state(const struct app_view *v)
-{
-    for (size_t i = 0; i < v->replica_count; i++) {
-        if (view_state(v, v->replicas[i]) != APP_REPLICA_UNKNOWN &&
-            !app_vm_exited(v->replicas[i]->vm)) {
-            return "stopping";
-        }
-    }
-    return "stopped";
-}
-
 void app_status_fill(struct app_status *out, const Fly__V1__App *app, const struct app_view *v)
 {
-    static const char *const names[] = {
-        [APP_REPLICA_HEALTHY] = "running",     [APP_REPLICA_UNKNOWN] = "unknown",
-        [APP_REPLICA_UNHEALTHY] = "unhealthy", [APP_REPLICA_STARTING] = "starting",
-        [APP_REPLICA_FAILED] = "failed",       [APP_REPLICA_STOPPING] = "stopping",
-        [APP_REPLICA_STOPPED] = "stopped",
-    };
     const Fly__V1__AppRelease *release = app->current != NULL ? app->current : app_target(app);
     Fly__V1__AppStatus *pb = &out->pb;
     char *cause = out->causes[APP_PROCESSES_MAX];
     const char *state = "destroyed";
+    bool completed = false; /* some service has */
+    bool stopped = app->stopped;
 
     *pb = (Fly__V1__AppStatus)FLY__V1__APP_STATUS__INIT;
     pb->app = (Fly__V1__App *)(uintptr_t)app;
@@ -192,10 +288,15 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         r->process = p != NULL ? p->name : (char *)(uintptr_t) "";
     }
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
-        const enum app_replica_state its = fill_process(out, app, v, release->processes[i]);
-        if (cause[0] == '\0') {
-            state = names[its];
-            (void)snprintf(cause, CAUSE_SIZE, "%s", out->processes[i].cause);
+        const Fly__V1__AppProcess *p = release->processes[i];
+        const enum app_replica_state its = fill_process(out, app, v, p);
+        const bool lacks = out->processes[i].cause[0] != '\0';
+        completed = completed || is_completed(app, v, p);
+        stopped = stopped || p->stopped;
+        state = cause[0] == '\0' ? state_name(its) : state;
+        if (lacks && (cause[0] == '\0' || waits_first(app, v, p))) {
+            state = state_name(its);
+            name_cause(p, out->processes[i].cause, cause);
         }
     }
     fill_hosts(out, app, v);
@@ -203,8 +304,11 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         state = app->current != NULL ? "updating" : "starting";
         explain_rollout(app, v, cause);
     } else if (release != NULL && pb->desired == 0) {
-        state = idle_state(v);
-        (void)snprintf(cause, CAUSE_SIZE, app->stopped ? "stopped by a user" : "scaled to 0");
+        state = idle_state(v, NULL);
+        (void)snprintf(cause, CAUSE_SIZE,
+                       stopped     ? "stopped by a user"
+                       : completed ? "its services have completed"
+                                   : "scaled to 0");
     } else if (pb->healthy > 0 && pb->healthy < pb->desired) {
         state = "degraded";
     } else if (pb->sleeping > 0 && pb->sleeping == pb->desired) {

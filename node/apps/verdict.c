@@ -1,11 +1,16 @@
 #include "node/apps/verdict.h"
-#include "node/apps/in_place.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#include "node/apps/in_place.h"
+#include "node/apps/services/depends.h"
+#include "node/apps/services/verdict_services.h"
 
 enum {
-    WARM_UP_MS = 10000, /* for 502 and 503, which servers send while they start */
-    PROBE_MS = 6000,    /* for a host to report a response */
+    WARM_UP_MS = 10000,   /* for 502 and 503, which servers send while they start */
+    RECOVERED_MS = 10000, /* for a service that has crashed to prove that it keeps running */
+    PROBE_MS = 6000,      /* for a host to report a response */
 };
 
 uint32_t verdict_baseline(const Fly__V1__App *app, const struct app_view *v)
@@ -41,8 +46,29 @@ struct tally {
     const Fly__V1__Vm *crashed; /* each of these is any one such replica */
     const Fly__V1__Vm *waiting;
     const Fly__V1__Vm *restarted;
+    const Fly__V1__AppProcess *held;  /* a service that waits for its dependencies */
     const Fly__V1__AppReplica *worst; /* by its HTTP status */
 };
+
+static void count_service(struct app_draft *d, const Fly__V1__AppProcess *p, const Fly__V1__Vm *vm,
+                          struct tally *t)
+{
+    const enum service_outcome outcome = verdict_of_service(&d->app, p, vm);
+    char how[APP_TEXT_SIZE];
+
+    if (outcome == SERVICE_EXCUSED) {
+        app_vm_describe(vm, how);
+        (void)snprintf(d->warning, sizeof d->warning, "the optional service %.63s %.200s", p->name,
+                       how);
+    }
+    if (outcome == SERVICE_EXCUSED || app_vm_exited(vm) ||
+        depends_is_optional(&d->next.pb, p)) { /* no reason to observe it for longer */
+        t->restarts -= vm->restarts;
+    }
+    t->good += outcome == SERVICE_GOOD || outcome == SERVICE_EXCUSED;
+    t->crashed = outcome == SERVICE_CRASHED ? vm : t->crashed;
+    t->waiting = outcome == SERVICE_PENDING ? vm : t->waiting;
+}
 
 static void count_replica(struct app_draft *d, const struct app_view *v,
                           const Fly__V1__AppProcess *p, const Fly__V1__AppReplica *r,
@@ -54,7 +80,9 @@ static void count_replica(struct app_draft *d, const struct app_view *v,
 
     t->restarts += r->vm->restarts;
     t->restarted = r->vm->restarts > 0 ? r->vm : t->restarted;
-    if (finished) {
+    if (p->service != NULL && !app_vm_given_up(r->vm) && state != APP_REPLICA_UNKNOWN) {
+        count_service(d, p, r->vm, t);
+    } else if (finished) {
         (void)snprintf(d->warning, sizeof d->warning, "replica %s has already exited, with code 0",
                        r->vm->id);
         t->good++;
@@ -81,6 +109,10 @@ static struct tally count_all(struct app_draft *d, const struct app_view *v)
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const uint32_t before = t.good;
         const uint32_t desired = d->rollout.in_place ? in_place_slots(&d->app, p) : p->count;
+        t.held = p->waiting ? p : t.held;
+        if (p->waiting || p->completed || app_is_kept(&d->app, p)) {
+            continue;
+        }
         t.desired += desired;
         t.observes =
             t.observes || (desired > 0 && !p->site && (!p->checked || d->app.current != NULL));
@@ -170,17 +202,66 @@ static bool judge_http(struct app_draft *d, const struct app_view *v, const stru
     return false;
 }
 
+/* Puts the name of the failed replica's service before the cause. */
+static void name_service(const Fly__V1__App *app, const struct app_view *v, struct verdict *out)
+{
+    char cause[sizeof out->cause];
+
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        const Fly__V1__AppProcess *p =
+            r->vm->id == out->vm ? app_process_of(app, r->release, r->digest) : NULL;
+        if (p != NULL && p->service != NULL) {
+            (void)snprintf(cause, sizeof cause, "%.63s: %.500s", p->name, out->cause);
+            memcpy(out->cause, cause, sizeof cause);
+        }
+    }
+}
+
+static void fail_held(const struct app_draft *d, const struct app_view *v,
+                      const Fly__V1__AppProcess *p, int64_t waited_ms, struct verdict *out)
+{
+    struct depends_wait wait = depends_wait_of(&d->app, v, p);
+
+    for (size_t i = 0; i < APP_PROCESSES_MAX && wait.on != NULL && wait.on->waiting; i++) {
+        p = wait.on;
+        wait = depends_wait_of(&d->app, v, p);
+    }
+    if (wait.on != NULL) {
+        out->failure = FLY__V1__APP_FAILURE__APP_FAILURE_TIMEOUT;
+        (void)snprintf(out->cause, sizeof out->cause, "%s waited %lld s for %s to %s", p->name,
+                       (long long)waited_ms / 1000, wait.on->name, depends_goal(wait.condition));
+    }
+}
+
+/* Every replica that is due is good at this moment. */
+static void judge_good(struct app_draft *d, const struct app_view *v, const struct tally *t,
+                       struct app_timers *timers, struct verdict *out)
+{
+    const bool recovers = d->next.processes[0].service != NULL && t->restarts > 0;
+
+    if (timers->healthy_ms == 0) {
+        timers->healthy_ms = v->boot_ms;
+        timers->restarts = t->restarts;
+    }
+    const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
+    out->deployed = (t->worst == NULL || judge_http(d, v, t, healthy_for_ms, out)) &&
+                    (!t->observes || healthy_for_ms >= APP_OBSERVE_MS) &&
+                    (!recovers || healthy_for_ms >= RECOVERED_MS);
+}
+
 void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdue_ms,
                    struct app_timers *timers, struct verdict *out)
 {
     const Fly__V1__AppFailure crash = FLY__V1__APP_FAILURE__APP_FAILURE_CRASH;
     const struct tally t = count_all(d, v);
     const bool complete = t.present >= t.desired;
+    const bool relapsed = timers->healthy_ms != 0 && complete && t.restarts > timers->restarts;
 
-    *out = (struct verdict){.vm = "", .lacks_replicas = !complete};
+    *out = (struct verdict){.vm = "", .lacks_replicas = !complete, .waits = t.held != NULL};
     if (t.crashed != NULL) {
         fail_for(out, crash, t.crashed, "");
-    } else if (timers->healthy_ms != 0 && complete && t.restarts > timers->restarts) {
+    } else if (relapsed && (d->next.processes[0].service == NULL || overdue_ms > 0)) {
         fail_for(out, crash, t.restarted, " right after its start");
     } else if (t.good < t.desired) {
         timers->healthy_ms = 0;
@@ -188,12 +269,11 @@ void verdict_judge(struct app_draft *d, const struct app_view *v, int64_t overdu
             fail_overdue(&t, overdue_ms, out);
         }
     } else {
-        if (timers->healthy_ms == 0) {
-            timers->healthy_ms = v->boot_ms;
-            timers->restarts = t.restarts;
+        timers->healthy_ms = relapsed ? 0 : timers->healthy_ms;
+        judge_good(d, v, &t, timers, out);
+        if (t.held != NULL && overdue_ms > 0 && out->failure == 0) {
+            fail_held(d, v, t.held, overdue_ms, out);
         }
-        const int64_t healthy_for_ms = v->boot_ms - v->age_ms - timers->healthy_ms;
-        out->deployed = (t.worst == NULL || judge_http(d, v, &t, healthy_for_ms, out)) &&
-                        (!t.observes || healthy_for_ms >= APP_OBSERVE_MS);
     }
+    name_service(&d->app, v, out);
 }

@@ -11,7 +11,8 @@
 enum { VERDICT_NO_RESPONSE = 1 }; /* as in AppReplica.http_status */
 
 struct verdict {
-    bool deployed;
+    bool deployed;       /* all replicas that were due are good */
+    bool waits;          /* a service still waits for its dependencies */
     bool lacks_replicas; /* some have not been launched */
     Fly__V1__AppFailure failure;
     const char *vm;

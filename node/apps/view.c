@@ -15,6 +15,13 @@ bool app_vm_exited(const Fly__V1__Vm *vm)
            vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED;
 }
 
+bool app_vm_interrupted(const Fly__V1__Vm *vm)
+{
+    return vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED &&
+           vm->want == FLY__V1__VM_WANT__VM_WANT_RUN &&
+           vm->reason == FLY__V1__VM_REASON__VM_REASON_LOST;
+}
+
 enum app_replica_state app_vm_state(const Fly__V1__Vm *vm)
 {
     switch ((int)vm->state) {
@@ -67,7 +74,8 @@ void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
 
     if (vm->want == FLY__V1__VM_WANT__VM_WANT_STOP) {
         text = state == APP_REPLICA_STOPPING ? "is stopping" : "was stopped";
-    } else if (state == APP_REPLICA_UNHEALTHY) {
+    } else if (state == APP_REPLICA_UNHEALTHY ||
+               (!app_vm_exited(vm) && vm->reason == FLY__V1__VM_REASON__VM_REASON_UNHEALTHY)) {
         text = "fails its health check";
     } else if (!app_vm_exited(vm) && vm->restarts == 0) {
         text = state == APP_REPLICA_HEALTHY ? "is healthy" : "is starting";

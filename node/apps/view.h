@@ -47,6 +47,8 @@ enum app_replica_state app_vm_state(const Fly__V1__Vm *vm);
 /* Whether the VM's lease has ended and its slice's log says so. */
 bool app_vm_given_up(const Fly__V1__Vm *vm);
 bool app_vm_exited(const Fly__V1__Vm *vm);
+/* Whether a restart of its host has ended the VM, and its restart policy leaves it so. */
+bool app_vm_interrupted(const Fly__V1__Vm *vm);
 /* Completes "replica ID …". */
 void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE]);
 

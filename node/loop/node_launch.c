@@ -78,7 +78,7 @@ static bool is_declared(const struct node *n, const struct owner_call *call,
 {
     const Fly__V1__App *app = apps_find(n->front, call->subject, call->name);
     const Fly__V1__AppProcess *p =
-        app != NULL ? app_process_of(app, w->release->number, w->release->digest) : NULL;
+        app != NULL ? app_process_stored(app, w->release->number, w->release->digest) : NULL;
 
     if (ticket_decode(call->ticket).kind != TICKET_APPS) {
         return w->n_volumes == 0;
@@ -135,8 +135,12 @@ static void ask_release(struct node *n, const struct owner_call *given)
     FLY_CHECK(call != NULL);
     *call = *given;
     failover_digest(call->labels, digest);
-    const struct release_key key = {call->subject, call->name, failover_release(call->labels),
-                                    digest};
+    struct release_key key = {call->subject, call->name, failover_release(call->labels), digest};
+    const Fly__V1__App *app = apps_find(n->front, call->subject, call->name);
+    const Fly__V1__AppProcess *p = app != NULL ? app_process_of(app, key.number, digest) : NULL;
+    if (p != NULL) { /* an unchanged service keeps the label of an earlier release */
+        key.number = app_release_of(app, p)->number;
+    }
     if (n->agent.told) {
         agent_env_key(n->agent.agent, env_key);
     }

@@ -8,6 +8,7 @@
 #include "proto/model/container/container.h"
 #include "proto/model/health_settings.h"
 #include "proto/model/placement.h"
+#include "proto/model/service/service.h"
 #include "proto/model/volume/mounts.h"
 #include "proto/wire/validate.h"
 
@@ -279,11 +280,10 @@ static enum fly_status check_release(const Fly__V1__Release *release, struct fly
     const char *digest = release->digest;
     const char *process = release->process;
 
-    if (strlen(process) > WORKLOAD_PROCESS_MAX ||
-        process[strspn(process, "abcdefghijklmnopqrstuvwxyz0123456789-_")] != '\0') {
+    if (process[0] != '\0' && !service_process_name_ok(process)) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
-                             "invalid process name '%.64s': use at most %d lower-case letters, "
-                             "digits, - and _",
+                             "invalid process name '%.64s': use at most %d letters, digits, ., - "
+                             "and _",
                              process, WORKLOAD_PROCESS_MAX);
     }
     return fly_name_ok(release->app) && release->number != 0 && digest[0] != '\0' &&
@@ -361,6 +361,7 @@ enum fly_status workload_check(struct fly_bytes packed, struct fly_arena *arena,
     status = status == FLY_OK ? container_check_workload(w, error) : status;
     status = status == FLY_OK ? mounts_check(w, error) : status;
     status = status == FLY_OK ? check_links(w, error) : status;
+    status = status == FLY_OK && w->service != NULL ? service_check(w->service, error) : status;
     status = status == FLY_OK && w->release != NULL ? check_release(w->release, error) : status;
     if (status == FLY_OK && digest != NULL) {
         (void)crypto_generichash(digest->bytes, sizeof digest->bytes, packed.data, packed.size,

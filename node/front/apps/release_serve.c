@@ -20,7 +20,7 @@ static void fail(struct rpc_call *call, enum fly_status status, const char *text
 static bool is_referenced(const Fly__V1__App *app, const struct release_key *key)
 {
     return app != NULL && key->number != 0 && key->digest[0] != '\0' &&
-           app_process_of(app, key->number, key->digest) != NULL;
+           app_process_stored(app, key->number, key->digest) != NULL;
 }
 
 static void on_release(void *user, uint64_t ticket, const struct agent_told *told)

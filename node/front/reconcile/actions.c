@@ -113,7 +113,8 @@ static void on_fetched(struct front *f, uint64_t id, const struct fly_error *err
 static bool fetch(struct reconciler *r, struct app_entry *entry, const struct app_action *action)
 {
     const Fly__V1__AppProcess *p = action->process;
-    const struct release_key key = {entry->app->owner, entry->app->name, p->release, p->digest};
+    const struct release_key key = {entry->app->owner, entry->app->name,
+                                    app_release_of(entry->app, p)->number, p->digest};
     const bool urgent = p->slice == r->f->config.tag ||
                         app_slots(entry->app, p, r->f->config.tag, SLOTS_RUNNING) > 0;
 
@@ -296,7 +297,7 @@ static void on_dropped(void *user, uint64_t id, const struct agent_told *told)
     Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;
     Fly__V1__ReleasesRequest ask = FLY__V1__RELEASES_REQUEST__INIT;
     char *digests[APP_PROCESSES_MAX];
-    uint8_t packed[4096];
+    uint8_t packed[1024 + APP_PROCESSES_MAX * (APP_DIGEST_MAX + 4)];
 
     if (flight == NULL) {
         return;

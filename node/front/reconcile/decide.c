@@ -5,6 +5,7 @@
 
 #include "node/apps/change.h"
 #include "node/front/apps/schedules.h"
+#include "proto/model/service/service.h"
 
 void decide_name_taken(const struct reconciler *r, const char *name, const char *owner,
                        char out[static APP_TEXT_SIZE])
@@ -64,6 +65,22 @@ static const char *addition(const Fly__V1__AppProcess *p, const Fly__V1__AppRele
     return NULL;
 }
 
+/* A network of `p` that no process of `release` has; NULL: there is none. */
+static const char *added_network(const Fly__V1__AppProcess *p, const Fly__V1__AppRelease *release)
+{
+    for (size_t i = 0; p->service != NULL && i < p->service->n_networks; i++) {
+        const char *name = p->service->networks[i]->name;
+        bool known = false;
+        for (size_t k = 0; release != NULL && k < release->n_processes; k++) {
+            known = known || service_has_network(release->processes[k]->service, name);
+        }
+        if (!known) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
 /* Apps.Stage trusts the record's volumes and links, so a collaborator must not extend them. */
 static bool may_deploy(const Fly__V1__App *app, const struct decision *decision,
                        struct app_refusal *why)
@@ -78,11 +95,13 @@ static bool may_deploy(const Fly__V1__App *app, const struct decision *decision,
         const Fly__V1__AppProcess *p =
             i < rollout->release->n_processes ? rollout->release->processes[i] : rollout->command;
         const char *name = p != NULL ? addition(p, app->current) : NULL;
-        if (name != NULL) {
+        const char *network = p != NULL ? added_network(p, app->current) : NULL;
+        if (name != NULL || network != NULL) {
             return app_refuse(why, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                               "ask the app's owner or an admin to deploy it once",
-                              "a collaborator cannot add the volume or link %s to %s", name,
-                              app->name);
+                              "a collaborator cannot add the %s %s to %s",
+                              name != NULL ? "volume or link" : "network",
+                              name != NULL ? name : network, app->name);
         }
     }
     return schedules_check(app->owner, app->name, rollout->release, &error) == FLY_OK ||

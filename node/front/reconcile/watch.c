@@ -5,6 +5,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/plan.h"
+#include "node/apps/services/services.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/operation.h"
 #include "proto/base/check.h"
@@ -117,9 +118,10 @@ static void on_planned(struct reconciler *r, void *user, bool changed)
     } else if (entry == NULL || app_is_unmanaged(entry->app)) {
         w->due_ms = now_ms + ADOPTION_PAUSE_MS;
     } else {
-        w->due_ms =
-            now_ms + earlier_ms(PAUSE_MS + (now_ms - w->changed_ms) / 16,
-                                entry->app->rollout != NULL ? ROLLOUT_PAUSE_MAX_MS : PAUSE_MAX_MS);
+        w->due_ms = now_ms + earlier_ms(PAUSE_MS + (now_ms - w->changed_ms) / 16,
+                                        entry->app->rollout != NULL || w->timers.recovering != 0
+                                            ? ROLLOUT_PAUSE_MAX_MS
+                                            : PAUSE_MAX_MS);
         const int64_t observed_ms = w->timers.healthy_ms + APP_OBSERVE_MS;
         w->due_ms = observed_ms > w->began_ms ? earlier_ms(w->due_ms, observed_ms) : w->due_ms;
     }
@@ -158,7 +160,7 @@ static void hasten_rollouts(struct reconciler *r)
     r->watched_programs = names_version(r->f->config.names);
     for (struct fly_list *at = r->watches.next; at != &r->watches; at = at->next) {
         struct app_watch *w = FLY_CONTAINER(at, struct app_watch, link);
-        if (w->entry != NULL && w->entry->app->rollout != NULL) {
+        if (w->entry != NULL && (w->entry->app->rollout != NULL || services_wait(w->entry->app))) {
             w->due_ms = earlier_ms(w->due_ms, w->began_ms + HASTE_MS);
             r->watches_ms = earlier_ms(r->watches_ms, w->due_ms);
         }

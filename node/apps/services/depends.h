@@ -1,0 +1,38 @@
+/*
+ * depends - the dependencies between the services of a release, and whether they are met. Pure.
+ */
+#ifndef FLY_NODE_APPS_SERVICES_DEPENDS_H
+#define FLY_NODE_APPS_SERVICES_DEPENDS_H
+
+#include "node/apps/place.h"
+#include "node/apps/view.h"
+
+/* Refuses a required dependency that is absent, and a cycle. */
+bool depends_check(const Fly__V1__AppRelease *release, struct app_refusal *refusal);
+/* Adds the services that the marked ones depend on, even indirectly. */
+void depends_add_required(const Fly__V1__AppRelease *release,
+                          bool marked[static APP_PROCESSES_MAX]);
+/* Adds the services that restart with the marked ones, even indirectly. */
+void depends_add_restarted(const Fly__V1__AppRelease *release,
+                           bool marked[static APP_PROCESSES_MAX]);
+/* Whether others depend on the service, and each of them also starts without it. */
+bool depends_is_optional(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
+/* Whether another service waits for this one to complete. */
+bool depends_is_job(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
+
+struct depends_wait {
+    const Fly__V1__AppProcess *on; /* NULL: every dependency is met */
+    Fly__V1__ServiceCondition condition;
+    bool failed; /* `on` will not meet the condition by itself */
+};
+
+/* What keeps a service of the record from starting. */
+struct depends_wait depends_wait_of(const Fly__V1__App *app, const struct app_view *v,
+                                    const Fly__V1__AppProcess *p);
+/* Completes "waits for db to …". */
+const char *depends_goal(Fly__V1__ServiceCondition condition);
+/* Whether the service has exited with code 0 in each of its slots. */
+bool depends_has_completed(const Fly__V1__App *app, const struct app_view *v,
+                           const Fly__V1__AppProcess *p);
+
+#endif
