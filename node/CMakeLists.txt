@@ -25,7 +25,7 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/pressure/*.c folder/folder.c
+fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c folder/folder.c
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
@@ -49,7 +49,8 @@ fly_library(fly_keeper GLOB keeper/*.c keeper/*/*.c guest/user.c EXCEPT keeper/m
     LINK fly_log PkgConfig::JANSSON)
 add_executable(flykeeper keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
-add_executable(flyinit guest/init.c guest/env.c guest/session.c guest/told.c guest/user.c)
+add_executable(flyinit guest/init.c guest/env.c guest/guard.c guest/options.c guest/session.c guest/told.c
+    guest/user.c)
 target_link_libraries(flyinit PRIVATE fly_options)
 target_link_options(flyinit PRIVATE -static-pie)
 

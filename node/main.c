@@ -48,6 +48,8 @@ struct settings_args {
 
 #define SETTING_AGENT                                                                              \
     SETTING("runtime", OPTION_FIRST + 23, "PATH", "OCI runtime for VM containers [crun], or off"), \
+        SETTING("host-access", OPTION_FIRST + 92, "FILE",                                          \
+                "what VMs may use of this host [/etc/flylight/host-access.json]"),                 \
         SETTING("vm-ports", OPTION_FIRST + 24, "FROM-TO", "host port range for VMs [20000-29999]")
 
 #define SETTING_SLICE                                                                              \

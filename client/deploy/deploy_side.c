@@ -22,7 +22,8 @@
 enum { LIFE_S = 86400 }; /* of what nobody could end */
 
 /* Ends at once on the stop signal, even if the image names one that `sleep` ignores. */
-#define IDLE "trap 'kill -KILL 0' TERM $FLYLIGHT_STOP_SIGNAL; while :; do sleep 1000 & wait; done"
+#define IDLE                                                                                       \
+    "trap 'kill -KILL 0; exit' TERM $FLYLIGHT_STOP_SIGNAL; while :; do sleep 1000 & wait; done"
 
 /* The VM itself only waits: `exec` brings the program, its terminal and its exit code. */
 static int launch(struct command *command, const struct launch_input *like,

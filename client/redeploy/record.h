@@ -19,7 +19,7 @@
     "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \
     "stop-signal, sleep, health-cmd, health-header, health-interval, health-timeout, "             \
     "health-start-period, health-retries, health-restart-after, publish, private, http2, "         \
-    "build-target"
+    "build-target, pid1"
 
 bool record_keeps(const char *option);
 /* Adds an option; `value` is NULL for a flag. Calls command_usage unless the text is UTF-8. */

@@ -53,6 +53,8 @@ const struct argp_option launch_options[] = {
     {"image", PROGRAM_IMAGE, "IMAGE", 0,
      "Image: a 'docker save' file, an OCI layout, or a name such as nginx:1.27", 1},
     {"entrypoint", PROGRAM_ENTRYPOINT, "PROGRAM", 0, "Override the image's ENTRYPOINT", 1},
+    {"pid1", PROGRAM_PID1, NULL, 0,
+     "Run the image's program as process 1, as Docker does; s6-overlay needs this", 1},
     {"dir", PROGRAM_DIR, "DIR", 0,
      "Upload this directory (without .git) as the working directory /app. Without a program, serve "
      "it as a static site on port 8080 or --port",
@@ -270,6 +272,9 @@ static unsigned needed_minor(const struct launch_input *input)
         if (w->volumes[i]->read_only || w->volumes[i]->shared) {
             return SOFTWARE_VOLUME_MODES >> 8;
         }
+    }
+    if (w->container != NULL) {
+        return SOFTWARE_CONTAINERS >> 8;
     }
     if (w->sleep_ms != 0) {
         return SOFTWARE_SLEEP >> 8;

@@ -78,6 +78,15 @@ static void take_disk(struct program *program, const char *value)
     program->disk = value;
 }
 
+static Fly__V1__Container *as_process_1(void)
+{
+    static Fly__V1__Container container = FLY__V1__CONTAINER__INIT;
+
+    container.pid1 = true;
+    container.port_variable = true;
+    return &container;
+}
+
 void program_take(struct program *program, int key, const char *value)
 {
     program->given = program->given || key != PROGRAM_TTL; /* an allocation may have that too */
@@ -127,6 +136,9 @@ void program_take(struct program *program, int key, const char *value)
         break;
     case PROGRAM_SLEEP:
         vm_sleep_take(&program->workload, value);
+        break;
+    case PROGRAM_PID1:
+        program->workload.container = as_process_1();
         break;
     case PROGRAM_DIR:
         program->dir.path = value;
@@ -280,6 +292,7 @@ void program_put_options(const struct program *program)
     vm_sleep_put_option(workload);
     vm_volumes_put_options(&program->volumes);
     vm_links_put_options(&program->links);
+    (void)fputs(workload->container != NULL ? " --pid1" : "", stderr);
     (void)fputs(workload->open ? " --open" : "", stderr);
     (void)fputs(workload->unpublished ? " --private" : "", stderr);
     (void)fputs(workload->remove && !workload->useless ? " --rm" : "", stderr);

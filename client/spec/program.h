@@ -40,6 +40,7 @@ enum {
     PROGRAM_STOP_TIMEOUT,
     PROGRAM_STOP_SIGNAL,
     PROGRAM_SLEEP,
+    PROGRAM_PID1,
     PROGRAM_NO_HEALTHCHECK,
     PROGRAM_CHECK, /* plus an enum vm_health_option */
 };

@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
 #include "proto/base/check.h"
@@ -120,6 +121,7 @@ static void do_job(struct agent *a, const struct job *job)
     if (job->kind == JOB_STORE) {
         const struct agent_upload *of = &job->upload;
         if ((variables_have(a, of, "PATH") || programs_check(a, of->bytes, &error) == FLY_OK) &&
+            grant_check_packed(a->config.host_access, a->dir, of->bytes, &error) == FLY_OK &&
             folders_check(a, of->subject, of->bytes, &error) == FLY_OK &&
             layers_check(a, of->bytes, &error) == FLY_OK &&
             volumes_check(a, of->subject, of->bytes, &error) == FLY_OK &&
@@ -288,6 +290,7 @@ static void release(struct agent *a)
     store_fini(a);
     folder_close(&a->vms);
     free((char *)a->config.runtime);
+    free((char *)a->config.host_access);
     free((char *)a->config.useless);
     free((char *)a->config.bind);
     free((char *)a->config.region);
@@ -310,6 +313,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     a->core = agent_core_init(core);
     a->config = *config;
     a->config.runtime = copy_text(config->runtime);
+    a->config.host_access = copy_text(config->host_access);
     a->config.useless = copy_text(config->useless);
     a->config.bind = copy_text(config->bind);
     a->config.region = copy_text(config->region);

@@ -56,7 +56,9 @@ struct agent_config {
     const char *bind;    /* where VMs' ports listen: a numeric address; NULL: everywhere */
     const char *region;  /* of this machine: programs in VMs are told; NULL: they are not */
     const char *machine; /* its name, for them too */
-    uint16_t port_min;   /* from here on they get one each */
+    const char
+        *host_access;  /* policy file (access/policy.h); NULL: the default. flyagent ignores it */
+    uint16_t port_min; /* from here on they get one each */
     uint16_t port_max;
 };
 

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
@@ -314,12 +315,18 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
             return status;
         }
     }
+    if (grant_container(a->config.host_access, a->dir, workload->container, &l->file.container,
+                        error) != FLY_OK) {
+        return fly_error_wrap(error, "the host does not allow the host access");
+    }
     l->file.turn = step->vm.turn;
     l->file.restarts = step->seen.restarts;
     l->file.remove = workload->remove != 0;
     l->file.ttl_s = workload->ttl_s;
     l->file.once = workload->restart == FLY__V1__RESTART__RESTART_NO;
     char *text = vm_file_encode(&a->config, a->dir, &step->vm, workload, &l->file);
+    json_decref(l->file.container);
+    l->file.container = NULL;
     status = folder_write(dir, "vm.json", text, strlen(text), error);
     free(text);
     return status;

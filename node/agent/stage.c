@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
+#include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
@@ -45,6 +46,7 @@ static bool can_run(struct agent *a, const struct agent_upload *of, const Fly__V
                     struct fly_error *error)
 {
     return (variables_have(a, of, "PATH") || programs_check(a, of->bytes, error) == FLY_OK) &&
+           grant_check_packed(a->config.host_access, a->dir, of->bytes, error) == FLY_OK &&
            folders_check_disk(a, folders_disk_needed(w), "the VM's disk", error) == FLY_OK &&
            check_volumes(a, w, error) == FLY_OK;
 }

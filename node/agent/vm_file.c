@@ -32,7 +32,7 @@ static json_t *encode_env(const struct agent_config *config, const char *id, con
     json_t *env = json_pack("{s:s*, s:s*, s:s, s:s}", "FLY_REGION", config->region, "FLY_MACHINE",
                             config->machine, "FLY_VM", id, "FLY_NAME", name);
 
-    if (w->port != 0) {
+    if (w->port != 0 && (w->container == NULL || w->container->port_variable)) {
         (void)json_object_set_new(env, "PORT", json_sprintf("%u", w->port));
     }
     if (w->stop_signal != 0) { /* for flyinit */
@@ -145,6 +145,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     }
     if (w->image != NULL) {
         (void)json_object_set_new(all, "image", encode_image(dir, w->image));
+    }
+    if (file->container != NULL) {
+        (void)json_object_set(all, "container", file->container);
     }
     if (w->n_volumes > 0) {
         (void)json_object_set_new(all, "volumes", encode_volumes(dir, w));

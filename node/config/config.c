@@ -16,6 +16,7 @@
 #include "proto/base/small_file.h"
 #include "proto/base/text.h"
 #include "proto/base/time.h"
+#include "proto/model/container/host_access.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 
@@ -90,6 +91,8 @@ static const struct setting settings[] = {
     {"share", "FLYNODE_SHARE", offsetof(struct node_config, share), "", NULL, TEXT},
     {"regions", "FLYNODE_REGIONS", offsetof(struct node_config, regions), "", NULL, TEXT},
     {"host", "FLYNODE_HOST", offsetof(struct node_config, host), "", "", SWITCH},
+    {"host-access", "FLYNODE_HOST_ACCESS", offsetof(struct node_config, host_access),
+     HOST_ACCESS_FILE, NULL, TEXT},
     {"runtime", "FLYNODE_RUNTIME", offsetof(struct node_config, runtime), "", NULL, TEXT},
     {"vm-ports", "FLYNODE_VM_PORTS", offsetof(struct node_config, vm_ports), "20000-29999", NULL,
      TEXT},

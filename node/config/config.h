@@ -72,6 +72,7 @@ struct node_config {
     char region[CONFIG_TEXT_SIZE];
     char host[CONFIG_TEXT_SIZE]; /* "" only in dev: not told */
     char runtime[CONFIG_TEXT_SIZE];
+    char host_access[CONFIG_TEXT_SIZE]; /* the file that lists what VMs may use of the host */
     char vm_ports[CONFIG_TEXT_SIZE];
     char slice_memory[CONFIG_TEXT_SIZE];
     /* run */

@@ -39,6 +39,11 @@ enum fly_status config_take_agent(const struct node_config *c, struct config_age
                              "runtime, such as /usr/bin/crun",
                              c->runtime);
     }
+    if (c->host_access[0] != '/') {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "invalid host-access '%.64s': must be the absolute path of a file",
+                             c->host_access);
+    }
     if (!take_ports(c->vm_ports, out)) {
         return fly_error_set(
             error, FLY_INVALID_ARGUMENT,

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool env_take(void)
+bool env_take(const char *path, bool keep_term)
 {
-    FILE *file = fopen(ENV_FILE, "re");
+    FILE *file = fopen(path, "re");
     char *line = NULL;
     size_t size = 0;
     bool ok = true;
@@ -19,7 +19,7 @@ bool env_take(void)
         char *value = strchr(line, '=');
         if (value != NULL) {
             *value = '\0';
-            ok = setenv(line, value + 1, strcmp(line, "TERM") != 0) == 0;
+            ok = setenv(line, value + 1, !keep_term || strcmp(line, "TERM") != 0) == 0;
         }
     }
     free(line);

@@ -8,9 +8,11 @@
 #include <stdbool.h>
 
 #define ENV_FILE "/run/flyenv"
+/* With Docker's settings, /run belongs to the image and may be covered by a mount. */
+#define ENV_FILE_IN_DEV "/dev/.fly/env"
 
-/* Into the environment of this process, if there are any. What a terminal says of itself stays.
+/* Into the environment of this process, if there are any. With `keep_term`, TERM stays as it is.
  * False: errno. */
-bool env_take(void);
+bool env_take(const char *path, bool keep_term);
 
 #endif

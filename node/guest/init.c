@@ -2,8 +2,9 @@
  * flyinit - process 1 of a VM: runs one program, passes signals on to it, waits for what it leaves
  * behind, and ends with it.
  *
- *   flyinit [--user=USER] PROGRAM [ARGUMENT...]
- *                                started by flykeeper, with descriptors 3 and 4 (told.h); user.h
+ *   flyinit [OPTION...] PROGRAM [ARGUMENT...]
+ *                                started by flykeeper, with descriptors 3 and 4 (told.h); options.h
+ *   flyinit --guard              outside the VM: guard.h
  *
  * As any other process of the VM it stands over one more program there: session.h.
  *
@@ -22,12 +23,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/guest/env.h"
+#include "node/guest/guard.h"
+#include "node/guest/options.h"
 #include "node/guest/session.h"
 #include "node/guest/told.h"
 #include "node/guest/user.h"
-
-#define USER_OPTION "--user="
 
 enum { EXIT_REFUSED = 127 };
 
@@ -52,7 +52,7 @@ static void end_with_keeper(void)
 }
 
 /* The child tells errno if it cannot become the program; nothing if it can. */
-static pid_t start(char **argv, const struct user *user, const sigset_t *before)
+static pid_t start(char **argv, const sigset_t *before)
 {
     int failed[2];
     int reason = 0;
@@ -65,11 +65,9 @@ static pid_t start(char **argv, const struct user *user, const sigset_t *before)
         told_refuse(errno);
     }
     if (pid == 0) {
-        (void)setsid();
+        session_detach();
         (void)sigprocmask(SIG_SETMASK, before, NULL);
-        if (user == NULL || user_become(user)) {
-            (void)execvp(argv[0], argv);
-        }
+        (void)execvp(argv[0], argv);
         reason = errno;
         _exit(write(failed[1], &reason, sizeof reason) > 0 ? EXIT_REFUSED : EXIT_FAILURE);
     }
@@ -142,39 +140,46 @@ static void reap(pid_t program, struct stop *stop)
     }
 }
 
+/* A change of user hides /proc/1/fd, through which programs write to the log. */
+static void become(const struct user *user)
+{
+    if (user != NULL && !user_become(user)) {
+        told_refuse(errno);
+    }
+    (void)prctl(PR_SET_DUMPABLE, 1);
+}
+
 int main(int argc, char **argv)
 {
+    static struct options options;
     sigset_t all;
     sigset_t before;
     int signal = 0;
-    struct user found;
-    const struct user *user = NULL;
 
     if (argc < 2) {
         (void)fputs("Usage: flyinit PROGRAM [ARGUMENT...] (started by flykeeper)\n", stderr);
         return EXIT_FAILURE;
     }
+    if (argc == 2 && strcmp(argv[1], GUARD_OPTION) == 0) {
+        return guard_run();
+    }
     (void)fcntl(TOLD_FD, F_SETFD, FD_CLOEXEC);
-    if (!env_take()) {
-        told_refuse(errno);
-    }
-    if (argc > 2 && strncmp(argv[1], USER_OPTION, strlen(USER_OPTION)) == 0) {
-        user = &found;
-        if (!user_take(argv[1] + strlen(USER_OPTION), &found)) {
-            (void)fprintf(stderr, "the image has no user '%s'\n", argv[1] + strlen(USER_OPTION));
-            told_no_user();
-        }
-        argv++;
-    }
+    options_take(argv + 1, &options);
     if (getpid() != 1) {
-        session_run(argv + 1, user);
+        session_run(options.command, options.user);
     }
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, &before); /* what comes from now on is heard below */
     wait_until_let_go();
+    become(options.user);
     end_with_keeper();
+    if (options.pid1) {
+        (void)sigprocmask(SIG_SETMASK, &before, NULL);
+        (void)execvp(options.command[0], options.command);
+        told_refuse(errno);
+    }
     struct stop stop = {.signal = chosen_stop_signal()};
-    pid_t program = start(argv + 1, user, &before);
+    pid_t program = start(options.command, &before);
     for (;;) {
         if (sigwait(&all, &signal) != 0) {
             continue;

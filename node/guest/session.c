@@ -27,7 +27,7 @@ enum {
 };
 
 /* The runtime has made us the leader of the terminal's session: the program is its foreground. */
-static _Noreturn void become(char **argv, const struct user *user, const sigset_t *before)
+void session_detach(void)
 {
     if (isatty(STDIN_FILENO) == 1) {
         (void)setpgid(0, 0);
@@ -35,6 +35,11 @@ static _Noreturn void become(char **argv, const struct user *user, const sigset_
     } else {
         (void)setsid();
     }
+}
+
+static _Noreturn void become(char **argv, const struct user *user, const sigset_t *before)
+{
+    session_detach();
     (void)sigprocmask(SIG_SETMASK, before, NULL);
     if (user == NULL || user_become(user)) {
         (void)execvp(argv[0], argv);

@@ -21,6 +21,9 @@ struct session_order {
     uint16_t columns;
 };
 
+/* For a child, with signals blocked: gives it its own process group, and the terminal if there is
+ * one. */
+void session_detach(void);
 /* `user`: NULL: as it is. */
 _Noreturn void session_run(char **argv, const struct user *user);
 

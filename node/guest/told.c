@@ -38,3 +38,9 @@ void told_no_user(void)
     tell(TOLD_NO_USER, 0);
     _exit(EXIT_REFUSED);
 }
+
+void told_no_group(int index)
+{
+    tell(TOLD_NO_GROUP, index);
+    _exit(EXIT_REFUSED);
+}

@@ -11,10 +11,11 @@
 enum { TOLD_FD = 3, LET_GO_FD = 4 };
 
 enum told_kind {
-    TOLD_CODE,    /* number: its exit code */
-    TOLD_SIGNAL,  /* the signal that ended it */
-    TOLD_REFUSED, /* errno: it could not be run */
-    TOLD_NO_USER, /* the image does not know the user that it names */
+    TOLD_CODE,     /* number: its exit code */
+    TOLD_SIGNAL,   /* the signal that ended it */
+    TOLD_REFUSED,  /* errno: it could not be run */
+    TOLD_NO_USER,  /* the image does not know the user that it names */
+    TOLD_NO_GROUP, /* or a supplementary group; number: its index */
 };
 
 struct told {
@@ -29,5 +30,6 @@ _Noreturn void told_end(int status);
 /* These tell it, and end. */
 _Noreturn void told_refuse(int error);
 _Noreturn void told_no_user(void);
+_Noreturn void told_no_group(int index);
 
 #endif

@@ -1,9 +1,12 @@
 #include "node/guest/user.h"
 
 #include <grp.h>
+#include <linux/capability.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 /* False: not a number that a VM has. */
@@ -112,10 +115,48 @@ bool user_take(const char *text, struct user *out)
     return found;
 }
 
+bool user_add_group(const char *text, FILE *group, struct user *user)
+{
+    gid_t gid = 0;
+
+    if (user->group_count == USER_GROUPS_MAX || !find_group(text, group, &gid) ||
+        gid >= USER_NUMBERS) {
+        return false;
+    }
+    user->groups[user->group_count++] = gid;
+    return true;
+}
+
+static bool drop_from_bounding_set(uint64_t set)
+{
+    for (unsigned long i = 0; i < 64; i++) {
+        if ((set >> i & 1) != 0 && prctl(PR_CAPBSET_DROP, i, 0, 0, 0) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool drop_from_process(uint64_t set)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {{0}};
+
+    if (syscall(SYS_capget, &header, data) != 0) {
+        return false;
+    }
+    for (unsigned i = 0; i < _LINUX_CAPABILITY_U32S_3; i++) {
+        data[i].permitted &= ~(uint32_t)(set >> 32 * i);
+        data[i].effective &= data[i].permitted;
+    }
+    return syscall(SYS_capset, &header, data) == 0;
+}
+
 bool user_become(const struct user *user)
 {
     (void)fchown(STDOUT_FILENO, user->uid, user->gid);
     (void)fchown(STDERR_FILENO, user->uid, user->gid);
-    return setgroups(user->group_count, user->groups) == 0 && setgid(user->gid) == 0 &&
-           setuid(user->uid) == 0;
+    return drop_from_bounding_set(user->surplus) &&
+           setgroups(user->group_count, user->groups) == 0 && setgid(user->gid) == 0 &&
+           setuid(user->uid) == 0 && drop_from_process(user->surplus);
 }

@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <sys/types.h>
 
@@ -22,6 +23,7 @@ struct user {
     size_t group_count;
     gid_t groups[USER_GROUPS_MAX];
     char home[PATH_MAX];
+    uint64_t surplus; /* capabilities, as bits, that flyinit has only to become the user */
 };
 
 #define USER_HOME "~" /* HOME, if it shall be the user's own */
@@ -30,8 +32,10 @@ struct user {
 bool user_find(const char *text, FILE *passwd, FILE *group, struct user *out);
 /* The same by the files of this process's root. Sets HOME where that is USER_HOME. */
 bool user_take(const char *text, struct user *out);
+/* Adds a supplementary group, by name or number. False: there is no such group. */
+bool user_add_group(const char *text, FILE *group, struct user *user);
 /* For this process and what it starts; its output becomes the user's too, since images open
- * /dev/stdout. False: errno. */
+ * /dev/stdout. The surplus capabilities are dropped for good. False: errno. */
 bool user_become(const struct user *user);
 
 #endif

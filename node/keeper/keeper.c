@@ -201,7 +201,7 @@ static void on_disk(struct disk *disk, const char *words)
     if (words != NULL) {
         output_say(&k->output, words);
     }
-    if (status != FLY_OK) {
+    if (status != FLY_OK || run_prepare(&k->run, &error) != FLY_OK) {
         refuse(k, error.text);
         return;
     }
@@ -225,7 +225,9 @@ static void on_running(struct run *run)
     const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
     disk_watch(&k->disk);
-    links_open(&k->links);
+    if (!k->vm.container.host_network) {
+        links_open(&k->links);
+    }
     k->stats.started_ms = fly_clock_wall_ms();
     k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);
     obey(k, life_running(&k->life, fly_clock_boot_ms()));
@@ -465,7 +467,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
     state_read_boot_id(k->boot_id);
     cgroup_enter(&k->cgroup, k->vm.id);
     cgroup_missing(&k->cgroup.limits, k->missing);
-    if (!k->ending && bundle_write(&k->vm, &k->cgroup, error) != FLY_OK) {
+    if (!k->ending && bundle_write(&k->vm, &k->cgroup, NULL, error) != FLY_OK) {
         return error->status;
     }
     /* who loses its parent in the VM's making falls to the keeper, which then sees its end */

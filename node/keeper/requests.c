@@ -136,7 +136,7 @@ static void list_sockets(struct survey *survey, uint8_t family, uint32_t states)
 
 static void take_survey(struct survey *survey, const struct inside *inside)
 {
-    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+    if (inside->vm < 0 || inside->on_host || setns(inside->vm, CLONE_NEWNET) != 0) {
         return;
     }
     survey->fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);

@@ -279,7 +279,7 @@ static void room_read(const Fly__V1__SliceRoom *pb, struct owner_room *out)
                                .folder_missing = pb->folder_missing,
                                .disk_short = pb->disk_short,
                                .apart = pb->apart};
-    if (pb->lack != NULL && pb->lack->kind <= HOST_LACKS_VOLUME) { /* else of a newer node */
+    if (pb->lack != NULL && pb->lack->kind <= HOST_LACKS_ACCESS) { /* else of a newer node */
         out->lack = (struct host_lack){.kind = (enum host_lack_kind)pb->lack->kind,
                                        .memory_bytes = pb->lack->memory_bytes,
                                        .memory_free_bytes = pb->lack->memory_free_bytes,

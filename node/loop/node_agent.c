@@ -344,6 +344,7 @@ static void begin(struct node *n, const char *machine)
     const struct agent_config agent = {
         .dir = n->config->state,
         .runtime = config.runtime[0] != '\0' ? config.runtime : NULL,
+        .host_access = n->config->host_access,
         .bind = directory_vm_host(n->run != NULL ? n->run->advertise : "127.0.0.1"),
         .region = n->agent.region,
         .machine = machine,

@@ -178,6 +178,9 @@ static void look_for_lack(const struct node *n, struct run *run)
     } else if (run->error.status == FLY_ALREADY_EXISTS) {
         lack->kind = HOST_LACKS_VOLUME;
         (void)fly_copy_string(lack->what, sizeof lack->what, run->error.text);
+    } else if (run->error.status == FLY_PERMISSION_DENIED) {
+        lack->kind = HOST_LACKS_ACCESS;
+        (void)fly_copy_string(lack->what, sizeof lack->what, run->error.text);
     } else if (lack->memory_free_bytes < RESERVED(&run->call).memory_bytes) {
         lack->kind = HOST_LACKS_MEMORY;
     }

@@ -43,7 +43,7 @@ enum fly_status env_check_name(const char *name, struct fly_error *error)
 }
 
 /* By name, so that their order makes no other launch. */
-static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
+static enum fly_status sort(Fly__V1__Workload *w, bool port_allowed, struct fly_error *error)
 {
     for (size_t i = 0; i < w->n_env; i++) {
         Fly__V1__Variable *one = w->env[i];
@@ -55,7 +55,8 @@ static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
                                  "does not support: upgrade this node",
                                  one->name);
         }
-        if (env_check_name(one->name, error) != FLY_OK) {
+        if (!(port_allowed && strcmp(one->name, "PORT") == 0) &&
+            env_check_name(one->name, error) != FLY_OK) {
             return error->status;
         }
         while (at > 0 && (order = strcmp(w->env[at - 1]->name, one->name)) > 0) {
@@ -72,8 +73,8 @@ static enum fly_status sort(Fly__V1__Workload *w, struct fly_error *error)
     return FLY_OK;
 }
 
-/* NULL: `error` says why. */
-static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *arena,
+/* `whole`: a complete workload, not only its variables. NULL: `error` says why. */
+static Fly__V1__Workload *unpack(struct fly_bytes packed, bool whole, struct fly_arena *arena,
                                  struct fly_error *error)
 {
     fly_arena_reset(arena);
@@ -94,7 +95,8 @@ static Fly__V1__Workload *unpack(struct fly_bytes packed, struct fly_arena *aren
                             w->n_env, WORKLOAD_VARIABLES_MAX);
         return NULL;
     }
-    return sort(w, error) == FLY_OK ? w : NULL;
+    const bool port_allowed = !whole || (w->container != NULL && !w->container->port_variable);
+    return sort(w, port_allowed, error) == FLY_OK ? w : NULL;
 }
 
 static struct fly_bytes pack(const Fly__V1__Workload *w, struct fly_arena *arena)
@@ -134,7 +136,7 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
                              "limit %d): move some values into files",
                              packed.size, ENV_LAUNCH_MAX);
     }
-    Fly__V1__Workload *w = unpack(packed, arena, error);
+    Fly__V1__Workload *w = unpack(packed, true, arena, error);
     if (w == NULL) {
         return error->status;
     }
@@ -168,6 +170,6 @@ enum fly_status env_take_out(struct fly_bytes packed, const struct env_launch *l
 enum fly_status env_read(struct fly_bytes env, struct fly_arena *arena,
                          const Fly__V1__Workload **out, struct fly_error *error)
 {
-    *out = unpack(env, arena, error);
+    *out = unpack(env, false, arena, error);
     return *out != NULL ? FLY_OK : error->status;
 }

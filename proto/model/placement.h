@@ -108,6 +108,7 @@ enum host_lack_kind {
     HOST_LACKS_PROGRAM,
     HOST_LACKS_MEMORY, /* it is the machine's, but other programs use it */
     HOST_LACKS_VOLUME, /* another VM has it */
+    HOST_LACKS_ACCESS, /* its configuration does not allow the host access; `what`: the setting */
 };
 
 #define HOST_LACKS_RELEASE "its release" /* as `what`: the host does not store the release */

@@ -13,6 +13,8 @@
 #include "proto/wire/validate.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)
+#define DISK_OF_SERVICES UINT64_C(20000000000) /* Compose files state no size, and disks are thin  \
+                                                */
 
 enum { USELESS_PORT = 8080 };
 
@@ -30,6 +32,9 @@ uint64_t workload_disk(const Fly__V1__Workload *w)
 {
     bool writes = w->n_command != 0; /* our own programs do not */
 
+    if (w->disk_bytes == 0 && w->service != NULL) {
+        return DISK_OF_SERVICES;
+    }
     return w->disk_bytes != 0 ? w->disk_bytes : writes ? DISK_DEFAULT : WORKLOAD_DISK_MIN;
 }
 

@@ -19,7 +19,7 @@ enum {
     WORKLOAD_BYTES_MAX = 32768,      /* packed */
     WORKLOAD_ARENA_SIZE = 128 << 10, /* enough to unpack every good one */
     WORKLOAD_WORDS_MAX = 256,        /* of the command */
-    WORKLOAD_VARIABLES_MAX = 256,
+    WORKLOAD_VARIABLES_MAX = 1024,
     WORKLOAD_HEALTH_MAX = 256, /* bytes of a path */
     WORKLOAD_TTL_MAX_S = 366 * 86400,
     WORKLOAD_STOP_TIMEOUT_MAX_MS = 86400 * 1000,

@@ -32,7 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     FLY_CHECK(env.size <= ENV_BYTES_MAX && env_read(env, &second, &w, &error) == FLY_OK);
     for (size_t i = 0; i < w->n_env; i++) {
-        FLY_CHECK(env_check_name(w->env[i]->name, &error) == FLY_OK);
+        FLY_CHECK(strcmp(w->env[i]->name, "PORT") == 0 ||
+                  env_check_name(w->env[i]->name, &error) == FLY_OK);
         FLY_CHECK(i == 0 || strcmp(w->env[i - 1]->name, w->env[i]->name) < 0);
     }
     bool any = w->n_env > 0;

@@ -9,6 +9,7 @@
 #include "node/front/storage/release_store.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/container/host_access.h"
 
 enum {
     HOLD_MS = 2000,    /* after this time a call is answered with `fetching` */
@@ -85,6 +86,10 @@ static void explain(struct staging *s, const struct fly_error *error, bool fetch
     } else if (!fetching && (status == FLY_UNIMPLEMENTED || status == FLY_ALREADY_EXISTS)) {
         explain_lack(f, status == FLY_UNIMPLEMENTED ? HOST_LACKS_PROGRAM : HOST_LACKS_VOLUME,
                      error->text, "", r);
+    } else if (!fetching && status == FLY_PERMISSION_DENIED) {
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_HOST_ACCESS, false,
+                    HOST_ACCESS_HINT, "machine %s does not allow the host access: %s",
+                    facts.machine, error->text);
     } else if (status == FLY_RESOURCE_EXHAUSTED) {
         refusal_set(r, status, FLY__V1__REASON__REASON_REGION_FULL, false,
                     "request less with --disk, or free disk space on a host", "machine %s: %s",

@@ -8,6 +8,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
+#include "proto/model/container/host_access.h"
 
 /* The slice that the i-th member runs programs for; 0: none. */
 static uint32_t tag_of(const struct front *f, uint32_t i)
@@ -315,6 +316,10 @@ void front_hosts_say(const struct front *f, const struct launch *l, struct refus
         say_memory(spec, &room->lack, hint, r);
     } else if (room->lack.kind == HOST_LACKS_PROGRAM) {
         say_program(f, &room->lack, region, spec->arch, r);
+    } else if (room->lack.kind == HOST_LACKS_ACCESS) {
+        refusal_set(r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_HOST_ACCESS, false,
+                    HOST_ACCESS_HINT, "machine %s does not allow the host access: %s",
+                    room->lack.machine, room->lack.what);
     } else if (room->lack.kind == HOST_LACKS_ARCH) {
         say_arch(f, &room->lack, region, spec->arch, r);
     } else if (room->fits_empty) {

@@ -113,6 +113,8 @@ static struct obstacle host_obstacle(const struct launch_full *full)
         return (struct obstacle){PROSPECT_NEVER, "has another architecture"};
     case HOST_LACKS_PROGRAM:
         return (struct obstacle){PROSPECT_NEVER, "lacks the program"};
+    case HOST_LACKS_ACCESS:
+        return (struct obstacle){PROSPECT_NEVER, "does not allow the host access"};
     case HOST_LACKS_VOLUME:
         return (struct obstacle){PROSPECT_NEVER, "has the volume in use"};
     case HOST_LACKS_MEMORY:

@@ -172,6 +172,7 @@ static const char *host_words(const struct front *f, const struct launch *l, uin
     *why = OF_SIZE;
     return !has                               ? "runs no programs"
            : full->lack == HOST_LACKS_ARCH    ? "has another architecture"
+           : full->lack == HOST_LACKS_ACCESS  ? "does not allow the host access"
            : full->lack == HOST_LACKS_PROGRAM ? "lacks the program"
                                               : "has no machine large enough";
 }

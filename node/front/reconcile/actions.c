@@ -206,6 +206,9 @@ static bool explain_launch(const struct owner_answer *answer, char cause[static 
     } else if (lack == HOST_LACKS_PROGRAM) {
         (void)snprintf(cause, APP_TEXT_SIZE, "lacks '%s'", room->lack.what);
         return strcmp(room->lack.what, HOST_LACKS_RELEASE) == 0;
+    } else if (lack == HOST_LACKS_ACCESS) {
+        (void)snprintf(cause, APP_TEXT_SIZE, "does not allow the host access: %s", room->lack.what);
+        return false;
     } else if (lack == HOST_LACKS_VOLUME) {
         (void)snprintf(cause, APP_TEXT_SIZE, "cannot attach the volume, which VM %s is using",
                        room->lack.what);

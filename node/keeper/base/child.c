@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
 /* First above all that will be replaced, then down to their places. */
@@ -156,4 +157,16 @@ void children_reap(struct fly_list *list)
             child->ended(child, status);
         }
     }
+}
+
+bool child_find_beside(const char *program, char *out, size_t max)
+{
+    const ssize_t size = readlink("/proc/self/exe", out, max - 1);
+
+    if (size <= 0) {
+        return false;
+    }
+    out[size] = '\0';
+    char *name = strrchr(out, '/') + 1;
+    return fly_copy_string(name, max - (size_t)(name - out), program) && access(out, X_OK) == 0;
 }

@@ -38,5 +38,7 @@ bool child_start(struct fly_list *list, struct child *child, const struct child_
 bool child_adopt(struct fly_list *list, struct child *child, pid_t pid);
 /* After SIGCHLD: collects all that ended. */
 void children_reap(struct fly_list *list);
+/* The path of a program that is installed beside this one. False: there is none. */
+bool child_find_beside(const char *program, char *out, size_t max);
 
 #endif

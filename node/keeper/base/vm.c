@@ -172,6 +172,22 @@ static enum fly_status unpack_check(struct vm *vm, struct fly_error *error)
     return FLY_OK;
 }
 
+static enum fly_status unpack_container(struct vm *vm, struct fly_error *error)
+{
+    struct vm_container *c = &vm->container;
+    json_t *json = json_object_get(vm->json, "container");
+
+    if (json != NULL && vm->layers == NULL) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "container needs image");
+    }
+    const enum fly_status status = vm_container_unpack(json, c, error);
+    c->hostname = c->hostname[0] != '\0' ? c->hostname : vm->name;
+    vm->processes_max = c->pids_limit > 0 ? (uint32_t)c->pids_limit : vm->processes_max;
+    vm->ids = c->host_ids ? 0 : vm->ids;
+    vm->out = vm->out && !c->host_network;
+    return status;
+}
+
 static enum fly_status unpack(struct vm *vm, struct fly_error *error)
 {
     struct numbers n = {.processes = VM_PROCESSES};
@@ -234,6 +250,7 @@ enum fly_status vm_parse(const char *text, struct vm *out, struct fly_error *err
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "line %d: %s", wrong.line, wrong.text);
     }
     enum fly_status status = unpack(out, error);
+    status = status == FLY_OK ? unpack_container(out, error) : status;
     if (status != FLY_OK) {
         vm_free(out);
     }

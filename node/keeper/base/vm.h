@@ -12,7 +12,8 @@
  *
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
- * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep.
+ * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
+ * container (vm_container.h).
  * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
@@ -24,6 +25,7 @@
 
 #include "node/keeper/base/health_policy.h"
 #include "node/keeper/base/life.h"
+#include "node/keeper/base/vm_container.h"
 #include "proto/base/reservation.h"
 #include "proto/base/status.h"
 
@@ -77,7 +79,8 @@ struct vm {
     int64_t sleep_ms;        /* the idle time of sleep.h; 0: the program never sleeps */
     bool asleep;             /* a new VM begins asleep */
     uint32_t turn;
-    uint32_t ids;
+    uint32_t ids; /* 0: it has no user namespace */
+    struct vm_container container;
     const char *runtime;
     bool out;
 };

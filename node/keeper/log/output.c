@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "proto/base/check.h"
@@ -15,6 +16,9 @@ static void put_line(struct stream *s, const char *text, size_t size)
 {
     struct output *output = s->output;
 
+    if (s->terminal && size > 0 && text[size - 1] == '\r') {
+        size--;
+    }
     ring_line(output->ring, s->kind, text, size);
     if (s == &output->streams[1] && size > 0) {
         size = size < OUTPUT_LAST_SIZE ? size : OUTPUT_LAST_SIZE - 1;
@@ -65,7 +69,7 @@ static bool drain(struct stream *s)
         s->output->grown(s->output);
         return true;
     }
-    if (size == 0) { /* the last process that had it is gone */
+    if (size == 0 || errno == EIO) { /* the last process that had the pipe or terminal is gone */
         loop_close(s->output->loop, &s->watch);
     }
     return false;
@@ -118,6 +122,14 @@ bool output_open(struct output *output, int ends[static 2])
     return true;
 }
 
+bool output_take_terminal(struct output *output, int master)
+{
+    loop_close(output->loop, &output->streams[0].watch);
+    output->streams[0].terminal = true;
+    (void)fcntl(master, F_SETFL, O_NONBLOCK);
+    return loop_watch(output->loop, &output->streams[0].watch, master, EPOLLIN);
+}
+
 void output_close(struct output *output)
 {
     for (int i = 0; i < 2; i++) {
@@ -135,8 +147,12 @@ void output_close(struct output *output)
 
 int output_join(const struct output *output, int which)
 {
+    const int fd = output->streams[which].watch.fd;
     char path[32];
 
-    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", output->streams[which].watch.fd);
+    if (isatty(fd) == 1) {
+        return ioctl(fd, TIOCGPTPEER, O_WRONLY | O_NOCTTY | O_CLOEXEC);
+    }
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     return open(path, O_WRONLY | O_CLOEXEC);
 }

@@ -19,6 +19,7 @@ struct stream {
     struct loop_watch watch;
     struct output *output;
     const char *kind;
+    bool terminal; /* its lines end with a carriage return */
     size_t held;
     char *line; /* that is not complete yet */
 };
@@ -38,6 +39,8 @@ void output_say(struct output *output, const char *text);
 /* New pipes; the ends to write to are the caller's, who closes them when a process has them. False:
  * errno. */
 bool output_open(struct output *output, int ends[static 2]);
+/* Reads a terminal instead of the first pipe, and owns `master`. False: errno. */
+bool output_take_terminal(struct output *output, int master);
 /* One more end to write to of the first or second pipe, the caller's; -1: it is closed. */
 int output_join(const struct output *output, int which);
 /* Takes what is there still, and closes them. */

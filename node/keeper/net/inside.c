@@ -17,9 +17,10 @@
 #include "node/keeper/net/routes.h"
 #include "proto/base/check.h"
 
-bool inside_init(struct inside *inside)
+bool inside_init(struct inside *inside, bool on_host)
 {
-    *inside = (struct inside){.home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC), .vm = -1};
+    *inside = (struct inside){
+        .home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC), .vm = -1, .on_host = on_host};
     return inside->home >= 0;
 }
 
@@ -41,6 +42,10 @@ int inside_socket(const struct inside *inside, int family, int type, int protoco
 
 int inside_netlink(const struct inside *inside)
 {
+    if (inside->on_host) {
+        errno = EPERM;
+        return -1;
+    }
     return inside_socket(inside, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
 }
 
@@ -64,6 +69,10 @@ bool inside_enter(struct inside *inside, pid_t pid)
 
     (void)snprintf(path, sizeof path, "/proc/%d/ns/net", pid);
     inside->vm = open(path, O_RDONLY | O_CLOEXEC);
+    if (inside->on_host) {
+        inside->ipv6 = true;
+        return inside->vm >= 0;
+    }
     int fd = inside->vm >= 0 ? inside_socket(inside, AF_INET, SOCK_DGRAM, 0) : -1;
     if (fd < 0) {
         return false;
@@ -102,7 +111,7 @@ static uint16_t next_port(FILE *table, uint16_t after, uint16_t best)
 
 uint16_t inside_next_port(const struct inside *inside, uint16_t after)
 {
-    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+    if (inside->vm < 0 || inside->on_host || setns(inside->vm, CLONE_NEWNET) != 0) {
         return 0;
     }
     FILE *tables[] = {fopen("/proc/thread-self/net/tcp", "re"),
@@ -139,7 +148,7 @@ static int start_connect(struct dial *dial, int family)
     if (fd < 0) {
         return errno;
     }
-    if ((dial->outside && !source_bind(fd, &from)) ||
+    if ((dial->outside && !dial->inside->on_host && !source_bind(fd, &from)) ||
         (connect(fd, &to.any, sizeof to) != 0 && errno != EINPROGRESS)) {
         const int error = errno;
         (void)close(fd);

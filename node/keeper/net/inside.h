@@ -22,11 +22,12 @@ struct inside {
     int home;          /* the keeper's namespace */
     int vm;            /* -1: the VM has none now */
     bool ipv6;         /* replies from ::1 are routed (routes.h) */
+    bool on_host;      /* the VM uses the host's network, which must stay as it is */
     struct gate *gate; /* that callers pass; or NULL */
 };
 
 /* Without a VM yet. False: errno. */
-bool inside_init(struct inside *inside);
+bool inside_init(struct inside *inside, bool on_host);
 /* The namespace of this process, with its loopback brought up and routed. False: errno. */
 bool inside_enter(struct inside *inside, pid_t pid);
 void inside_forget(struct inside *inside);

@@ -123,6 +123,9 @@ static void spawn(struct loop_timer *timer)
     (void)snprintf(cidr, sizeof cidr, "--cidr=%u.%u.%u.0/24", subnet >> 24, subnet >> 16 & 0xff,
                    subnet >> 8 & 0xff);
     (void)snprintf(userns, sizeof userns, "--userns-path=/proc/%d/ns/user", slirp->vm);
+    if (slirp->host_ids) { /* the default, in place of the option */
+        (void)snprintf(userns, sizeof userns, "--netns-type=pid");
+    }
     (void)snprintf(pid, sizeof pid, "%d", slirp->vm);
     slirp->started_ms = fly_clock_boot_ms();
     const bool piped = pipe2(ready, O_CLOEXEC) == 0 &&

@@ -11,6 +11,7 @@
 #include "node/keeper/net/inside.h"
 
 struct slirp {
+    bool host_ids; /* the VM has no user namespace */
     struct loop *loop;
     struct fly_list *children;
     struct output *output;

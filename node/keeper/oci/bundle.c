@@ -1,14 +1,16 @@
 #include "node/keeper/oci/bundle.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/guest/env.h"
-#include "node/guest/user.h"
 #include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/app_share.h"
 #include "node/keeper/fs/root.h"
+#include "node/keeper/oci/process.h"
+#include "node/keeper/oci/public_root.h"
 #include "node/keeper/oci/seccomp.h"
 #include "node/keeper/oci/shares.h"
 #include "proto/base/check.h"
@@ -24,85 +26,22 @@ static json_t *strings(const char *const *list)
     return out;
 }
 
-/* --- process --- */
-
-/* The user's own come last: they win. An image may not have the host's language. */
-static json_t *environment(const struct vm *vm)
+/* Jansson has no unsigned 64-bit numbers, so this edits the text. `member` cannot match inside a
+ * JSON string, where its quotes would be escaped. Frees `text`. */
+static char *with_unlimited(char *text, const char *member)
 {
-    json_t *all = json_pack("{s:s, s:s, s:s*, s:s}", "PATH",
-                            "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME",
-                            vm->layers != NULL ? USER_HOME : "/data", "LANG",
-                            vm->layers != NULL ? NULL : "C.UTF-8", "HOSTNAME", vm->name);
-    json_t *out = json_array();
-    const char *name = NULL;
-    json_t *value = NULL;
+    char stand_in[64];
+    const char *at = NULL;
 
-    if (vm->port != 0) {
-        (void)json_object_set_new(all, "PORT", json_sprintf("%u", vm->port));
+    (void)snprintf(stand_in, sizeof stand_in, "%s%" PRId64, member, PROCESS_UNLIMITED);
+    while ((at = strstr(text, stand_in)) != NULL) {
+        char *next = NULL;
+        FLY_CHECK(asprintf(&next, "%.*s%s%" PRIu64 "%s", (int)(at - text), text, member, UINT64_MAX,
+                           at + strlen(stand_in)) > 0);
+        free(text);
+        text = next;
     }
-    if (vm->env != NULL) {
-        (void)json_object_update(all, (json_t *)vm->env);
-    }
-    json_object_foreach(all, name, value)
-    {
-        (void)json_array_append_new(out, json_sprintf("%s=%s", name, json_string_value(value)));
-    }
-    json_decref(all);
-    return out;
-}
-
-/* What images expect of their root: it prepares folders, and becomes another user. All of it ends
- * at the VM's own ids. Of what Docker gives besides, raw sockets are left out for the kernel's
- * sake; the rest is refused by seccomp.h, or means nothing in a user namespace. */
-static json_t *capabilities(const struct vm *vm)
-{
-    static const char *const none[] = {NULL};
-    static const char *const of_images[] = {
-        "CAP_CHOWN",  "CAP_DAC_OVERRIDE", "CAP_FOWNER",  "CAP_FSETID",           "CAP_KILL",
-        "CAP_SETGID", "CAP_SETUID",       "CAP_SETPCAP", "CAP_NET_BIND_SERVICE", NULL};
-    const char *const *list = vm->layers != NULL ? of_images : none;
-
-    return json_pack("{s:o, s:o, s:o, s:[], s:[]}", "bounding", strings(list), "effective",
-                     strings(list), "permitted", strings(list), "inheritable", "ambient");
-}
-
-static const char *begins_in(const struct vm *vm)
-{
-    return vm->folder != NULL           ? "/app"
-           : vm->layers == NULL         ? "/data"
-           : vm->image_start[0] != '\0' ? vm->image_start
-                                        : "/";
-}
-
-/* flyinit becomes the image's user, whom only the image knows. */
-static json_t *arguments(const struct vm *vm, const json_t *command)
-{
-    json_t *args = json_pack("[s]", "/run/flyinit");
-
-    if (vm->layers != NULL) {
-        (void)json_array_append_new(args, json_sprintf("--user=%s", vm->user));
-    }
-    (void)json_array_extend(args, (json_t *)command);
-    /* stored releases and old clients still bring a copy step that would erase volumes */
-    const char *rest = start_script_after_old_copy(json_string_value(json_array_get(command, 2)));
-    if (rest != NULL && vm->layers == NULL) {
-        (void)json_array_set_new(args, json_array_size(args) - json_array_size(command) + 2,
-                                 json_sprintf("%s%s", start_script_copy, rest));
-    }
-    return args;
-}
-
-static json_t *process(const struct vm *vm, const json_t *command, json_t *env, bool terminal)
-{
-    json_t *all =
-        json_pack("{s:b, s:{s:i, s:i}, s:o, s:o, s:s, s:b, s:o}", "terminal", (int)terminal, "user",
-                  "uid", 0, "gid", 0, "args", arguments(vm, command), "env", env, "cwd",
-                  begins_in(vm), "noNewPrivileges", 1, "capabilities", capabilities(vm));
-
-    if (shares_memory(vm)) {
-        (void)json_object_set_new(all, "oomScoreAdj", json_integer(OOM_SCORE_SHARED));
-    }
-    return all;
+    return text;
 }
 
 static char *text_of(json_t *all)
@@ -112,23 +51,18 @@ static char *text_of(json_t *all)
 
     json_decref(all);
     FLY_CHECK(text != NULL);
-    return text;
+    return with_unlimited(with_unlimited(text, "\"soft\": "), "\"hard\": ");
 }
 
 char *bundle_process(const struct vm *vm, const json_t *command, const char *terminal)
 {
-    json_t *env = environment(vm);
-
-    if (terminal != NULL) {
-        (void)json_array_append_new(env, json_sprintf("TERM=%s", terminal));
-    }
-    return text_of(process(vm, command, env, terminal != NULL));
+    return text_of(process_describe(vm, command, terminal));
 }
 
 /* --- mounts --- */
 
-static void add_mount(json_t *mounts, const char *type, const char *source, const char *target,
-                      const char *options)
+static json_t *mount_of(const char *type, const char *source, const char *target,
+                        const char *options)
 {
     json_t *list = json_array();
 
@@ -136,8 +70,14 @@ static void add_mount(json_t *mounts, const char *type, const char *source, cons
         size = strcspn(options, ",");
         (void)json_array_append_new(list, json_stringn(options, size));
     }
-    (void)json_array_append_new(mounts, json_pack("{s:s, s:s, s:s, s:o}", "destination", target,
-                                                  "type", type, "source", source, "options", list));
+    return json_pack("{s:s, s:s, s:s, s:o}", "destination", target, "type", type, "source", source,
+                     "options", list);
+}
+
+static void add_mount(json_t *mounts, const char *type, const char *source, const char *target,
+                      const char *options)
+{
+    (void)json_array_append_new(mounts, mount_of(type, source, target, options));
 }
 
 static const char *const bind_read_only = "rbind,ro,nosuid,nodev";
@@ -159,20 +99,30 @@ static void add_host(json_t *mounts, const struct bundle_host *host)
     add_mount(mounts, "bind", path, "/data", "bind,rw,nosuid,nodev");
 }
 
-/* Inserts a bind mount at `first` or later: an outer directory before those that it would cover. */
-static void insert_bind(json_t *mounts, size_t first, const char *source, const char *target,
-                        const char *mode)
+static size_t destination_length(const json_t *mount)
+{
+    return json_string_length(json_object_get(mount, "destination"));
+}
+
+/* Inserts at `first` or later: an outer directory before those that it would cover. */
+static void insert_mount(json_t *mounts, size_t first, json_t *mount)
 {
     size_t at = json_array_size(mounts);
 
-    while (at > first && json_string_length(json_object_get(json_array_get(mounts, at - 1),
-                                                            "destination")) > strlen(target)) {
+    while (at > first &&
+           destination_length(json_array_get(mounts, at - 1)) > destination_length(mount)) {
         at--;
     }
-    (void)json_array_insert_new(mounts, at,
-                                json_pack("{s:s, s:s, s:s, s:[s, s, s, s]}", "destination", target,
-                                          "type", "bind", "source", source, "options", "bind", mode,
-                                          "nosuid", "nodev"));
+    (void)json_array_insert_new(mounts, at, mount);
+}
+
+static void insert_bind(json_t *mounts, size_t first, const char *source, const char *target,
+                        const char *mode)
+{
+    char options[32];
+
+    (void)snprintf(options, sizeof options, "bind,%s,nosuid,nodev", mode);
+    insert_mount(mounts, first, mount_of("bind", source, target, options));
 }
 
 /* A volume below /app also appears in the start script's copy of /app. */
@@ -222,41 +172,77 @@ static void add_app(json_t *mounts, const struct vm *vm, const struct bundle_hos
     }
 }
 
-static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
+/* Among the volumes, which begin at `first`. The host's mounts already have their attributes. */
+static void add_container(json_t *mounts, size_t first, const struct vm *vm,
+                          const struct bundle_host *host)
 {
-    static const struct {
+    const json_t *binds = json_object_get(host->access, "binds");
+    char text[PATH_MAX + 64];
+
+    for (size_t i = 0; i < json_array_size(vm->container.tmpfs); i++) {
+        const json_t *tmpfs = json_array_get(vm->container.tmpfs, i);
+        (void)snprintf(text, sizeof text, "noexec,nosuid,nodev,%s",
+                       json_string_value(json_object_get(tmpfs, "options")));
+        insert_mount(
+            mounts, first,
+            mount_of("tmpfs", "tmpfs", json_string_value(json_object_get(tmpfs, "path")), text));
+    }
+    for (size_t i = 0; i < json_array_size(binds); i++) {
+        const json_t *bind = json_array_get(binds, i);
+        (void)snprintf(text, sizeof text, "%s/%s", host->folder,
+                       json_string_value(json_object_get(bind, "source")));
+        insert_mount(
+            mounts, first,
+            mount_of("bind", text, json_string_value(json_object_get(bind, "path")), "rbind"));
+    }
+}
+
+static void add_kernel(json_t *mounts, const struct vm *vm)
+{
+    const char *const sys =
+        vm->container.privileged ? "nosuid,noexec,nodev" : "nosuid,noexec,nodev,ro";
+    const struct {
         const char *type;
         const char *target;
         const char *options;
     } fresh[] = {
         {"proc", "/proc", "nosuid,noexec,nodev"},
-        {"sysfs", "/sys", "nosuid,noexec,nodev,ro"},
+        {"sysfs", "/sys", sys},
         /* The JVM, Node, .NET and others size their heaps by the limits that they find here. */
-        {"cgroup", "/sys/fs/cgroup", "nosuid,noexec,nodev,ro"},
+        {"cgroup", "/sys/fs/cgroup", sys},
         {"tmpfs", "/dev", "nosuid,strictatime,mode=755,size=65536k"},
-        {"devpts", "/dev/pts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620"},
+        {"devpts", "/dev/pts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5"},
         {"mqueue", "/dev/mqueue", "nosuid,noexec,nodev"},
     };
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(fresh); i++) {
+        add_mount(mounts, fresh[i].type, fresh[i].type, fresh[i].target, fresh[i].options);
+    }
+}
+
+static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
+{
     /* what is in them counts as memory, where the kernel counts it */
     static const struct {
         const char *target;
         const char *options;
     } writable[] = {{"/dev/shm", "noexec,mode=1777"}, {"/tmp", "mode=1777"}, {"/run", "mode=755"}};
-    size_t writable_count = vm->layers != NULL ? 1 : FLY_ARRAY_COUNT(writable);
+    const size_t writable_count = vm->layers != NULL ? 1 : FLY_ARRAY_COUNT(writable);
+    const uint64_t size =
+        vm->container.shm_bytes > 0 ? (uint64_t)vm->container.shm_bytes : vm->memory_bytes;
     json_t *mounts = json_array();
     char options[128];
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(fresh); i++) {
-        add_mount(mounts, fresh[i].type, fresh[i].type, fresh[i].target, fresh[i].options);
-    }
+    add_kernel(mounts, vm);
     for (size_t i = 0; i < writable_count; i++) {
-        (void)snprintf(options, sizeof options, "nosuid,nodev,%s,size=%llu", writable[i].options,
-                       (unsigned long long)vm->memory_bytes);
+        (void)snprintf(options, sizeof options, "nosuid,nodev,%s,size=%" PRIu64,
+                       writable[i].options, size);
         add_mount(mounts, "tmpfs", "tmpfs", writable[i].target, options);
     }
-    add_mount(mounts, "bind", host->init, "/run/flyinit", bind_read_only);
-    if (vm->env_file != NULL) {
-        add_mount(mounts, "bind", vm->env_file, ENV_FILE, bind_read_only);
+    add_mount(mounts, "bind", host->init, process_init_path(vm), bind_read_only);
+    if (vm->env_file != NULL) { /* a remount must keep the noexec of the host's /run */
+        add_mount(mounts, "bind", vm->env_file, vm->container.given ? ENV_FILE_IN_DEV : ENV_FILE,
+                  "rbind,ro,nosuid,nodev,noexec");
     }
     if (vm->layers == NULL) {
         add_host(mounts, host);
@@ -264,7 +250,9 @@ static json_t *mounts_of(const struct vm *vm, const struct bundle_host *host)
     if (vm->folder != NULL) {
         add_app(mounts, vm, host);
     }
+    const size_t first = json_array_size(mounts);
     add_volumes(mounts, vm, host);
+    add_container(mounts, first, vm, host);
     return mounts;
 }
 
@@ -289,6 +277,16 @@ static json_t *resources(const struct vm *vm, const struct bundle_host *host)
             (void)json_object_set_new(out, "unified", json_pack("{s:s}", "memory.oom.group", "1"));
         }
     }
+    if (vm->container.host_ids || json_array_size(vm->container.devices) > 0) {
+        /* Without a user namespace, only this keeps a VM from making and opening a disk's node.
+         * Runtimes add the standard devices. */
+        json_t *rules =
+            json_pack("[{s:b, s:s}]", "allow", vm->container.privileged, "access", "rwm");
+        if (!vm->container.privileged) {
+            (void)json_array_extend(rules, json_object_get(host->access, "devices"));
+        }
+        (void)json_object_set_new(out, "devices", rules);
+    }
     if (can->processes) {
         (void)json_object_set_new(out, "pids",
                                   json_pack("{s:I}", "limit", (json_int_t)vm->processes_max));
@@ -302,10 +300,47 @@ static json_t *ids(const struct vm *vm)
                      VM_IDS);
 }
 
-static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
+static json_t *namespaces(const struct vm *vm)
+{
+    const char *const types[] = {"pid",
+                                 "ipc",
+                                 "uts",
+                                 "mount",
+                                 vm->container.host_network ? NULL : "network",
+                                 vm->container.host_ids ? NULL : "user",
+                                 "cgroup"};
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(types); i++) {
+        if (types[i] != NULL) {
+            (void)json_array_append_new(list, json_pack("{s:s}", "type", types[i]));
+        }
+    }
+    return list;
+}
+
+/* In the VM's own network, port 80 and ping need no capability. */
+static json_t *sysctls(const struct vm *vm)
+{
+    json_t *all = vm->container.host_network
+                      ? json_object()
+                      : json_pack("{s:s, s:s}", "net.ipv4.ip_unprivileged_port_start", "0",
+                                  "net.ipv4.ping_group_range", "0 65535");
+
+    for (size_t i = 0; i < json_array_size(vm->container.sysctls); i++) {
+        const char *text = json_string_value(json_array_get(vm->container.sysctls, i));
+        const size_t size = strcspn(text, "=");
+        (void)json_object_setn_new(all, text, size, json_string(text + size + 1));
+    }
+    return all;
+}
+
+/* What a privileged container goes without. */
+static json_t *confinement(const struct vm *vm)
 {
     static const char *const masked[] = {"/proc/acpi",
                                          "/proc/asound",
+                                         "/proc/interrupts",
                                          "/proc/kcore",
                                          "/proc/keys",
                                          "/proc/latency_stats",
@@ -313,31 +348,44 @@ static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
                                          "/proc/sched_debug",
                                          "/proc/timer_list",
                                          "/proc/timer_stats",
+                                         "/sys/devices/virtual/powercap",
                                          "/sys/firmware",
                                          NULL};
     static const char *const read_only[] = {
         "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger", NULL};
+    json_t *capabilities = process_capabilities(vm);
+    json_t *all = json_pack("{s:o, s:o, s:o}", "seccomp", seccomp_profile(capabilities),
+                            "maskedPaths", strings(masked), "readonlyPaths", strings(read_only));
 
-    return json_pack("{s:[{s:s}, {s:s}, {s:s}, {s:s}, {s:s}, {s:s}, {s:s}], s:o, s:o, s:s, s:o, "
-                     "s:o, s:o, s:o, s:{s:s}}",
-                     "namespaces", "type", "pid", "type", "ipc", "type", "uts", "type", "mount",
-                     "type", "network", "type", "user", "type", "cgroup", "uidMappings", ids(vm),
-                     "gidMappings", ids(vm), "cgroupsPath", host->cgroup, "resources",
-                     resources(vm, host), "seccomp", seccomp_profile(), "maskedPaths",
-                     strings(masked), "readonlyPaths", strings(read_only),
-                     /* port 80 needs no capability: the network is the VM's own */
-                     "sysctl", "net.ipv4.ip_unprivileged_port_start", "0");
+    json_decref(capabilities);
+    return all;
+}
+
+static json_t *linux_part(const struct vm *vm, const struct bundle_host *host)
+{
+    json_t *all = json_pack("{s:o, s:s, s:o, s:o}", "namespaces", namespaces(vm), "cgroupsPath",
+                            host->cgroup, "resources", resources(vm, host), "sysctl", sysctls(vm));
+
+    if (!vm->container.host_ids) {
+        (void)json_object_update_new(
+            all, json_pack("{s:o, s:o}", "uidMappings", ids(vm), "gidMappings", ids(vm)));
+    }
+    if (!vm->container.privileged) {
+        (void)json_object_update_new(all, confinement(vm));
+    }
+    return all;
 }
 
 char *bundle_config(const struct vm *vm, const struct bundle_host *host)
 {
-    bool image = vm->layers != NULL;
+    const bool image = vm->layers != NULL;
     json_t *command = host->shared_app ? app_share_command(vm) : json_deep_copy(vm->command);
-    json_t *program = process(vm, command, environment(vm), false);
+    json_t *program = process_describe(vm, command, vm->container.tty ? "xterm" : NULL);
+    const char *root = public_root_is_needed(vm) ? PUBLIC_ROOT : image ? ROOT_FOLDER : "root";
 
     json_decref(command);
     return text_of(json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o}", "ociVersion", "1.0.0",
-                             "root", "path", image ? ROOT_FOLDER : "root", "readonly", (int)!image,
-                             "hostname", vm->name, "process", program, "mounts",
+                             "root", "path", root, "readonly", !image || vm->container.read_only,
+                             "hostname", vm->container.hostname, "process", program, "mounts",
                              mounts_of(vm, host), "linux", linux_part(vm, host)));
 }

@@ -24,10 +24,11 @@ struct bundle_host {
     const char *const
         *etc; /* files and folders of the host's /etc that are there; NULL at the end */
     struct cgroup_limits limits;
-    const char *cgroup; /* as cgroupsPath has it */
-    bool oom_group;     /* cgroup v2: who is over the limit goes whole */
-    bool private_home;  /* from app_mounts_choose */
-    bool shared_app;    /* from app_share_choose */
+    const char *cgroup;   /* as cgroupsPath has it */
+    bool oom_group;       /* cgroup v2: who is over the limit goes whole */
+    const json_t *access; /* from host_mounts_open, or NULL */
+    bool private_home;    /* from app_mounts_choose */
+    bool shared_app;      /* from app_share_choose */
 };
 
 /* Pure: the text of config.json, to be freed. */
@@ -37,8 +38,9 @@ char *bundle_config(const struct vm *vm, const struct bundle_host *host);
  * `terminal`: what TERM says of it; NULL: none. */
 char *bundle_process(const struct vm *vm, const json_t *command, const char *terminal);
 
-/* Shell: writes the bundle anew below the current folder, which is the keeper's. */
-enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
+/* Shell: writes the bundle anew below the current folder, which is the keeper's. `access`: as in
+ * struct bundle_host. */
+enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup, const json_t *access,
                              struct fly_error *error);
 
 #endif

@@ -6,11 +6,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/keeper/base/child.h"
 #include "node/keeper/fs/app_mounts.h"
 #include "node/keeper/fs/app_share.h"
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/private/name_files.h"
-#include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
 /* What programs of the host's /usr look for in /etc, and what holds no secret. */
@@ -43,7 +43,7 @@ static bool put_etc(const struct vm *vm)
 {
     char name[128];
 
-    (void)snprintf(name, sizeof name, "%s\n", vm->name);
+    (void)snprintf(name, sizeof name, "%s\n", vm->container.hostname);
     const struct {
         const char *path;
         const char *text;
@@ -120,20 +120,7 @@ static void put_volumes(const struct vm *vm)
     }
 }
 
-/* Programs for VMs lie beside this one. */
-static bool find_beside(const char *program, char *out, size_t max)
-{
-    ssize_t size = readlink("/proc/self/exe", out, max - 1);
-
-    if (size <= 0) {
-        return false;
-    }
-    out[size] = '\0';
-    char *name = strrchr(out, '/') + 1;
-    return fly_copy_string(name, max - (size_t)(name - out), program) && access(out, X_OK) == 0;
-}
-
-enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
+enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup, const json_t *access,
                              struct fly_error *error)
 {
     const char *etc[FLY_ARRAY_COUNT(etc_shared) + 1] = {NULL};
@@ -142,14 +129,16 @@ enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup,
     char site[PATH_MAX];
     struct bundle_host host = {.folder = folder,
                                .init = init,
-                               .site = find_beside("flysite", site, sizeof site) ? site : NULL,
+                               .site =
+                                   child_find_beside("flysite", site, sizeof site) ? site : NULL,
                                .etc = etc,
+                               .access = access,
                                .limits = cgroup->limits,
                                .cgroup = cgroup->path,
                                .oom_group = cgroup->v2};
     size_t count = 0;
 
-    if (!find_beside("flyinit", init, sizeof init)) {
+    if (!child_find_beside("flyinit", init, sizeof init)) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "flyinit is missing: install it beside flykeeper");
     }

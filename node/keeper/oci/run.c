@@ -8,18 +8,24 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/keeper/base/state.h"
+#include "node/keeper/fs/root.h"
+#include "node/keeper/host/host_mounts.h"
+#include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/cgroup_memory.h"
 #include "node/keeper/oci/dev_null.h"
 #include "node/keeper/oci/orphans.h"
+#include "node/keeper/oci/process.h"
+#include "node/keeper/oci/public_root.h"
 #include "node/keeper/oci/shares.h"
+#include "node/keeper/oci/stop_signal.h"
+#include "node/keeper/oci/verdict.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
-#include "proto/base/time.h"
 
 enum {
     FOLDERS_OPEN = 8,
@@ -32,7 +38,7 @@ enum {
 static bool tool(struct run *run, enum run_stage stage, const char *const *arguments,
                  const int fds[static CHILD_FDS])
 {
-    const char *argv[12] = {run->vm->runtime, "--root", run->root};
+    const char *argv[14] = {run->vm->runtime, "--root", run->root};
     struct child_way way = {.argv = argv, .without_unified = run->cgroup->hybrid};
 
     for (size_t i = 0; arguments[i] != NULL; i++) {
@@ -40,6 +46,9 @@ static bool tool(struct run *run, enum run_stage stage, const char *const *argum
         argv[i + 3] = arguments[i];
     }
     memcpy(way.fds, fds, sizeof way.fds);
+    if (stage == RUN_CREATE && public_root_is_needed(run->vm)) {
+        way.prepare = run->vm->layers != NULL ? public_root_of_image : public_root_of_host;
+    }
     run->stage = stage;
     if (!child_start(run->children, &run->tool, &way)) {
         return false;
@@ -116,8 +125,16 @@ static void refuse_as_told(struct run *run, const char *what, int status)
 
 static void create(struct run *run)
 {
-    const char *const arguments[] = {"create",      "--bundle",         "bundle",    "--pid-file",
-                                     run->pid_file, "--preserve-fds=2", run->vm->id, NULL};
+    const bool tty = run->vm->container.tty;
+    const char *const arguments[] = {"create",
+                                     "--bundle",
+                                     "bundle",
+                                     "--pid-file",
+                                     run->pid_file,
+                                     "--preserve-fds=2",
+                                     tty ? run->input.option : run->vm->id,
+                                     tty ? run->vm->id : NULL,
+                                     NULL};
     int ends[2] = {-1, -1};
     int told[2] = {-1, -1};
     int let_go[2] = {-1, -1};
@@ -129,12 +146,14 @@ static void create(struct run *run)
     /* this folder tells the next keeper that there may be something to clean */
     bool ok = (mkdir(run->root, 0700) == 0 || errno == EEXIST) && pipe2(told, O_CLOEXEC) == 0 &&
               pipe2(let_go, O_CLOEXEC) == 0;
-    const int fds[CHILD_FDS] = {dev_null_substitute(), ends[0], ends[1], told[1], let_go[0]};
+    const int fds[CHILD_FDS] = {input_open(&run->input, &run->vm->container, ends[1]), ends[0],
+                                ends[1], told[1], let_go[0]};
     ok = ok && fds[0] > 0;
     for (size_t i = 0; ok && i < FLY_ARRAY_COUNT(ends); i++) {
-        /* programs open /dev/stdout anew, and not every runtime sees to it that they may */
-        ok = fchown(ends[i], run->vm->ids, run->vm->ids) == 0;
+        /* programs open /dev/stdout anew, also after they have changed their user */
+        ok = fchown(ends[i], run->vm->ids, run->vm->ids) == 0 && fchmod(ends[i], 0622) == 0;
     }
+    ok = ok && (!run->vm->container.pid1 || guard_prepare(&run->guard, told[1]));
     run->told.fd = told[0];
     run->let_go = let_go[1];
     if (ok) {
@@ -181,9 +200,15 @@ static void start(struct run *run)
 {
     const char *const arguments[] = {"start", run->vm->id, NULL};
     const int fds[CHILD_FDS] = {0};
+    char words[RUN_WORDS_SIZE];
 
+    if (!guard_start(&run->guard, run->first.pid) || !input_attach(&run->input, run->output)) {
+        (void)snprintf(words, sizeof words, "cannot prepare the program's start: %s",
+                       strerror(errno));
+        refuse(run, words);
+        return;
+    }
     if (!inside_enter(&run->inside, run->first.pid)) {
-        char words[RUN_WORDS_SIZE];
         (void)snprintf(
             words, sizeof words,
             "cannot set up the VM's network, which needs policy routing in the kernel: %s",
@@ -210,70 +235,16 @@ static void on_told_closed(struct loop_watch *watch, uint32_t events)
     run->ending(run);
 }
 
-/* By the agent, or by the kernel while the VM was below its own limit. */
-static bool was_evicted(const struct run *run)
-{
-    return cgroup_memory_take_mark() ||
-           (shares_memory(run->vm) && cgroup_oom_kills(run->cgroup) > 0 &&
-            !cgroup_reached_limit(run->cgroup));
-}
-
-/* What flyinit told is exact; without it, the runtime's process says as much as it can. */
-static void judge(struct run *run, int status)
-{
-    struct told told = {.kind = TOLD_CODE};
-    char size[FLY_TIME_TEXT_SIZE];
-    bool known = read(run->told.fd, &told, sizeof told) == (ssize_t)sizeof told;
-
-    if (known && told.kind == TOLD_REFUSED) {
-        run->is_refused = true;
-        (void)snprintf(run->words, sizeof run->words, "cannot run %s: %s",
-                       json_string_value(json_array_get(run->vm->command, 0)),
-                       strerror(told.number));
-        return;
-    }
-    if (known && told.kind == TOLD_NO_USER) {
-        run->is_refused = true;
-        (void)snprintf(
-            run->words, sizeof run->words,
-            "the image has no user '%.100s': use an existing user, or a numeric id below %d",
-            run->vm->user, VM_IDS);
-        return;
-    }
-    if (!known) {
-        told = WIFSIGNALED(status) ? (struct told){TOLD_SIGNAL, WTERMSIG(status)}
-                                   : (struct told){TOLD_CODE, WEXITSTATUS(status)};
-    }
-    run->end = (struct life_end){.known = true};
-    *(told.kind == TOLD_SIGNAL ? &run->end.signal : &run->end.code) = told.number;
-    if (told.number != 0 && was_evicted(run)) {
-        fly_size_format(RESERVED(run->vm).memory_bytes, size);
-        run->end.evicted = true;
-        (void)snprintf(run->words, sizeof run->words,
-                       "killed because the host ran out of memory; the VM reserves only %s", size);
-    } else if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
-        fly_size_format(run->vm->memory_bytes, size);
-        run->end.over_memory = true;
-        if (run->end.signal == SIGKILL) {
-            (void)snprintf(run->words, sizeof run->words, STATE_OVER_MEMORY "%s of memory", size);
-        } else { /* a shell or a supervisor outlives what it started */
-            (void)snprintf(run->words, sizeof run->words,
-                           "exited with %d after one of its processes was " STATE_OVER_MEMORY
-                           "%s of memory",
-                           told.number, size);
-        }
-    } else if (run->end.code != 0 && cgroup_forks_refused(run->cgroup) > 0) {
-        (void)snprintf(run->words, sizeof run->words, "exited with %d: " STATE_OVER_PROCESSES "%u",
-                       run->end.code, run->vm->processes_max);
-    }
-}
-
 static void on_first_ended(struct child *child, int status)
 {
     struct run *run = FLY_CONTAINER(child, struct run, first);
 
     if (!run->is_refused) {
-        judge(run, status);
+        verdict_judge(run, status);
+    }
+    if (guard_stop(&run->guard)) { /* it kept `told` open */
+        loop_close(run->loop, &run->told);
+        run->ending(run);
     }
     slirp_stop(&run->slirp);
     if (run->tool.pid == 0) {
@@ -289,6 +260,8 @@ static void finish(struct run *run)
     bool refused = run->is_refused;
 
     sweep(run);
+    (void)guard_stop(&run->guard);
+    input_close(&run->input);
     output_close(run->output);
     inside_forget(&run->inside);
     loop_close(run->loop, &run->told);
@@ -398,7 +371,10 @@ bool run_init(struct run *run)
                                 .changed = on_slirp_changed};
     run->told = (struct loop_watch){.fd = -1, .ready = on_told_closed};
     run->let_go = -1;
-    return inside_init(&run->inside);
+    run->slirp.host_ids = run->vm->container.host_ids;
+    guard_init(&run->guard, run->children);
+    input_init(&run->input);
+    return inside_init(&run->inside, run->vm->container.host_network);
 }
 
 void run_clean(struct run *run)
@@ -408,6 +384,30 @@ void run_clean(struct run *run)
         return;
     }
     dispose(run, RUN_CLEAN);
+}
+
+enum fly_status run_prepare(struct run *run, struct fly_error *error)
+{
+    struct mount_attr with_setuid = {.attr_clr = MOUNT_ATTR_NOSUID};
+    json_t *access = NULL;
+    char note[RUN_WORDS_SIZE];
+
+    if (!run->vm->container.given) {
+        return FLY_OK;
+    }
+    if (mount_setattr(AT_FDCWD, "bundle/" ROOT_FOLDER, 0, &with_setuid, sizeof with_setuid) != 0) {
+        return fly_error_set(error, FLY_UNAVAILABLE, "cannot allow set-user-ID programs: %s",
+                             strerror(errno));
+    }
+    if (process_limits_lowered(run->vm, note, sizeof note)) {
+        output_say(run->output, note);
+    }
+    enum fly_status status = host_mounts_open(run->vm, run->output, &access, error);
+    if (access != NULL) {
+        status = bundle_write(run->vm, run->cgroup, access, error);
+    }
+    json_decref(access);
+    return status;
 }
 
 void run_begin(struct run *run)
@@ -439,7 +439,8 @@ void run_signal(struct run *run, int number)
     if (running && number != SIGKILL && run->let_go >= 0) {
         refuse(run, ""); /* the program has not begun, and flyinit may not hear yet */
     } else if (running || (run->first.pid != 0 && number == SIGKILL)) {
-        (void)kill(run->first.pid, number);
+        const bool stops_itself = number == SIGTERM && run->vm->container.pid1;
+        (void)kill(run->first.pid, stops_itself ? stop_signal_of(run->vm) : number);
     } else if (number == SIGKILL && run->stage == RUN_CREATE) {
         (void)kill(run->tool.pid, number);
     }

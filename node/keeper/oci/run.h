@@ -5,7 +5,7 @@
  *                   └────────┴───────────┴───────── refused ─────▶ delete ──▶ refused
  *
  * The network is made while the runtime starts process 1, flyinit. It holds the program until both
- * are done.
+ * are done, and then starts it as a child, or becomes it (guard.h).
  */
 #ifndef FLY_KEEPER_RUN_H
 #define FLY_KEEPER_RUN_H
@@ -22,6 +22,8 @@
 #include "node/keeper/net/inside.h"
 #include "node/keeper/net/slirp.h"
 #include "node/keeper/oci/cgroup.h"
+#include "node/keeper/oci/guard.h"
+#include "node/keeper/oci/input.h"
 
 enum { RUN_WORDS_SIZE = 300 };
 
@@ -58,6 +60,8 @@ struct run {
     struct child first;     /* process 1 of the VM */
     struct slirp slirp;     /* its way out */
     struct inside inside;
+    struct guard guard;
+    struct input input;
     struct loop_watch told; /* flyinit's words; it ends when this is hung up */
     int let_go;             /* it holds the program until this is closed */
     struct life_end end;
@@ -69,6 +73,9 @@ struct run {
 bool run_init(struct run *run);
 /* Removes what an earlier keeper of this folder left; `cleaned` follows. */
 void run_clean(struct run *run);
+/* Call it after root_open and before each run_begin. It mounts what a container gets of the host.
+ */
+enum fly_status run_prepare(struct run *run, struct fly_error *error);
 /* `running` or `refused` follows. */
 void run_begin(struct run *run);
 /* More programs can begin in the VM. */

@@ -1,13 +1,13 @@
 /*
- * seccomp - the system calls that a VM's programs are refused: those by which a process without
- * rights reaches parts of the kernel that only a host needs. Pure.
+ * seccomp - the system calls that a VM's programs may make. The list allows what Docker's default
+ * profile allows; every other call fails. Pure. Sources: syscalls(2), capabilities(7).
  */
 #ifndef FLY_KEEPER_SECCOMP_H
 #define FLY_KEEPER_SECCOMP_H
 
 #include <jansson.h>
 
-/* `linux.seccomp` of an OCI config.json; the caller's. */
-json_t *seccomp_profile(void);
+/* `linux.seccomp` of an OCI config.json; the caller's. `capabilities`: names such as "CAP_KILL". */
+json_t *seccomp_profile(const json_t *capabilities);
 
 #endif

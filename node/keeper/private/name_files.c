@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/keeper/host/host_names.h"
 #include "node/keeper/private/host_resolver.h"
 #include "node/keeper/private/link_names.h"
 
@@ -41,6 +42,7 @@ static bool replace(const char *path, char *text)
 
 bool name_files_write(const struct vm *vm)
 {
-    return replace("bundle/root/etc/hosts", link_hosts(vm)) &&
-           replace("bundle/root/etc/resolv.conf", host_resolver_for_vm());
+    return replace("bundle/root/etc/hosts", host_names_extend(vm, link_hosts(vm))) &&
+           replace("bundle/root/etc/resolv.conf",
+                   vm->container.host_network ? host_names_resolver() : host_resolver_for_vm());
 }

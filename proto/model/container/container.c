@@ -144,7 +144,7 @@ static enum fly_status check_sysctl(const char *text, bool host_network, struct 
     if (!network && !starts_with(text, "fs.mqueue.") &&
         !is_one_of(text, size,
                    "kernel.msgmax kernel.msgmnb kernel.msgmni kernel.sem kernel.shmall "
-                   "kernel.shmmax kernel.shmmni kernel.shm_rmid_forced kernel.domainname")) {
+                   "kernel.shmmax kernel.shmmni kernel.shm_rmid_forced")) {
         return INVALID("sysctls: %.*s applies to the whole host: set it there, in /etc/sysctl.d",
                        (int)size, text);
     }
@@ -170,6 +170,10 @@ static enum fly_status check_host_path(const char *key, const Fly__V1__HostPath 
 {
     if (!container_path_ok(p->source)) {
         return INVALID("%s: '%.100s' must be an absolute path without . or ..", key, p->source);
+    }
+    if (strstr(p->source, ":ro") != NULL || strstr(p->source, ":host-ids") != NULL) {
+        return INVALID("%s: the host path '%.100s' must not contain a mount option", key,
+                       p->source);
     }
     if (strcmp(strrchr(p->source, '/'), "/docker.sock") == 0) {
         return INVALID("%s: %.80s cannot be mounted: Flylight hosts run no Docker daemon, and "

@@ -195,7 +195,7 @@ static void test_bounds(void **state)
         pairs[2 * i + 1] = "x";
     }
     Fly__V1__Workload w = make(pairs);
-    expect("a variable too many", &w, "limit 256");
+    expect("a variable too many", &w, "limit 1024");
     w.n_env--;
     expect("all variables", &w, NULL);
     memset(value, 'x', ENV_BYTES_MAX - heads);

@@ -12,7 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/model/workload.h"
 
-enum { MANY = 300 };
+enum { MANY = WORKLOAD_VARIABLES_MAX + 1 };
 
 static uint8_t memory[WORKLOAD_ARENA_SIZE] __attribute__((aligned(16)));
 static uint8_t packed[2 * WORKLOAD_BYTES_MAX];

@@ -178,7 +178,11 @@ static void test_config(void **state)
     assert_int_equal(json_integer_value(at(config, "linux/resources/memory/swap")), 64000000);
     assert_int_equal(json_integer_value(at(config, "linux/resources/pids/limit")), 7);
     assert_string_equal(json_string_value(at(config, "linux/cgroupsPath")), "/fly-a1");
-    assert_true(has_text(at(config, "linux/seccomp/syscalls/0/names"), "mount"));
+    assert_string_equal(json_string_value(at(config, "linux/seccomp/defaultAction")),
+                        "SCMP_ACT_ERRNO");
+    assert_true(has_text(at(config, "linux/seccomp/syscalls/0/names"), "read"));
+    assert_false(has_text(at(config, "linux/seccomp/syscalls/0/names"), "mount"));
+    assert_false(has_text(at(config, "linux/seccomp/syscalls/0/names"), "chroot"));
     json_decref(config);
 }
 

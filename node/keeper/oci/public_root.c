@@ -1,0 +1,33 @@
+#include "node/keeper/oci/public_root.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#include "node/keeper/fs/root.h"
+
+bool public_root_is_needed(const struct vm *vm)
+{
+    const char *slash = strrchr(vm->runtime, '/');
+
+    return strcmp(slash != NULL ? slash + 1 : vm->runtime, "crun") != 0;
+}
+
+static bool publish(const char *root)
+{
+    return (mkdir(PUBLIC_ROOT, 0755) == 0 || errno == EEXIST) && unshare(CLONE_NEWNS) == 0 &&
+           mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0 &&
+           mount(root, PUBLIC_ROOT, NULL, MS_BIND | MS_REC, NULL) == 0;
+}
+
+bool public_root_of_image(void)
+{
+    return publish("bundle/" ROOT_FOLDER);
+}
+
+bool public_root_of_host(void)
+{
+    return publish("bundle/root");
+}
