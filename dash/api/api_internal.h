@@ -130,6 +130,7 @@ void api_cancel_rollout(struct api *api, struct http_call *call, const char *res
 void api_share_app(struct api *api, struct http_call *call, const char *rest);
 void api_set_env(struct api *api, struct http_call *call, const char *rest);
 void api_set_secrets(struct api *api, struct http_call *call, const char *rest);
+void api_search_logs(struct api *api, struct http_call *call, const char *rest);
 void api_get_config(struct api *api, struct http_call *call, const char *rest);
 void api_get_diff(struct api *api, struct http_call *call, const char *rest);
 void api_set_ports(struct api *api, struct http_call *call, const char *rest);

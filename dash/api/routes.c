@@ -105,6 +105,7 @@ const struct api_route api_routes[] = {
     {HTTP_PUT, "/v1/apps/{name}/archive", DEPLOYS_APPS, "deployArchive", api_deploy_archive},
     {HTTP_POST, "/v1/apps/{name}/env", CHANGES_APPS, "setEnv", api_set_env},
     {HTTP_POST, "/v1/apps/{name}/secrets", CHANGES_APPS, "setSecrets", api_set_secrets},
+    {HTTP_GET, "/v1/apps/{name}/logs", RUNS_APPS, "searchLogs", api_search_logs},
     {HTTP_GET, "/v1/apps/{name}/config", RUNS_APPS, "getAppConfig", api_get_config},
     {HTTP_GET, "/v1/apps/{name}/diff", RUNS_APPS, "diffReleases", api_get_diff},
     {HTTP_POST, "/v1/apps/{name}/ports", CHANGES_APPS, "setPorts", api_set_ports},

@@ -57,7 +57,7 @@ same_over_grpc() {
     cut -d' ' -f1-3 "$tmp/rpc" | diff - "$out" >&2 || fail "$1: another answer over gRPC"
 }
 
-open=(Health/Check Health/Watch Join/Begin Join/Admit Edge/Authority Edge/Login)
+open=(Health/Check Health/Watch Join/Begin Join/Admit Edge/Authority Edge/Login SignInCodes/Redeem)
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
     [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
@@ -66,7 +66,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
-    [Edge/Candidates]=read [Edge/Events]=watch
+    [Edge/Candidates]=read [Edge/Events]=watch [SignInCodes/Create]=read
     [Domains/List]="read run" [Domains/Change]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read

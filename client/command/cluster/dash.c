@@ -8,12 +8,13 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/admin.rpc.h"
+#include "fly/v1/sign_in_codes.rpc.h"
 #include "proto/base/check.h"
 
 enum { KEY_OPEN = 1, URL_SIZE = 256 };
 
 static const struct argp_option options[] = {
-    {"open", KEY_OPEN, NULL, 0, "Also open the dashboard with xdg-open", 0},
+    {"open", KEY_OPEN, NULL, 0, "Also open the dashboard in a browser, and sign in", 0},
     {0},
 };
 
@@ -40,7 +41,36 @@ static const Fly__V1__Member *choose(const Fly__V1__MembersReply *reply)
     return best;
 }
 
-static int show(const struct command *command, const Fly__V1__MembersReply *reply, bool open)
+/* The address carries a single-use code in its fragment, which browsers send to no server. */
+static int open_signed_in(struct command *command, char *url)
+{
+    const Fly__V1__CreateSignInCodeRequest request = FLY__V1__CREATE_SIGN_IN_CODE_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char address[2 * URL_SIZE];
+
+    if (command_try(command, &rpc_sign_in_codes_create, &request.base, &reply, &failure) !=
+        FLY_OK) {
+        command_say(command, "sign in with your token, because the edge created no code: %s",
+                    failure.status == FLY_UNIMPLEMENTED ? "it is older than 0.13.0"
+                                                        : failure.message);
+        failure_fini(&failure);
+        rpc_reply_fini(&reply);
+        return command_open_url(command, url);
+    }
+    const char *code = ((const Fly__V1__SignInCode *)reply.message)->code;
+    (void)snprintf(address, sizeof address, "%s%s#code=%.*s", url,
+                   url[strlen(url) - 1] == '/' ? "" : "/", (int)strspn(code, "0123456789abcdef"),
+                   code);
+    rpc_reply_fini(&reply);
+    const int result = command_open_url(command, address);
+    if (result != EXIT_DONE) {
+        command_say(command, "this address signs in once, within 2 minutes: %s", address);
+    }
+    return result;
+}
+
+static int show(struct command *command, const Fly__V1__MembersReply *reply, bool open)
 {
     const Fly__V1__Member *m = choose(reply);
     char url[URL_SIZE];
@@ -56,7 +86,7 @@ static int show(const struct command *command, const Fly__V1__MembersReply *repl
     } else {
         (void)puts(url);
     }
-    return open ? command_open_url(command, url) : EXIT_DONE;
+    return open ? open_signed_in(command, url) : EXIT_DONE;
 }
 
 COMMAND_MAIN(command_dash)
@@ -65,8 +95,8 @@ COMMAND_MAIN(command_dash)
     const struct command_spec spec = {
         .name = "flyrpc dash",
         .doc = "Shows the address of the dashboard.\v"
-               "Sign in to the dashboard with the token that flyrpc uses. Needs a token with scope "
-               "read.",
+               "With --open, a single-use code signs the browser in with the token that flyrpc "
+               "uses. Needs a token with scope read.",
         .options = options,
         .take = command_take_flag,
         .user = &open,

@@ -18,6 +18,7 @@
 #include "client/cli/vm_word.h"
 #include "client/command/vm/app_word.h"
 #include "client/command/vm/logs_app.h"
+#include "client/lib/log_filter.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -26,6 +27,8 @@
 
 enum {
     KEY_SINCE = 1,
+    KEY_UNTIL,
+    KEY_SEARCH,
     KEY_LINES,
     KEY_DELETE,
     KEY_RELEASE,
@@ -38,6 +41,8 @@ static const struct argp_option options[] = {
     {"follow", 'f', NULL, 0, "Follow new output", 0},
     {"since", KEY_SINCE, "T|BYTE", 0,
      "Start at a time (10m ago, or 2026-11-21T09:30) or at a byte offset from --json", 0},
+    {"until", KEY_UNTIL, "T", 0, "End before this time", 0},
+    {"search", KEY_SEARCH, "TEXT", 0, "Show only lines that contain TEXT, in any case", 0},
     {"lines", KEY_LINES, "N", 0, "Start with the last N lines of each log", 0},
     {"release", KEY_RELEASE, "N", 0,
      "Show only this release of an app, even if it failed or was replaced", 0},
@@ -51,9 +56,9 @@ struct input {
     struct logs logs;
     bool deletes;
     struct log_choice choice;
-    struct log_merge *merge;       /* for an app */
-    int code;                      /* of deleting an app's logs */
-    char time[FLY_TIME_TEXT_SIZE]; /* lines before are left out; "": none are */
+    struct log_merge *merge; /* for an app */
+    int code;                /* of deleting an app's logs */
+    struct log_filter filter;
 };
 
 static bool is_number(const char *text, size_t digits)
@@ -63,41 +68,37 @@ static bool is_number(const char *text, size_t digits)
     return size >= 1 && size <= digits && strspn(text, "0123456789") == size;
 }
 
-/* A time as lines have it, or the beginning of one: "2026-11-21T09:30". */
-static bool is_time(const char *text)
-{
-    static const char form[] = "dddd-dd-ddTdd:dd:dd.ddd";
-    size_t size = strlen(text);
-
-    for (size_t i = 0; i < size; i++) {
-        bool digit = text[i] >= '0' && text[i] <= '9';
-        if (i >= sizeof form - 1 || (form[i] == 'd' ? !digit : text[i] != form[i])) {
-            return false;
-        }
-    }
-    return size >= sizeof "2026-11-21" - 1;
-}
-
 static void take_since(struct input *input, const char *value)
 {
-    int64_t ago_ms = 0;
-    size_t size = strlen(value);
-
     if (is_number(value, 18)) {
         input->logs.since = strtoull(value, NULL, 10);
-        return;
-    }
-    if (fly_duration_parse(value, &ago_ms)) {
-        fly_time_format(fly_clock_wall_ms() - ago_ms, input->time);
-        return;
-    }
-    if (size < sizeof input->time) {
-        memcpy(input->time, value, size + 1);
-        input->time[size - (size > 0 && value[size - 1] == 'Z' ? 1 : 0)] = '\0';
-    }
-    if (!is_time(input->time)) {
+    } else if (!log_filter_parse_time(value, fly_clock_wall_ms(), input->filter.since)) {
         command_usage("--since: '%.40s' is not a time (10m, 2026-11-21T09:30) or a byte offset",
                       value);
+    }
+}
+
+static void take_until(struct input *input, const char *value)
+{
+    if (is_number(value, 18) ||
+        !log_filter_parse_time(value, fly_clock_wall_ms(), input->filter.until)) {
+        command_usage("--until: '%.40s' is not a time (10m, 2026-11-21T09:30)", value);
+    }
+}
+
+static void check_options(const struct input *input)
+{
+    const bool ends = input->filter.until[0] != '\0';
+
+    if (input->logs.follow && (input->deletes || ends)) {
+        command_usage("--%s cannot be combined with --follow", ends ? "until" : "delete");
+    }
+    if (input->deletes && (ends || input->filter.search != NULL)) {
+        command_usage("--delete deletes whole logs, and cannot be combined with --%s",
+                      ends ? "until" : "search");
+    }
+    if (!log_filter_has_period(&input->filter)) {
+        command_usage("--until must be later than --since");
     }
 }
 
@@ -111,6 +112,10 @@ static void take(int key, const char *value, void *user)
         input->deletes = true;
     } else if (key == KEY_SINCE) {
         take_since(input, value);
+    } else if (key == KEY_UNTIL) {
+        take_until(input, value);
+    } else if (key == KEY_SEARCH) {
+        input->filter.search = value;
     } else if (key == KEY_PROCESS) {
         input->choice.process = value;
     } else if (key == KEY_RELEASE) {
@@ -165,7 +170,7 @@ static void put(void *user, const char *line, size_t size)
 {
     struct input *input = user;
 
-    if (strncmp(line, input->time, strlen(input->time)) < 0) {
+    if (!log_filter_passes(&input->filter, line, size)) {
         return;
     }
     if (input->command.json) {
@@ -181,7 +186,7 @@ static void put_merged(void *user, const struct log_origin *origin, const char *
 {
     const struct input *input = user;
 
-    if (strncmp(line, input->time, strlen(input->time)) < 0) {
+    if (!log_filter_passes(&input->filter, line, size)) {
         return;
     }
     if (input->command.json) {
@@ -254,7 +259,10 @@ static int run_for_app(struct input *input, const struct app_view *view)
         const int code = logs_app_each(&input->command, view, choice, delete_found, input);
         return code != EXIT_DONE ? code : input->code;
     }
-    choice->since = input->time[0] != '\0' ? input->time : NULL;
+    const struct log_filter *filter = &input->filter;
+    const bool filtered =
+        filter->since[0] != '\0' || filter->until[0] != '\0' || filter->search != NULL;
+    choice->since = filtered ? filter->since : NULL; /* a filter covers all releases */
     input->merge = log_merge_create(&input->command, &config);
     const int code = logs_app_read(&input->command, view, choice, input->merge, config.follow);
     log_merge_destroy(input->merge);
@@ -297,8 +305,8 @@ COMMAND_MAIN(command_logs)
                "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
                "the text. The host keeps the last 4 to 8 MB of each VM.\n\n"
                "For an app, --follow continues across deploys and scaling. The log of a destroyed "
-               "replica is kept for up to 24 hours: read it with --release, with --since and a "
-               "time, or by its VM id.\n\n"
+               "replica is kept for up to 24 hours: read it with --release, --search, a time "
+               "range or its VM id.\n\n"
                "On a terminal, control characters are escaped (^[). Output to a file or pipe is "
                "unchanged.",
         .words_min = 1,
@@ -312,9 +320,7 @@ COMMAND_MAIN(command_logs)
     char vm[VMID_TEXT_SIZE];
 
     command_begin(command, &spec, argc, argv);
-    if (input.deletes && input.logs.follow) {
-        command_usage("--delete cannot be combined with --follow");
-    }
+    check_options(&input);
     if (app_word_read(command, &view)) {
         /* earlier releases may have had other processes */
         if (input.choice.process != NULL && input.choice.release == 0) {

@@ -221,6 +221,7 @@ static void set_variables(struct api *api, struct http_call *call, const char *a
 {
     static const struct input_field fields[] = {{"set", .type = INPUT_VARIABLES},
                                                 {"unset", .type = INPUT_TEXTS},
+                                                {"process", .type = INPUT_TEXT},
                                                 {"allow_downtime", .type = INPUT_BOOLEAN}};
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     json_t *body = changes_input(call, app, fields, FLY_ARRAY_COUNT(fields));
@@ -234,6 +235,7 @@ static void set_variables(struct api *api, struct http_call *call, const char *a
     request.app = (char *)(uintptr_t)app;
     request.n_names = input_texts(body, "unset", names);
     request.names = names;
+    request.process = input_text(body, "process");
     request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
     if (secret) {
         request.action = count > 0 ? FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS

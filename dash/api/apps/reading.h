@@ -13,7 +13,7 @@ struct reading {
     uint32_t from; /* release numbers; 0: not given */
     uint32_t to;
     bool partial;   /* an unreachable host does not fail the request */
-    json_t *body;   /* of a request that changes something; the task owns it */
+    json_t *body;   /* the validated body or query; the task owns it */
     json_t *result; /* the response, if the task ends with FLY_OK */
 };
 

@@ -33,12 +33,14 @@ static const struct action {
                                                         " release restore_env allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
         {"scale", NULL, " count cores millicores memory_bytes region process allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set", " env allow_downtime "},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset", " names allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set",
+                                                       " env process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_ENV] = {"env", "unset",
+                                                         " names process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_SECRETS] = {"secrets", "set",
-                                                           " secrets allow_downtime "},
+                                                           " secrets process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
-                                                             " names allow_downtime "},
+                                                             " names process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] = {"apps", "set",
                                                          " settings process allow_downtime "},
@@ -86,7 +88,7 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
         if (strstr(actions[q->action].fields, word) == NULL) {
             return INVALID("%s does not apply to this action", field->name);
         }
-        given += strcmp(field->name, "allow_downtime") != 0;
+        given += strcmp(field->name, "allow_downtime") != 0 && strcmp(field->name, "process") != 0;
     }
     if (q->cores != 0 && q->millicores != 0) {
         return INVALID("cores and millicores cannot be combined");
@@ -333,7 +335,12 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
 {
     const Fly__V1__DeploySettings *s = q->settings;
 
-    add_text(a, "process", q->process);
+    if (q->n_env + q->n_secrets + q->n_names > 0 && q->process[0] != '\0') {
+        deploy_arguments_add(a, "%s/%s", q->app, q->process);
+    } else {
+        deploy_arguments_add(a, "%s", q->app);
+        add_text(a, "process", q->process);
+    }
     if (q->restore_env) {
         deploy_arguments_add(a, "--restore-env");
     }
@@ -345,7 +352,6 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
         add_texts(a, "volume", s->volume, s->n_volume);
         add_texts(a, "unmount", s->unmount, s->n_unmount);
     }
-    deploy_arguments_add(a, "%s", q->app);
     if (q->release != 0 || q->n_count > 0) {
         deploy_arguments_add(a, "%u", q->n_count > 0 ? q->count[0] : q->release);
     }

@@ -41,6 +41,8 @@ static const struct {
     {"fly.v1.Reflection/List", KNOWN, 0, 0},
     {"fly.v1.Reflection/Describe", KNOWN, 0, 0},
     {"fly.v1.Metrics/Read", KNOWN, 0, 0},
+    {"fly.v1.SignInCodes/Create", SOME, TOKEN_SCOPE_READ, 0},
+    {"fly.v1.SignInCodes/Redeem", ANYBODY, 0, 0},
     {"fly.v1.Join/Begin", ANYBODY, 0, 0},
     {"fly.v1.Join/Admit", ANYBODY, 0, 0},
     {"fly.v1.Edge/Regions", SOME, TOKEN_SCOPE_REGIONS, 0},
