@@ -29,6 +29,7 @@
 
   /** After the picture came, until there is time for the other views. */
   const SPARE_MS = 1000
+  const MENU_MS = 10_000
   let loaded = $state.raw<Partial<Record<View, Component>>>({ overview: Overview })
   let failed = $state('')
 
@@ -117,13 +118,8 @@
     ...(apps.loaded ? { apps: apps.all.length } : {}),
     ...(vms.loaded ? { vms: vms.all.length } : {}),
   })
-  // the menu's count of apps is read again when an app gets its first replica or loses its last
-  const appsWithReplicas = $derived(vms.loaded ? apps.replicas.size : null)
-  $effect(() => {
-    if (appsWithReplicas !== null && live.link === 'live') {
-      untrack(() => void apps.refresh())
-    }
-  })
+  // the menu shows the number of apps and their trouble in every view; views that list apps ask more often
+  $effect(() => (live.link === 'live' ? untrack(() => apps.watch(MENU_MS)) : undefined))
   /** On a small screen these are tabs, and the others stand behind "More". */
   const TABS: readonly View[] = ['overview', 'apps', 'vms', 'machines']
 </script>

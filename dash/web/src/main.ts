@@ -4,9 +4,11 @@
  */
 import { flushSync, mount } from 'svelte'
 import App from './App.svelte'
+import { apps } from './lib/apps.svelte'
 import { fleet, live } from './lib/live.svelte'
 import { NAMED_MAX } from './lib/look.svelte'
 import { route } from './lib/route.svelte'
+import { enterByCode } from './lib/session.svelte'
 import { theme } from './lib/theme.svelte'
 import { later } from './lib/views'
 import { vms } from './lib/vms.svelte'
@@ -33,7 +35,7 @@ function named(): Promise<void> {
 async function show(target: HTMLElement): Promise<void> {
   // the numbers that came early are kept until a view looks at them
   fleet.look(FIRST, Array.from({ length: NAMED_MAX }, (_, i) => i))
-  const picture = Promise.all([live.start(), vms.begin(), named()])
+  const picture = Promise.all([live.start(), vms.begin(), apps.refresh(), named()])
   later[route.view]?.().catch(() => undefined) // the shell tells of it
   await Promise.race([picture, new Promise((resolve) => window.setTimeout(resolve, PATIENCE_MS))])
   vms.take(fleet.changes, fleet.resyncs)
@@ -45,5 +47,6 @@ async function show(target: HTMLElement): Promise<void> {
 theme.apply()
 const target = document.getElementById('app')
 if (target !== null) {
-  void show(target)
+  void enterByCode().then(() => show(target))
+  window.addEventListener('hashchange', () => void enterByCode())
 }

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Vm } from '../src/core/types'
-import { appOf, appsOf, replicasByName, variablesOf } from '../src/lib/apps'
+import { appOf, appsOf, variablesOf } from '../src/lib/apps'
 
 const running = { name: 'a', state: 'running', desired: 2, healthy: 2, stopped: false, rollout: null, url: 'http://h:1/' }
 
@@ -29,12 +28,6 @@ test('only a web address becomes a link', () => {
 test('apps that need attention come first', () => {
   const list = [{ name: 'b' }, { name: 'd', state: 'failed' }, { name: 'a', state: 'stopped' }, { name: 'c', state: 'unknown' }]
   expect(appsOf({ list: list.map((one) => ({ ...running, ...one })) }).map((app) => app.name)).toEqual(['d', 'c', 'a', 'b'])
-})
-
-test('only VMs with a release are replicas, and the latest release is first', () => {
-  const vm = (name: string, release: number) => ({ name, release, createdMs: 1 }) as Vm
-  const replicas = replicasByName([vm('shop', 1), vm('by-hand', 0), vm('shop', 2)])
-  expect([...replicas].map(([name, list]) => [name, list.map((one) => one.release)])).toEqual([['shop', [2, 1]]])
 })
 
 test('variables keep their values exactly, and errors do not repeat them', () => {

@@ -47,7 +47,7 @@ export function time(from: Json, name: string): number {
   return Number.isNaN(ms) ? 0 : ms
 }
 
-export async function ask(method: string, path: string, body?: Json, headers?: Record<string, string>): Promise<Json> {
+export async function ask(method: string, path: string, body?: Json | Blob, headers?: Record<string, string>): Promise<Json> {
   let response: Response
   try {
     response = await (takeAnswer(path) ??
@@ -55,8 +55,8 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
         method,
         credentials: 'same-origin',
         cache: 'no-store',
-        headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers },
-        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+        headers: { ...(body === undefined ? {} : { 'Content-Type': body instanceof Blob ? body.type : 'application/json' }), ...headers },
+        ...(body === undefined ? {} : { body: body instanceof Blob ? body : JSON.stringify(body) }),
       }))
   } catch {
     throw new ApiError(0, 'NO_ANSWER', 'The dashboard did not answer.', 'Check your network connection and that the node is running.', true, 0)
@@ -89,6 +89,18 @@ export async function ask(method: string, path: string, body?: Json, headers?: R
   )
 }
 
+/** For routes whose JSON the caller describes with a type. */
+export async function get<T>(path: string): Promise<T> {
+  const answer = await ask('GET', path)
+  return (Object.keys(answer).length === 1 && 'list' in answer ? answer['list'] : answer) as T
+}
+
+/** An error in words, with the server's hint. */
+export function reasonOf(thrown: unknown): string {
+  const message = thrown instanceof Error ? thrown.message : String(thrown)
+  return thrown instanceof ApiError && thrown.hint !== '' ? `${message.replace(/\.$/, '')}. ${thrown.hint}` : message
+}
+
 export async function signIn(token: string): Promise<Who> {
   const answer = await ask('POST', '/v1/session', { token })
   const scopes = Array.isArray(answer['scopes']) ? answer['scopes'] : []
@@ -102,6 +114,11 @@ export async function signIn(token: string): Promise<Who> {
 /** An invite becomes a token; it can be used once. */
 export async function useInvite(invite: string): Promise<string> {
   return text(await ask('POST', '/v1/login', { invite }), 'token')
+}
+
+/** So does the code of `flyrpc dash --open`. */
+export async function useCode(code: string): Promise<string> {
+  return text(await ask('POST', '/v1/login', { code }), 'token')
 }
 
 export async function signOut(): Promise<void> {
@@ -387,25 +404,6 @@ export async function findMachine(name: string): Promise<number | null> {
   }
 }
 
-export interface Release {
-  readonly number: number
-  readonly timeMs: number
-  /** What it was made from, such as the last commit. */
-  readonly from: string
-  /** The https address of its code, and the branch; "": not known. */
-  readonly repository: string
-  readonly branch: string
-}
-
-/** Those that an app can go back to, the newest first. */
-export async function releases(app: string): Promise<Release[]> {
-  const answer = await ask('GET', `/v1/apps/${encodeURIComponent(app)}/releases`)
-  const list: unknown = answer['list']
-  return (Array.isArray(list) ? list : [])
-    .filter(isObject)
-    .map((one) => ({ number: number(one, 'release'), timeMs: time(one, 'deployed_at'), from: text(one, 'from'), repository: text(one, 'repository'), branch: text(one, 'branch') }))
-}
-
 /** A change of an app that takes its time. */
 export interface AppChange {
   readonly ended: boolean
@@ -420,14 +418,23 @@ export interface AppChange {
 
 const CHANGE_MS = 300
 
-/** Begins it, and tells how it goes until it has ended. */
+/** Why a change that has ended failed. Empty: it succeeded. */
+export function failureOf(end: AppChange): string {
+  return end.code === 0 ? '' : end.error || (end.said.at(-1) ?? 'The operation failed.')
+}
+
+/** Begins it, and tells how it goes until it has ended. `archive` is the source of a deploy. */
 export async function changeApp(
   method: 'POST' | 'DELETE',
   path: string,
   body: Record<string, unknown> | undefined,
   told: (now: AppChange) => void,
+  archive?: Blob,
 ): Promise<AppChange> {
-  const { change } = await ask(method, path, body)
+  const { change } = await ask(method, path, archive === undefined ? body : { ...body, archive_size: archive.size })
+  if (archive !== undefined) {
+    await ask('PUT', `/v1/changes/${String(change)}/archive`, archive)
+  }
   for (;;) {
     const answer = await ask('GET', `/v1/changes/${String(change)}`)
     const result = isObject(answer['result']) ? answer['result'] : {}

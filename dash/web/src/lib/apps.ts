@@ -1,7 +1,6 @@
 /*
  * apps - an element of GET /v1/apps as the pages show it. Pure.
  */
-import type { Vm } from '../core/types'
 import { foundHere, isObject, number, text, type Json } from './api'
 import type { Look, Tone } from './status'
 
@@ -30,6 +29,9 @@ export interface App {
 function portsOf(from: Json): string {
   if (from['private'] === true) {
     return 'private'
+  }
+  if (text(from, 'port_url').startsWith('tcp://')) {
+    return text(from, 'port_url')
   }
   const stable = number(from, 'port') !== 0 ? [`port ${number(from, 'port')}`] : []
   const published = listOf(from, 'published')
@@ -80,7 +82,7 @@ export function appOf(from: Json): App {
     rollout,
     look: lookOf(from, rollout),
     cause: text(from, 'cause'),
-    url: [text(from, 'url'), text(from, 'port_url')].find(foundHere) ?? '',
+    url: [text(from, 'url'), text(from, 'lan_url'), text(from, 'port_url')].find(foundHere) ?? '',
     ports: portsOf(from),
   }
 }
@@ -92,15 +94,6 @@ export function appsOf(answer: Json): App[] {
     .filter(isObject)
     .map(appOf)
     .sort((a, b) => order[a.look.tone] - order[b.look.tone] || (a.name < b.name ? -1 : 1))
-}
-
-/** The replicas of each app name, those of the latest release first. */
-export function replicasByName(vms: readonly Vm[]): Map<string, Vm[]> {
-  const byName = new Map<string, Vm[]>()
-  for (const vm of vms.filter((one) => one.release > 0).sort((a, b) => b.release - a.release || a.createdMs - b.createdMs)) {
-    byName.set(vm.name, [...(byName.get(vm.name) ?? []), vm])
-  }
-  return byName
 }
 
 /** Parses lines of NAME=value. The error never repeats a line, which may hold a secret. */

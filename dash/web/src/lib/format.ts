@@ -71,6 +71,14 @@ export function clockMs(ms: number): string {
   return `${clock.format(ms)}.${String(Math.floor(ms) % 1000).padStart(3, '0')}`
 }
 
+const MONTHS = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ')
+
+/** 29 Dec 14:03 of this browser's zone, or 29 Dec 14:03:09. */
+export function dayClock(ms: number, seconds = false): string {
+  const date = new Date(ms)
+  return `${date.getDate()} ${MONTHS[date.getMonth()] ?? ''} ${date.toTimeString().slice(0, seconds ? 8 : 5)}`
+}
+
 /** RFC 3339 in UTC with milliseconds. */
 export function stamp(ms: number): string {
   return ms > 0 ? new Date(ms).toISOString() : '–'

@@ -90,11 +90,14 @@ class Route {
     this.query = new URLSearchParams(search)
   }
 
-  go(to: string): void {
+  /** `inPlace`: only a part of the view changes, so the focus and the scroll position stay. */
+  go(to: string, inPlace = false): void {
     window.history.pushState(null, '', to)
     this.#read()
-    this.moves++
-    window.scrollTo(0, 0)
+    if (!inPlace) {
+      this.moves++
+      window.scrollTo(0, 0)
+    }
   }
 
   get(name: string): string {
@@ -128,7 +131,7 @@ class Route {
       return
     }
     event.preventDefault()
-    this.go(href)
+    this.go(href, 'inPlace' in link.dataset)
   }
 }
 

@@ -5,7 +5,7 @@
  * All tabs of a browser have one cookie, so each tells the others when it signs in or out.
  */
 import { fleet, live } from './live.svelte'
-import { ApiError, signIn, signOut } from './api'
+import { ApiError, reasonOf, signIn, signOut, useCode } from './api'
 
 /** "again": by itself, as who it was. */
 type Told = 'in' | 'again' | 'out'
@@ -44,6 +44,24 @@ export async function enter(token: string): Promise<void> {
   })
   live.restart()
   tabs.postMessage('in')
+}
+
+/** Why the code in the address did not sign the browser in. */
+export const link = $state({ error: '' })
+
+/** Signs in with the single-use code that `flyrpc dash --open` puts into the address, if there is one. */
+export async function enterByCode(): Promise<void> {
+  const code = /^#code=(.*)$/.exec(window.location.hash)?.[1]
+  if (code !== undefined) {
+    window.history.replaceState(null, '', window.location.pathname + window.location.search)
+    try {
+      await signIn(await useCode(code))
+      tabs.postMessage('in')
+      window.location.reload() // what the page has requested so far was for the previous session
+    } catch (thrown) {
+      link.error = reasonOf(thrown)
+    }
+  }
 }
 
 /** The server then closes the socket, and the page asks for a token. */

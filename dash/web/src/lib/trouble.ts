@@ -2,6 +2,7 @@
  * trouble - what is unwell, from what the page knows: what it is, why, and where its remedy is. Pure.
  */
 import type { Member, Region, Vm } from '../core/types'
+import type { App } from './apps'
 import { age, count, plural } from './format'
 import { whyText } from './status'
 import type { View } from './route.svelte'
@@ -48,6 +49,15 @@ export function vmTrouble(vm: Vm): VmTrouble | null {
     : null
 }
 
+function appTrouble({ name, look, healthy, desired, cause }: App): Trouble | null {
+  if (look.tone !== 'bad' && look.tone !== 'warn') {
+    return null
+  }
+  const what = look.tone === 'bad' ? `${name} is down` : look.word === 'unknown' ? `The state of ${name} is unknown` : `${name} is ${look.word}`
+  const why = `${healthy} of ${plural(desired, 'replica')} healthy${cause === '' ? '.' : `: ${cause}`}`
+  return { tone: look.tone, view: 'apps', what, why, act: `View ${name}`, href: `/app/${name}`, ended: null }
+}
+
 function memberTrouble(member: Member, machines: number, now: number): Trouble | null {
   const common = { view: 'members', act: `View ${member.name}`, href: `/members?q=${member.name}`, ended: null } as const
   if (member.state === 'dead') {
@@ -70,7 +80,7 @@ function memberTrouble(member: Member, machines: number, now: number): Trouble |
 }
 
 /** The worst first. */
-export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number): Trouble[] {
+export function troubles(members: readonly Member[], regions: readonly Region[], vms: readonly Vm[], now: number, apps: readonly App[] = []): Trouble[] {
   const found: Trouble[] = []
   const unreachable = regions.reduce((sum, region) => sum + region.unreachable, 0)
   const owners = members.filter((member) => member.state === 'dead' && member.slices.length > 0)
@@ -92,7 +102,9 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
       ended: null,
     })
   }
-  for (const vm of vms) {
+  found.push(...apps.flatMap((app) => appTrouble(app) ?? []))
+  const names = new Set(apps.map((app) => app.name))
+  for (const vm of vms.filter((one) => one.release === 0 || !names.has(one.name))) {
     const one = vmTrouble(vm)
     if (one !== null) {
       found.push(one)
@@ -111,7 +123,9 @@ export function verdict(all: readonly Trouble[]): string {
   const of = (view: View) => all.filter((one) => one.view === view)
   const nodes = of('members').length
   const unwell = of('vms').length
+  const apps = of('apps').length
   const parts = [
+    ...(apps > 0 ? [`${plural(apps, 'app')} ${apps === 1 ? 'needs' : 'need'} attention`] : []),
     ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unhealthy`] : []),
     ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]

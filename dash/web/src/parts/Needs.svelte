@@ -55,7 +55,7 @@
         </span>
       </li>
     {/each}
-    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under VMs and Members</li>{/if}
+    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under Apps, VMs and Members</li>{/if}
   </ul>
 {/if}
 

@@ -1,194 +1,113 @@
-<!-- AppPage - one app: how it is, its copies with what they take and print, and the releases behind it. -->
+<!-- AppPage - one app: its state and actions, and a tab for each subject. -->
 <script lang="ts">
-  import { onMount, tick, untrack } from 'svelte'
-  import { changeApp, deleteLog, type AppChange } from '../lib/api'
-  import { apps } from '../lib/apps.svelte'
-  import { plural } from '../lib/format'
+  import { onMount, untrack } from 'svelte'
+  import Domains from '../app/Domains.svelte'
+  import Logs from '../app/Logs.svelte'
+  import Metrics from '../app/Metrics.svelte'
+  import { Page } from '../app/page.svelte'
+  import Ports from '../app/Ports.svelte'
+  import Processes from '../app/Processes.svelte'
+  import Releases from '../app/Releases.svelte'
+  import Rollout from '../app/Rollout.svelte'
+  import Schedules from '../app/Schedules.svelte'
+  import Variables from '../app/Variables.svelte'
+  import Volumes from '../app/Volumes.svelte'
   import { live } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
-  import { vms } from '../lib/vms.svelte'
-  import Log from '../parts/Log.svelte'
-  import Releases from '../parts/Releases.svelte'
+  import Act from '../parts/Act.svelte'
+  import Address from '../parts/Address.svelte'
+  import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import StopStart from '../parts/StopStart.svelte'
-  import Usage from '../parts/Usage.svelte'
-  import VmTable from '../parts/VmTable.svelte'
 
-  // one page is one app: the shell makes it anew for another name
+  // the shell creates a new page for another name
   const name = untrack(() => route.id)
+  const page = new Page(name)
+  const RETRY_MS = 5000
+  const TABS = [
+    { id: '', title: 'Status', commands: ['ps', 'logs'] },
+    { id: 'releases', title: 'Releases', commands: ['releases', 'rollback'] },
+    { id: 'variables', title: 'Variables', commands: ['env list', 'secrets list'] },
+    { id: 'network', title: 'Network', commands: ['domains list', 'apps set'] },
+    { id: 'schedules', title: 'Schedules', commands: ['apps show', 'apps set'] },
+    { id: 'volumes', title: 'Volumes', commands: ['apps show', 'apps set'] },
+  ] as const
 
+  const tab = $derived(TABS.find((one) => one.id === route.get('tab')) ?? TABS[0])
+  const app = $derived(page.app)
+  const release = $derived(page.denied('run') === '' ? app?.release : undefined)
   let heading: HTMLElement
-  let question: HTMLDialogElement
-  let asks = $state<'size' | 'destroy' | 'log'>('size')
-  let copies = $state(1)
-  let memory = $state<number | null>(null)
+  let destroying: Question
+  let logs: Logs | undefined = $state()
 
-  /** What is being done, in words; "": nothing. */
-  let doing = $state('')
-  let now = $state.raw<AppChange | null>(null)
-  let failed = $state('')
-
-  onMount(() => apps.watch())
-
-  // as in the API, the name means the user's own app before another user's
-  const namesakes = $derived(apps.all.filter((one) => one.name === name))
-  const app = $derived(namesakes.find((one) => one.owner === live.who?.subject) ?? namesakes[0])
-  const replicas = $derived(apps.replicas.get(name)?.filter((vm) => vm.subject === app?.owner) ?? [])
-  const mine = $derived(app !== undefined && apps.mayUse(app))
-  const may = $derived(app !== undefined && apps.mayChange(app))
-  let chosen = $state('')
-  const shown = $derived(replicas.find((vm) => vm.id === chosen) ?? replicas[0])
-
-  const url = $derived(app?.url ?? '')
-
-  async function change(what: string, method: 'POST' | 'DELETE', path: string | null, body?: Record<string, unknown>): Promise<void> {
-    doing = what
-    failed = ''
-    now = null
-    question.close()
-    try {
-      const end = await changeApp(method, path === null ? '/v1/apps' : `/v1/apps/${name}${path}`, body, (told) => (now = told))
-      failed = end.code === 0 ? '' : end.error || (end.said.at(-1) ?? 'The operation failed.')
-    } catch (thrown) {
-      failed = thrown instanceof Error ? thrown.message : String(thrown)
+  onMount(() => page.watch())
+  $effect(() => {
+    if (release !== undefined) {
+      untrack(() => void page.config.refresh())
     }
-    await apps.refresh()
-    doing = ''
-    vms.refresh()
-  }
-  async function ask(what: 'size' | 'destroy' | 'log'): Promise<void> {
-    asks = what
-    copies = app?.count ?? 1
-    memory = null
-    await tick() // the first of its fields has the focus
-    question.showModal()
-  }
-  /** Counts the logs that were deleted: what is shown is asked for anew. */
-  let deleted = $state(0)
-  async function emptyLog(): Promise<void> {
-    failed = ''
-    question.close()
-    try {
-      await deleteLog(shown?.id ?? '')
-      deleted++
-    } catch (thrown) {
-      failed = thrown instanceof Error ? thrown.message : String(thrown)
+  })
+  $effect(() => {
+    const timer = page.config.error === '' ? 0 : window.setInterval(() => void page.config.refresh(), RETRY_MS)
+    return () => window.clearInterval(timer)
+  })
+  $effect(() => {
+    if (page.status.status === 404 && document.activeElement === document.body) {
+      heading.focus() // the button that had the focus is gone
     }
-  }
-  async function answer(event: SubmitEvent): Promise<void> {
-    event.preventDefault()
-    if (asks === 'destroy') {
-      await change(`Destroying ${name}…`, 'DELETE', '')
-      heading.focus()
-    } else if (asks === 'log') {
-      await emptyLog()
-    } else {
-      await change(`Scaling ${name}…`, 'POST', '/scale', { copies, ...(memory === null ? {} : { memory_mb: memory }) })
-    }
-  }
+  })
 </script>
 
 <nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
-<div class="head facts">
+<div class="head">
   <h1 tabindex="-1" bind:this={heading}>{name}</h1>
-  {#if app !== undefined}
+  {#if app !== null}
     <p class="is">
       <span class="tag" role="status" data-state={app.look.word}><Shape tone={app.look.tone} />{app.look.word}</span>
-      {#if url !== ''}<a href={url} target="_blank" rel="noreferrer" data-url>{url.replace(/^https?:\/\/|\/$/g, '')}</a>{/if}
+      <Address {app} />
       <span class="muted numbers">release {app.release}, {app.healthy} of {app.desired} healthy, owned by {app.owner}</span>
-      {#if app.ports !== ''}<span class="muted numbers" data-ports>{app.ports}</span>{/if}
     </p>
-    {#if may}
-      <div class="tools">
-        <button class="button" disabled={doing !== ''} onclick={() => void change('Restarting replicas one at a time…', 'POST', '/restart')}>Restart</button>
-        <button class="button" disabled={doing !== ''} onclick={() => void ask('size')}>Scale…</button>
-        <StopStart {app} busy={doing !== ''} onchange={(action) => void change(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `/${action}`)} />
-        {#if app.owner === live.who?.subject || live.has('admin')}
-          <button class="button danger" disabled={doing !== ''} onclick={() => void ask('destroy')}>Destroy…</button>
-        {/if}
-      </div>
-    {/if}
+    <div class="tools">
+      <Act denied={page.blocked('run')} onpress={() => void page.run('Restarting replicas one at a time…', 'POST', `${page.path}/restart`)} data-restart>Restart</Act>
+      <StopStart {app} denied={page.blocked('run')} onchange={(action) => void page.run(`${action === 'stop' ? 'Stopping' : 'Starting'} ${name}…`, 'POST', `${page.path}/${action}`)} />
+      <Act class="danger" denied={page.denied('destroy')} onpress={() => destroying.open()} data-destroy>Destroy…</Act>
+      <Act class="main" denied={page.denied('deploy')} onpress={() => route.go(`/deploy?app=${name}`)} data-deploy>Deploy…</Act>
+    </div>
   {/if}
 </div>
 
-<div aria-live="polite">
-  {#if doing !== ''}
-    <p class="note" data-doing><strong>{doing}</strong> <span class="muted">{now?.said.at(-1) ?? ''}</span></p>
-  {:else if failed !== ''}
-    <p class="note bad" data-failed>{failed}</p>
-    {#if now !== null && now.said.length > 0}<pre class="last small">{now.said.slice(-20).join('\n')}</pre>{/if}
-  {/if}
-  {#if apps.error !== ''}<p class="note warn">The app's status could not be updated: {apps.error}</p>{/if}
-</div>
-
-{#if app === undefined}
+<Rollout {page} />
+{#if app === null}
   <p class="muted gap">
-    {#if !apps.loaded}Loading apps…{:else}App not found. <a href="/apps">All apps</a>{/if}
+    {#if page.status.status === 404}App not found. <a href="/apps">All apps</a>{:else}{page.status.error || 'Loading the app…'}{/if}
   </p>
 {:else}
-  {#if app.cause !== ''}<p class="note" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
-  {#if live.who !== null && !mine}
-    <p class="muted gap">Read-only: the app belongs to {app.owner}, or your token lacks the scope "run".</p>
+  {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}
+  {#if app.cause !== '' && app.rollout === 0}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
+  {#if live.who !== null && page.denied('change') !== ''}
+    <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}
-  <section class="sect" aria-labelledby="copies-title">
-    <div class="bar"><h2 id="copies-title">Replicas</h2><span class="muted small">{plural(replicas.length, 'replica')}</span></div>
-    <VmTable vms={replicas} none="No replicas." full />
-  </section>
-  {#if mine && shown !== undefined}
-    <section class="sect" aria-labelledby="log-title">
-      <div class="bar">
-        <h2 id="log-title">Metrics and logs</h2>
-        {#if replicas.length > 1}
-          <select class="field" aria-label="Replica" value={shown.id} onchange={(event) => (chosen = event.currentTarget.value)}>
-            {#each replicas as vm (vm.id)}<option value={vm.id}>{vm.id} on {vm.machine}</option>{/each}
-          </select>
-        {/if}
-        <a href="/v1/vms/{shown.id}/logs" download="{name}-{shown.id}.log" target="_self" data-download>Download the log</a>
-        <button class="button" onclick={() => void ask('log')}>Delete the log…</button>
-      </div>
-      {#key `${shown.id} ${String(deleted)}`}
-        {#if shown.state === 'started'}<Usage vm={shown} />{/if}
-        <Log vm={shown.id} onsaid={() => undefined} />
-      {/key}
-    </section>
-  {/if}
-  <section class="sect" aria-labelledby="releases-title">
-    <div class="bar"><h2 id="releases-title">Releases</h2><span class="muted small">the last three deploys are kept for rollback</span></div>
-    <Releases
-      app={name}
-      now={app.release}
-      busy={!may || doing !== ''}
-      onupdate={(source, branch) =>
-        void change('Deploying the latest commit…', 'POST', null, { source, name, ...(branch === '' ? {} : { branch }) })}
-      onback={(release) => void change(`Rolling back to release ${release}…`, 'POST', '/rollback', { release })}
-    />
-  </section>
+  <nav class="subjects" aria-label="Sections of the app">
+    {#each TABS as one (one.id)}
+      <a href="/app/{name}{one.id === '' ? '' : `?tab=${one.id}`}" aria-current={one === tab ? 'page' : undefined} data-tab={one.id || 'status'} data-in-place>{one.title}</a>
+    {/each}
+  </nav>
+  <div class="tab">
+    {#if tab.id === ''}
+      <Processes {page} />
+      <Metrics {page} onselect={(sinceMs, untilMs) => logs?.show(sinceMs, untilMs)} />
+      <Logs bind:this={logs} {page} />
+    {:else if tab.id === 'releases'}<Releases {page} />
+    {:else if tab.id === 'variables'}<Variables {page} />
+    {:else if tab.id === 'network'}<Domains {page} /><Ports {page} />
+    {:else if tab.id === 'schedules'}<Schedules {page} />
+    {:else}<Volumes {page} />{/if}
+  </div>
 {/if}
-<p class="same">
-  Command line: <code>flyrpc ps {name}</code>, <code>flyrpc logs {name} -f</code>, <code>flyrpc rollback {name}</code>
-</p>
+<p class="same">Command line: <code>flyrpc {tab.commands[0]} {name}</code>, <code>flyrpc {tab.commands[1]} {name}</code></p>
 
-<dialog bind:this={question} aria-labelledby="question-title">
-  <form onsubmit={(event) => void answer(event)}>
-    {#if asks === 'destroy'}
-      <h2 id="question-title">Destroy {name}?</h2>
-      <p>This destroys all replicas and deletes the app's releases. Volumes are kept.</p>
-    {:else if asks === 'log'}
-      <h2 id="question-title">Delete the log?</h2>
-      <p>This permanently deletes the replica's log. The replica keeps running.</p>
-    {:else}
-      <h2 id="question-title">Scale {name}</h2>
-      <label>Replicas <input class="field" type="number" min="0" max="100" required bind:value={copies} /></label>
-      <label>Memory per replica (MB) <input class="field" type="number" min="16" placeholder="unchanged" bind:value={memory} /></label>
-    {/if}
-    <div class="buttons">
-      <button type="button" class="button" onclick={() => question.close()}>Cancel</button>
-      <button class="button {asks === 'size' ? 'main' : 'danger solid'}">
-        {asks === 'destroy' ? `Destroy ${name}` : asks === 'log' ? 'Delete the log' : 'Scale'}
-      </button>
-    </div>
-  </form>
-</dialog>
+<Question bind:this={destroying} title="Destroy {name}?" verb="Destroy {name}" danger submit={() => page.change(`Destroying ${name}…`, 'DELETE', page.path)}>
+  <p>This destroys all replicas and deletes the app's releases. Volumes are kept.</p>
+</Question>
 
 <style>
   .head {
@@ -201,36 +120,42 @@
     flex-wrap: wrap;
     align-items: center;
     gap: var(--s1) var(--s4);
+    min-width: 0;
     overflow-wrap: anywhere;
   }
-  .gap,
-  .note {
+  .gap {
     margin-top: var(--s4);
   }
-  .last {
-    max-height: 16rem;
-    margin-top: var(--s2);
-    overflow: auto;
-    white-space: pre-wrap;
-    overflow-wrap: anywhere;
-  }
-  dialog p,
-  label {
-    margin-top: var(--s4);
-  }
-  label {
-    display: grid;
-    gap: var(--s1);
-  }
-  .buttons {
+  .subjects {
     display: flex;
-    justify-content: flex-end;
-    gap: var(--s2);
+    flex-wrap: wrap;
+    gap: 0 var(--s5);
+    margin-top: var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  .subjects a {
+    padding: var(--s3) 0;
+    color: var(--soft);
+    text-decoration: none;
+  }
+  .subjects a:hover,
+  .subjects [aria-current] {
+    color: var(--text);
+  }
+  .subjects [aria-current] {
+    box-shadow: inset 0 -2px var(--link);
+  }
+  .tab > :global(.sect:first-child) {
     margin-top: var(--s5);
   }
   @media (max-width: 760px) {
     .is {
       order: 0;
+    }
+    .subjects {
+      justify-content: space-between;
+      gap: 0 6px;
+      font-size: var(--t-small);
     }
   }
 </style>

@@ -5,9 +5,10 @@
   import { apps } from '../lib/apps.svelte'
   import { count, plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
+  import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
+  import AppTable from '../parts/AppTable.svelte'
   import Command from '../parts/Command.svelte'
-  import Shape from '../parts/Shape.svelte'
   import StopStart from '../parts/StopStart.svelte'
 
   /** The apps that this page is stopping or starting. */
@@ -21,10 +22,6 @@
   const shown = $derived(q === '' ? all : all.filter((app) => app.name.includes(q)))
   const unwell = $derived(all.filter((app) => app.look.tone === 'bad' || app.look.tone === 'warn').length)
 
-  function where(machines: readonly string[]): string {
-    const each = [...new Set(machines)]
-    return each.length > 2 ? `${each.slice(0, 2).join(', ')} and ${each.length - 2} more` : each.join(', ')
-  }
   async function change(name: string, action: 'stop' | 'start'): Promise<void> {
     changing = [...changing, name]
     failed = ''
@@ -68,101 +65,31 @@
 {:else if apps.loaded && all.length === 0}
   <div class="none">
     <h2>No apps yet</h2>
-    <p class="muted">Deploy from a git URL or an image, or run this command in the app's directory:</p>
+    <p class="muted">Deploy from a git URL, an image or a Compose file, or run this command in the app's directory:</p>
     <Command text="flyrpc deploy" />
   </div>
 {:else}
-  <table class="rows">
-    <thead>
-      <tr>
-        <th scope="col">App</th><th scope="col" class="wide state">State</th><th scope="col" class="wide healthy">Healthy</th>
-        <th scope="col" class="wide on">Machine</th><th scope="col" class="wide right release">Release</th>
-        <th scope="col" class="action"><span class="hidden-text">Stop or start</span></th>
-      </tr>
-    </thead>
-    <tbody>
-      {#each shown as app (`${app.owner}/${app.name}`)}
-        {@const loud = app.look.tone === 'bad' || app.look.tone === 'warn'}
-        <tr data-app={app.name}>
-          <td>
-            <a class="name cut" href="/app/{app.name}" title={app.name}>{app.name}</a>
-            {#if app.cause !== ''}<span class="muted small cause">{app.cause}</span>{/if}
-            <span class="below muted small">
-              <span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span>
-              <span>{app.healthy} of {app.desired} healthy</span>
-            </span>
-          </td>
-          <td class="wide"><span class="tag" class:loud><Shape tone={app.look.tone} />{app.look.word}</span></td>
-          <td class="wide numbers" class:muted={!loud} data-healthy>{app.healthy} of {app.desired}</td>
-          <td class="wide muted"><span class="cut">{where(apps.replicas.get(app.name)?.map((vm) => vm.machine) ?? [])}</span></td>
-          <td class="wide right numbers muted">{app.release}</td>
-          <td class="right action">
-            {#if apps.mayUse(app)}
-              <StopStart {app} slim busy={changing.includes(app.name)} onchange={(action) => void change(app.name, action)} />
-            {/if}
-          </td>
-        </tr>
-      {:else}
-        <tr><td colspan="6" class="muted">{apps.loaded ? `No app matches “${route.get('q')}”.` : 'Loading apps…'}</td></tr>
-      {/each}
-    </tbody>
-  </table>
+  <AppTable apps={shown} none={apps.loaded ? `No app matches “${route.get('q')}”.` : 'Loading apps…'}>
+    {#snippet action(app)}
+      <StopStart
+        {app}
+        slim
+        denied={denial(live.who, 'run', app) || (changing.includes(app.name) || app.rollout !== 0 ? 'Another change of this app is in progress.' : '')}
+        onchange={(what) => void change(app.name, what)}
+      />
+    {/snippet}
+  </AppTable>
 {/if}
 <p class="same">Command line: <code>flyrpc apps</code>, <code>flyrpc deploy</code></p>
 
 <style>
-  table {
-    table-layout: fixed;
-  }
-  .state {
-    width: 184px;
-  }
-  .healthy {
-    width: 88px;
-  }
-  .on {
-    width: 18%;
-  }
-  .release {
-    width: 84px;
-  }
-  .action {
-    width: 92px;
-  }
-  .cause {
-    display: block;
-    white-space: normal;
-    overflow-wrap: anywhere;
-  }
   .note {
     margin-bottom: var(--s4);
-  }
-  .loud {
-    color: var(--text);
-    font-weight: 600;
   }
   .none {
     display: grid;
     gap: var(--s3);
     max-width: 32rem;
     padding-top: var(--s5);
-  }
-  .below {
-    display: none;
-  }
-  @media (max-width: 760px) {
-    .wide,
-    th {
-      display: none;
-    }
-    .rows tbody td {
-      padding: 11px 0;
-    }
-    .below {
-      display: flex;
-      flex-wrap: wrap;
-      gap: 0 var(--s3);
-      margin-top: 2px;
-    }
   }
 </style>

@@ -1,24 +1,36 @@
 <!--
-  Deploy - deploys an app from a git URL or an image. The page shows the plan first, and nothing starts before the
-  user confirms it.
+  Deploy - deploys an app from a git URL, an image or a pasted Compose file. The page shows the plan first, and nothing
+  starts before the user confirms it.
 -->
 <script lang="ts">
-  import { changeApp, type AppChange } from '../lib/api'
+  import { onMount, tick, untrack } from 'svelte'
+  import { changeApp, failureOf, foundHere, reasonOf, type AppChange } from '../lib/api'
   import { variablesOf } from '../lib/apps'
+  import { apps } from '../lib/apps.svelte'
+  import { plural } from '../lib/format'
   import { live } from '../lib/live.svelte'
-  import { vms } from '../lib/vms.svelte'
+  import { denial } from '../lib/rights'
+  import { route } from '../lib/route.svelte'
+  import { tar } from '../lib/tar'
+  import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
 
-  const SCOPES = ['launch', 'run', 'read', 'destroy', 'exec']
+  const KINDS = { git: 'Git repository', image: 'Image', compose: 'Compose file' } as const
+  const READS = { git: 'Clone the repository', image: 'Check the image name', compose: 'Read the Compose file' } as const
+  /** The app that the user came from. */
+  const target = untrack(() => (/^[a-z0-9][a-z0-9-]{0,62}$/.test(route.get('app')) ? route.get('app') : ''))
 
-  let kind = $state<'git' | 'image'>('git')
+  let kind = $state<keyof typeof KINDS>('git')
   let source = $state('')
   let branch = $state('')
-  let name = $state('')
-  let copies = $state(1)
+  let compose = $state('')
+  let files = $state<{ path: string; text: string }[]>([])
+  let name = $state(target)
+  let copies = $state<number | null>(null)
   let port = $state<number | null>(null)
   let env = $state('')
   let secrets = $state('')
   let volumes = $state('')
+  let downtime = $state(false)
   let invalid = $state('')
   /** What is under way, or was last. */
   let part = $state<'none' | 'plan' | 'deploy'>('none')
@@ -26,70 +38,89 @@
   let plan = $state.raw<Readonly<Record<string, unknown>> | null>(null)
   let failed = $state('')
   let busy = $state(false)
+  let steps: HTMLElement | undefined = $state()
 
   const text = (value: unknown): string => (typeof value === 'string' ? value : '')
-  const lacks = $derived(SCOPES.filter((scope) => !live.has(scope)))
-  const where = $derived(
-    kind === 'image' ? { image: source.trim() } : { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) },
-  )
+  const texts = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : [])
+  const denied = $derived(denial(live.who, 'deploy'))
   const example = $derived(kind === 'git' ? 'https://git.example/you/app' : 'nginx:1.27')
+  const services = $derived(Array.isArray(plan?.['services']) ? (plan['services'] as Service[]) : null)
+  const unsupported = $derived(texts(plan?.['unsupported']))
+  const existing = $derived(apps.all.find((one) => one.name === name))
   /** After a failure the settings can be corrected. */
   const editing = $derived(part === 'plan' || (!busy && failed !== ''))
   const done = $derived(part === 'deploy' && !busy && failed === '')
   const url = $derived(text(now?.result['url']))
 
-  async function work(path: string, body: Record<string, unknown>): Promise<AppChange | null> {
+  onMount(() => void apps.refresh())
+
+  async function work(path: string, settings: Record<string, unknown>): Promise<AppChange | null> {
+    const where = { git: { source: source.trim(), ...(branch.trim() === '' ? {} : { branch: branch.trim() }) }, image: { image: source.trim() }, compose: {} }[kind]
     busy = true
     failed = ''
     now = null
     try {
-      const end = await changeApp('POST', path, body, (told) => (now = told))
-      if (end.code === 0) {
-        return end
-      }
-      failed = end.error || (end.said.at(-1) ?? 'The operation failed.')
+      const archive = kind === 'compose' ? tar([{ path: 'compose.yaml', text: compose }, ...files]) : undefined
+      const end = await changeApp('POST', path, { ...where, ...settings }, (told) => (now = told), archive)
+      failed = failureOf(end)
+      return failed === '' ? end : null
     } catch (thrown) {
-      failed = thrown instanceof Error ? thrown.message : String(thrown)
+      failed = reasonOf(thrown)
+      return null
     } finally {
       busy = false
     }
-    return null
   }
   async function look(event: SubmitEvent): Promise<void> {
     event.preventDefault()
+    if (busy || denied !== '') {
+      return
+    }
     part = 'plan'
     plan = null
-    const end = await work('/v1/apps/plan', where)
-    plan = end?.result ?? null
-    name = text(plan?.['name'])
-    copies = Number(plan?.['count'] ?? 1)
+    plan = (await work('/v1/apps/plan', target === '' ? {} : { name: target }))?.result ?? null
+    name = text(plan?.['name']) || name
+    await tick()
+    steps?.focus()
+  }
+  function settingsOf(): Record<string, unknown> {
+    const common = { name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}) }
+    const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
+    return services !== null ? common : { ...common, env: variablesOf('Variables', env), volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
   }
   async function deploy(event: SubmitEvent): Promise<void> {
     event.preventDefault()
     let settings: Record<string, unknown>
     try {
-      settings = { env: variablesOf('Variables', env), secrets: variablesOf('Secrets', secrets) }
+      settings = settingsOf()
     } catch (thrown) {
-      invalid = thrown instanceof Error ? thrown.message : String(thrown)
+      invalid = reasonOf(thrown)
       return
     }
-    const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
     invalid = ''
     part = 'deploy'
-    if ((await work('/v1/apps', { ...where, ...settings, name, copies, volumes: mounts, ...(port === null ? {} : { port }) })) !== null) {
+    steps?.focus() // the button is about to disappear
+    if ((await work('/v1/apps', settings)) !== null) {
       secrets = ''
     }
-    vms.refresh()
+    await apps.refresh()
   }
   /** The plan described another source. */
   function forget(): void {
     part = 'none'
     plan = null
   }
+  async function addFile(event: MouseEvent & { currentTarget: HTMLElement }): Promise<void> {
+    const form = event.currentTarget.closest('form')
+    files.push({ path: files.some((file) => file.path === '.env') ? '' : '.env', text: '' })
+    forget()
+    await tick()
+    form?.querySelector<HTMLElement>(`[data-path="${files.length - 1}"]`)?.focus()
+  }
 </script>
 
 {#snippet step(title: string, state: 'done' | 'now' | 'fail' | 'turn' | 'later', answer: string)}
-  <span class="dot" aria-hidden="true">{state === 'done' ? '✓' : state === 'fail' ? '✕' : state === 'now' ? '…' : ''}</span>
+  <span class="dot {state}" aria-hidden="true">{state === 'done' ? '✓' : state === 'fail' ? '✕' : state === 'now' ? '…' : ''}</span>
   <h2>
     {title}<span class="hidden-text">
       {{ done: ': done', fail: ': failed', now: ': in progress', turn: ': needs input', later: ': pending' }[state]}</span
@@ -98,70 +129,87 @@
   {#if answer !== ''}<p class="say">{answer}</p>{/if}
 {/snippet}
 {#snippet lines()}
-  {#if now !== null && now.said.length > 0}<pre class="say small" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
+  {#if now !== null && now.said.length > 0}<pre class="say small muted" data-said>{now.said.slice(-12).join('\n')}</pre>{/if}
+{/snippet}
+{#snippet notes(all: readonly string[], look: string)}
+  {#if all.length > 0}<ul class="say small {look}">{#each all as note, i (i)}<li>{note}</li>{/each}</ul>{/if}
 {/snippet}
 
-<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /</nav>
-<div class="head"><h1 tabindex="-1">Deploy an app</h1></div>
-{#if live.who !== null && lacks.length > 0}
-  <p class="note warn">Your token lacks the scope "{lacks.join('", "')}". Deploy from the command line, or sign in with another token.</p>
-{/if}
+<nav class="crumb small muted" aria-label="Breadcrumb"><a href="/apps">Apps</a> /{#if target !== ''}&nbsp;<a href="/app/{target}">{target}</a> /{/if}</nav>
+<div class="head"><h1 tabindex="-1">Deploy {target || 'an app'}</h1></div>
+{#if live.who !== null && denied !== ''}<p class="note warn">{denied} Sign in with another token to deploy.</p>{/if}
 <form class="ask" onsubmit={(event) => void look(event)}>
   <fieldset class="line" disabled={busy}>
     <legend class="hidden-text">Source</legend>
-    <label><input type="radio" name="kind" value="git" bind:group={kind} onchange={forget} /> Git repository</label>
-    <label><input type="radio" name="kind" value="image" bind:group={kind} onchange={forget} /> Image</label>
+    {#each Object.entries(KINDS) as [value, title] (value)}
+      <label><input type="radio" name="kind" {value} bind:group={kind} onchange={forget} /> {title}</label>
+    {/each}
   </fieldset>
-  <label for="source">{kind === 'git' ? 'Git repository URL' : 'Image in a public registry'}</label>
+  {#if kind === 'compose'}
+    <label for="compose">Contents of compose.yaml</label>
+    <textarea id="compose" class="field mono" rows="12" required placeholder={'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]'} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={compose} oninput={forget}></textarea>
+    {#each files as file, i (file)}
+      <div class="line file">
+        <input class="field mono" required aria-label="Path of file {i + 1}" placeholder="conf/nginx.conf" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.path} oninput={forget} data-path={i} />
+        <button type="button" class="button" disabled={busy} aria-label="Remove file {i + 1}" onclick={() => (files.splice(i, 1), forget())}>Remove</button>
+      </div>
+      <textarea class="field mono" rows="4" aria-label="Contents of file {i + 1}" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.text} oninput={forget} data-text={i}></textarea>
+    {/each}
+  {:else}
+    <label for="source">{kind === 'git' ? 'Git repository URL' : 'Image in a public registry'}</label>
+  {/if}
   <div class="line">
-    <input
-      id="source"
-      class="field"
-      type={kind === 'git' ? 'url' : 'text'}
-      required
-      pattern={kind === 'git' ? 'https://.+' : undefined}
-      placeholder={example}
-      autocomplete="off"
-      autocapitalize="off"
-      spellcheck="false"
-      readonly={busy}
-      bind:value={source}
-      oninput={forget}
-    />
+    {#if kind !== 'compose'}
+      <input id="source" class="field" type={kind === 'git' ? 'url' : 'text'} required pattern={kind === 'git' ? 'https://.+' : undefined} placeholder={example} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={source} oninput={forget} />
+    {/if}
     {#if kind === 'git'}
       <input class="field branch" placeholder="branch" aria-label="Branch (optional)" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={branch} oninput={forget} />
     {/if}
-    <button class="button" class:main={plan === null} disabled={busy || lacks.length > 0}>{plan === null ? 'Check' : 'Check again'}</button>
+    <button class="button" class:main={plan === null} aria-disabled={busy || denied !== ''} title={denied || undefined} data-check>{plan === null ? 'Check' : 'Check again'}</button>
+    {#if kind === 'compose'}<button type="button" class="button" disabled={busy} onclick={(event) => void addFile(event)} data-add-file>Add .env or another file</button>{/if}
   </div>
 </form>
 {#if part === 'none'}
   <p class="muted small gap">The app starts only after you confirm. To deploy a local directory, run <code>flyrpc deploy</code> there.</p>
 {:else}
-  <ol aria-live="polite">
+  <ol aria-live="polite" aria-label="Steps" tabindex="-1" bind:this={steps}>
     <li>
-      {@render step(kind === 'git' ? 'Clone the repository' : 'Check the image name', plan !== null ? 'done' : busy ? 'now' : 'fail', failed !== '' && part === 'plan' ? failed : '')}
-      {#if part === 'plan' && plan === null}{@render lines()}{/if}
+      {@render step(READS[kind], plan !== null ? 'done' : busy ? 'now' : 'fail', part === 'plan' ? failed : '')}
+      {#if part === 'plan' && plan === null && now?.said.some((line) => !line.endsWith(failed))}{@render lines()}{/if}
     </li>
-    {#if plan !== null && kind === 'git'}
-      <li>
-        {@render step('Detect the app', 'done', `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
-        {#if Array.isArray(plan['notes']) && plan['notes'].length > 0}
-          <ul class="say small muted">{#each plan['notes'] as note (note)}<li>{note}</li>{/each}</ul>
+    {#if plan !== null}
+      <li data-plan>
+        {#if services !== null}
+          {@render step(`Plan ${plural(services.length, 'service')}`, unsupported.length > 0 ? 'fail' : 'done', unsupported.length > 0 ? 'The cluster cannot run these settings. Change them, and check again.' : '')}
+          {@render notes(unsupported, 'note bad')}
+          <div class="say plain"><ComposePlan {services} /></div>
+          {@render notes(texts(plan['host_access']).map((one) => `Needs access to the host: ${one}`), 'note warn')}
+        {:else}
+          {@render step('Detect the app', 'done', kind === 'image' ? `Runs the image ${source.trim()}.` : `${String(plan['found'])}. Runs ${text(plan['start']) || text(plan['image']) || 'as a static site'}.`)}
         {/if}
+        {@render notes(texts(plan['notes']), 'muted')}
       </li>
     {/if}
-    {#if plan !== null}
+    {#if plan !== null && unsupported.length === 0}
       <li>
         {@render step('Choose a name and settings', editing ? 'turn' : 'done', editing ? '' : name)}
         {#if editing}
           <form class="say fields" onsubmit={(event) => void deploy(event)}>
             <label>Name <input class="field" required pattern="[a-z0-9]([a-z0-9\-]*[a-z0-9])?" maxlength="63" bind:value={name} data-name /></label>
-            <label>Replicas <input class="field" type="number" min="1" max="100" required bind:value={copies} /></label>
-            <label>Port <input class="field" type="number" min="1" max="65535" placeholder="default" bind:value={port} /></label>
-            <label class="whole">Variables, one per line <textarea class="field" rows="2" placeholder="LOG_LEVEL=info" autocapitalize="off" spellcheck="false" bind:value={env} data-env></textarea></label>
+            {#if services === null}
+              <label>Replicas <input class="field" type="number" min="1" max="1000" placeholder="default" bind:value={copies} /></label>
+              <label>Port <input class="field" type="number" min="1" max="65535" placeholder="default" bind:value={port} /></label>
+              <label class="whole">Variables, one per line <textarea class="field" rows="2" placeholder="LOG_LEVEL=info" autocapitalize="off" spellcheck="false" bind:value={env} data-env></textarea></label>
+            {/if}
             <label class="whole">Secrets, one per line <textarea class="field" rows="2" placeholder="API_KEY=…" autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={secrets} data-secrets></textarea></label>
-            <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
-            <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
+            {#if services === null}
+              <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
+              <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
+            {/if}
+            {#if existing !== undefined}<p class="whole" data-replaces>This replaces release {existing.release} of the existing app <strong>{name}</strong>.</p>{/if}
+            {#if downtime || failed.includes('--allow-downtime')}
+              <label class="whole check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
+            {/if}
             {#if invalid !== ''}<p class="whole note bad" role="alert">{invalid}</p>{/if}
             <button class="button main">Deploy {name}</button>
           </form>
@@ -177,7 +225,7 @@
         <li data-live>
           {@render step('The app is live', 'done', '')}
           <p class="say fields">
-            {#if url !== ''}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
+            {#if foundHere(url)}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
             <a class="button" href="/app/{name}">View details</a>
           </p>
         </li>
@@ -185,11 +233,12 @@
     {/if}
   </ol>
 {/if}
-<p class="same">Command line: <code>flyrpc deploy {source || example}</code></p>
+<p class="same">Command line: <code>flyrpc deploy {kind === 'compose' ? '' : source || example}</code></p>
 
 <style>
   .ask {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: var(--s2);
     max-width: 40rem;
   }
@@ -220,21 +269,26 @@
   .whole {
     flex-basis: 100%;
   }
-  textarea {
-    padding-block: var(--s2);
-    color: inherit;
-    font: inherit;
-    resize: vertical;
+  .fields label.check {
+    display: flex;
+  }
+  .file {
+    margin-top: var(--s2);
+  }
+  .ask textarea {
+    overflow-x: auto;
+    white-space: pre;
   }
   .gap {
     margin-top: var(--s3);
   }
-  .note {
+  p.note {
     margin-bottom: var(--s4);
   }
   ol {
     max-width: 46rem;
     margin-top: var(--s6);
+    outline: none;
   }
   ol > li {
     display: grid;
@@ -251,13 +305,22 @@
     border-radius: 50%;
     font-size: var(--t-small);
   }
+  .dot.done {
+    border-color: var(--ok);
+    color: var(--ok);
+  }
+  .dot.fail {
+    border-color: var(--bad);
+    color: var(--bad);
+  }
   .say {
     grid-column: 2;
     min-width: 0;
     overflow-wrap: anywhere;
     white-space: pre-wrap;
   }
-  .fields {
+  .fields,
+  .plain {
     white-space: normal;
   }
 </style>

@@ -3,15 +3,16 @@
   the machines that carry it.
 -->
 <script lang="ts">
-  import { type Component } from 'svelte'
-  import { age, count, plural, stamp, word } from '../lib/format'
+  import { onMount, type Component } from 'svelte'
+  import { age, count, plural, stamp } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
   import { apps } from '../lib/apps.svelte'
   import { news } from '../lib/news'
-  import { verdict } from '../lib/trouble'
+  import { verdict, vmTrouble } from '../lib/trouble'
   import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
+  import AppTable from '../parts/AppTable.svelte'
   import Command from '../parts/Command.svelte'
   import Launch from '../parts/Launch.svelte'
   import Needs from '../parts/Needs.svelte'
@@ -20,7 +21,10 @@
   import VmTable from '../parts/VmTable.svelte'
 
   const ROWS = 7
+  const APP_ROWS = 10
   const NEWS = 7
+
+  onMount(() => apps.watch())
 
   const machines = lookAtRegion('overview', () => undefined)
   // a large cluster is drawn as dots, by the canvas, which comes later
@@ -51,9 +55,16 @@
     const left = room ? 'with free capacity' : cordoned > 0 ? 'but full or cordoned' : 'but full'
     return { cores, coresFree, unreachable, left }
   })
-  const runs = $derived(vms.all.filter((vm) => vm.state === 'started').length)
+  /** The VMs that are no replicas of an app. */
+  const others = $derived.by(() => {
+    const names = new Set(apps.all.map((app) => app.name))
+    return vms.all.filter((vm) => vm.release === 0 || !names.has(vm.name))
+  })
+  const running = $derived(apps.all.filter((app) => app.healthy > 0).length)
+  const programs = $derived(others.filter((vm) => vm.program !== null && vm.state === 'started').length)
+  const allocations = $derived(others.filter((vm) => vm.program === null && vm.state === 'started').length)
   /** The unwell first, then the newest. */
-  const shown = $derived([...new Set([...trouble.vms.slice(0, ROWS), ...vms.all.slice(0, 2 * ROWS)])].slice(0, ROWS))
+  const shown = $derived([...new Set([...others.filter((vm) => vmTrouble(vm) !== null).slice(0, ROWS), ...others.slice(0, ROWS)])].slice(0, ROWS))
   const latest = $derived.by(() => {
     void vms.all
     return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS, (name) => apps.all.some((app) => app.name === name))
@@ -62,10 +73,6 @@
   const mayRead = $derived(live.has('read'))
   /** A cluster that was just made. */
   const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.length === 0)
-  /** A launch in a terminal, where something can run. */
-  const launch = $derived(
-    `flyrpc launch --region ${word(live.members.find((one) => one.runs)?.region || (live.regions.find((one) => one.machines > 0)?.code ?? 'SIN'))} --memory 1 --cores 1`,
-  )
   /** All of it comes at once: nothing moves under who reads. */
   const ready = $derived(live.link !== 'connecting' && (vms.loaded || vms.error !== null || !mayRead))
 </script>
@@ -88,33 +95,50 @@
     </h1>
     <p class="numbers">
       {#if bare}<b>{live.node.name}</b> is running, but the cluster has no machines for VMs.
-      {:else if vms.loaded}<b>{runs === 0 ? 'No VM' : plural(runs, 'VM')}{vms.more ? ' and more' : ''}</b> {runs < 2 ? 'is' : 'are'} running{vms.unreachable.length > 0 ? ' in the reachable slices' : ''}.{/if}
+      {:else}
+        {#if apps.loaded}
+          <b>{apps.all.length === 0 ? 'No app' : `${running < apps.all.length ? `${count(running)} of ` : ''}${plural(apps.all.length, 'app')}`}</b>
+          {apps.all.length < 2 || running === 1 ? 'is' : 'are'} running.
+        {/if}
+        {#if programs > 0}<b>{plural(programs, 'VM')}{vms.more ? ' and more' : ''}</b> {programs === 1 ? 'runs a program' : 'run programs'}.{/if}
+        {#if allocations > 0}<b>{plural(allocations, 'allocation')}{vms.more ? ' and more' : ''}</b> {allocations === 1 ? 'reserves' : 'reserve'} capacity.{/if}
+        {#if vms.unreachable.length > 0}Some VMs cannot be listed.{/if}
+      {/if}
       {#if live.machines > 0}
         <b>{sums.unreachable > 0 ? `${count(live.machines - sums.unreachable)} of ` : ''}{plural(live.machines, 'machine')}</b>
         {live.machines === 1 ? 'is' : 'are'} up, {sums.left}.
       {/if}
     </p>
   </div>
-  {#if bare}<a class="button main" href="/machines?add=1">Add a machine…</a>{:else}<Launch />{/if}
+  {#if bare}<a class="button main" href="/machines?add=1">Add a machine…</a>{:else}
+    <div class="acts"><Launch quiet /><a class="button main" href="/deploy">Deploy an app</a></div>
+  {/if}
 </div>
 <Needs all={trouble.all} />
 
 {#if ready && !bare}
   <div class="two">
-    <section class="sect" aria-labelledby="runs-title">
-      <div class="bar"><h2 id="runs-title">VMs</h2>{#if vms.all.length > ROWS}<a href="/vms">All {count(vms.all.length)} VMs</a>{/if}</div>
-      {#if !mayRead && live.who !== null}
-        <p class="muted">This token lacks the scope "read": VMs are not shown.</p>
-      {:else if vms.loaded && vms.all.length === 0}
-        <ul class="start">
-          <li><h3>No VMs yet. Serve a directory as a static site:</h3><Command text="{launch} --dir ." /></li>
-          <li><h3>Or run a program:</h3><Command text="{launch} --port 8080 -- python3 -m http.server 8080" /></li>
-          <li><h3>Or try the demo:</h3><a class="button" href="/useless">The useless machine</a></li>
-        </ul>
-      {:else}
-        <VmTable vms={shown} none={vms.error === null ? 'Loading VMs…' : `The VMs could not be listed: ${vms.error.message}`} />
+    <div>
+      <section class="sect" aria-labelledby="apps-title">
+        <div class="bar"><h2 id="apps-title">Apps</h2>{#if apps.all.length > APP_ROWS}<a href="/apps">All {count(apps.all.length)} apps</a>{/if}</div>
+        {#if apps.error !== ''}<p class="note warn">The apps could not be listed: {apps.error}</p>{/if}
+        {#if apps.loaded && apps.all.length === 0}
+          <ul class="start">
+            <li><h3>No apps yet. Deploy a git repository, an image or a Compose file:</h3><a class="button" href="/deploy">Choose a source</a></li>
+            <li><h3>Or run this command in your app's directory:</h3><Command text="flyrpc deploy" /></li>
+            <li><h3>Or try the demo:</h3><a class="button" href="/useless">The useless machine</a></li>
+          </ul>
+        {:else if apps.loaded || apps.error === ''}
+          <AppTable apps={apps.all.slice(0, APP_ROWS)} none="Loading apps…" />
+        {/if}
+      </section>
+      {#if others.length > 0 || vms.error !== null}
+        <section class="sect" aria-labelledby="runs-title">
+          <div class="bar"><h2 id="runs-title">{apps.all.length > 0 ? 'Other VMs' : 'VMs'}</h2><a href="/vms">All VMs</a></div>
+          <VmTable vms={shown} none="The VMs could not be listed: {vms.error?.message}" />
+        </section>
       {/if}
-    </section>
+    </div>
 
     <section class="sect" aria-labelledby="news-title">
       <div class="bar"><h2 id="news-title">Recent events</h2><a href="/history">History</a></div>
@@ -146,7 +170,7 @@
   </section>
 {/if}
 {#if ready}
-  <p class="same">Command line: <code>flyrpc top</code>, <code>flyrpc list</code>, <code>flyrpc watch</code></p>
+  <p class="same">Command line: <code>flyrpc doctor</code>, <code>flyrpc apps</code>, <code>flyrpc top</code></p>
 {/if}
 
 <style>
@@ -193,10 +217,15 @@
     color: var(--text);
     font-weight: 600;
   }
+  .acts {
+    display: flex;
+    align-items: start;
+    gap: var(--s2);
+  }
   .two {
     display: grid;
-    grid-template-columns: minmax(0, 1fr) 288px;
-    gap: var(--s7);
+    grid-template-columns: minmax(0, 1fr) 248px;
+    gap: var(--s6);
   }
   .start {
     display: grid;
@@ -245,7 +274,7 @@
     color: var(--soft);
     font-size: var(--t-small);
   }
-  @media (max-width: 1080px) {
+  @media (max-width: 1180px) {
     .two {
       grid-template-columns: minmax(0, 1fr);
       gap: 0;

@@ -8,7 +8,7 @@
   import { age, stamp } from '../lib/format'
   import { keep, kept } from '../lib/kept'
   import { live } from '../lib/live.svelte'
-  import { enter } from '../lib/session.svelte'
+  import { enter, link } from '../lib/session.svelte'
   import { readToken } from '../lib/token'
   import Command from '../parts/Command.svelte'
   import Mark from '../parts/Mark.svelte'
@@ -63,9 +63,11 @@
     <h1>{who === '' ? 'Your VMs, on your own machines' : `Welcome back, ${who}`}</h1>
     <p class="muted">
       Flylight runs VMs as containers on your machines, and <b>{live.node.name || window.location.host}</b> is one of its nodes. To sign
-      in, paste your token or invite code.
+      in, run <code>flyrpc dash --open</code>, or paste your token or invite code.
     </p>
-    {#if who !== ''}
+    {#if link.error !== ''}
+      <p class="note bad" role="alert" data-link-error>The link did not sign you in: {link.error}</p>
+    {:else if who !== ''}
       <p class="note">
         {Number(until) <= live.now
           ? `Your token expired on ${day(Number(until))}. Sign in with a new token`

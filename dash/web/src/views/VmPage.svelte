@@ -5,7 +5,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import type { Change, Vm } from '../core/types'
-  import { ApiError, history, oneVm, vmSaid } from '../lib/api'
+  import { ApiError, deleteLog, history, oneVm, vmSaid } from '../lib/api'
   import { age, bytes, stamp } from '../lib/format'
   import { launcher } from '../lib/launcher.svelte'
   import { lifeOf, saidOf, type Said } from '../lib/life'
@@ -18,6 +18,7 @@
   import Destroy from '../parts/Destroy.svelte'
   import Life from '../parts/Life.svelte'
   import Log from '../parts/Log.svelte'
+  import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
   import Usage from '../parts/Usage.svelte'
 
@@ -105,6 +106,15 @@
       void vmSaid(id).then((lines) => hear(lines.flatMap((line) => saidOf(line) ?? [])))
     }
   })
+
+  let deleting: Question
+  /** Counts deletions of the log, after each of which the page reads the log again. */
+  let deleted = $state(0)
+  async function emptyLog(): Promise<string> {
+    await deleteLog(vm?.id ?? id)
+    deleted++
+    return ''
+  }
 </script>
 
 <nav class="crumb small muted" aria-label="Breadcrumb"><a href="/vms">VMs</a> /</nav>
@@ -162,8 +172,12 @@
       {#if ended}<p class="muted">No metrics: the program has exited.</p>{:else}<Usage {vm} />{/if}
     </section>
     <section class="sect" aria-labelledby="log-title">
-      <div class="bar"><h2 id="log-title">Log</h2></div>
-      <Log vm={vm.id} onsaid={(one) => hear([one])} />
+      <div class="bar">
+        <h2 id="log-title">Log</h2>
+        <a href="/v1/vms/{vm.id}/logs" download="{vm.name || 'vm'}-{vm.id}.log" target="_self" data-download>Download the log</a>
+        <button class="button slim" onclick={() => deleting.open()}>Delete the log…</button>
+      </div>
+      {#key deleted}<Log vm={vm.id} onsaid={(one) => hear([one])} />{/key}
     </section>
   {/if}
 
@@ -179,6 +193,10 @@
     <code>flyrpc logs {vm?.id} -f</code>{/if}
 </p>
 <Destroy bind:this={destroy} ondestroyed={onDestroyed} />
+
+<Question bind:this={deleting} title="Delete the log?" verb="Delete the log" danger submit={emptyLog}>
+  <p>This permanently deletes the VM's log. The program keeps running.</p>
+</Question>
 
 <style>
   .head {

@@ -1,0 +1,83 @@
+<!-- Rollout - the change in progress, whoever started it, or why this page's last change failed. -->
+<script lang="ts">
+  import Act from '../parts/Act.svelte'
+  import Shape from '../parts/Shape.svelte'
+  import type { Page } from './page.svelte'
+
+  let { page }: { page: Page } = $props()
+
+  const PHASES: Readonly<Record<string, string>> = {
+    prepare: 'Sending the release to its hosts',
+    command: 'Running the release command',
+    start: 'Starting the new replicas',
+  }
+  const rollout = $derived(page.detail?.rollout ?? null)
+  const fresh = $derived(page.detail?.replicas.filter((one) => one.release === rollout?.release) ?? [])
+  const healthy = $derived(fresh.filter((one) => one.healthy).length)
+  const said = $derived(page.progress?.said ?? [])
+  let refused = $state('')
+
+  async function cancel(): Promise<void> {
+    refused = await page.send('POST', `${page.path}/cancel`)
+  }
+</script>
+
+<div class="area" class:stuck={rollout !== null || page.doing !== ''} aria-live="polite">
+  {#if rollout !== null || page.doing !== ''}
+    <div class="panel" data-doing>
+      <Shape tone="busy" size={18} />
+      <div>
+        <strong>{rollout === null ? page.doing : `Deploying release ${rollout.release}${rollout.by === null ? '' : `, by ${rollout.by}`}`}</strong>
+        <p class="muted small">
+          {#if rollout === null}{said.at(-1) ?? ''}{:else}
+            {PHASES[rollout.phase] ?? rollout.phase}{fresh.length > 0 ? `: ${healthy} of ${fresh.length} healthy` : ''}. {page.app?.cause}
+            {refused}
+          {/if}
+        </p>
+      </div>
+      {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={() => void cancel()}>Cancel rollout</Act>{/if}
+    </div>
+  {:else if page.failed !== ''}
+    <div class="panel" data-failed>
+      <Shape tone="bad" size={18} />
+      <div>
+        <strong>{page.failed}</strong>
+        {#if said.length > 1}<pre class="muted small">{said.slice(-12).join('\n')}</pre>{/if}
+      </div>
+      <button class="button slim" onclick={() => (page.failed = '')}>Dismiss</button>
+    </div>
+  {/if}
+</div>
+
+<style>
+  .stuck {
+    position: sticky;
+    top: var(--s2);
+    z-index: 10;
+  }
+  .panel {
+    display: grid;
+    grid-template-columns: auto minmax(0, 1fr) auto;
+    align-items: start;
+    gap: var(--s2) var(--s3);
+    margin-top: var(--s4);
+    padding: var(--s3) var(--s4);
+    overflow-wrap: anywhere;
+  }
+  strong {
+    font-weight: 600;
+  }
+  pre {
+    margin-top: var(--s2);
+    white-space: pre-wrap;
+  }
+  @media (max-width: 760px) {
+    .panel {
+      grid-template-columns: auto minmax(0, 1fr);
+    }
+    .panel > :global(.button) {
+      grid-column: 2;
+      justify-self: start;
+    }
+  }
+</style>

@@ -1,0 +1,122 @@
+<!-- Variables - an app's environment variables, and its secrets, whose values can be written but never read. -->
+<script lang="ts">
+  import { plural } from '../lib/format'
+  import Act from '../parts/Act.svelte'
+  import Question from '../parts/Question.svelte'
+  import { variablesOf } from '../lib/apps'
+  import type { Page } from './page.svelte'
+  import ProcessSelect from './ProcessSelect.svelte'
+
+  let { page }: { page: Page } = $props()
+
+  interface Row {
+    readonly name: string
+    readonly value: string | null
+    readonly persistent: boolean
+    readonly processes: string[]
+  }
+  type Kind = 'env' | 'secrets'
+  const NOUN = { env: 'variable', secrets: 'secret' }
+
+  const processes = $derived(page.config.value?.processes ?? [])
+  const blocked = $derived(page.blocked('change'))
+  let setting: Question
+  let pasting: Question
+  let removing: Question
+  let kind = $state<Kind>('env')
+  let known = $state(false)
+  let name = $state('')
+  let value = $state('')
+  let process = $state('')
+
+  /** Processes that have the same value share a row. */
+  function rowsOf(of: Kind): Row[] {
+    const rows: Record<string, Row> = {}
+    for (const one of processes) {
+      for (const entry of of === 'env' ? one.env : one.secrets.map((secret) => ({ name: secret, value: null, persistent: true }))) {
+        ;(rows[JSON.stringify(entry)] ??= { ...entry, processes: [] }).processes.push(one.name)
+      }
+    }
+    return Object.values(rows).sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+  function ask(question: Question, of: Kind, row?: Row): void {
+    kind = of
+    known = row !== undefined
+    name = row?.name ?? ''
+    value = row?.value ?? ''
+    process = row === undefined || row.processes.length === processes.length ? '' : (row.processes[0] ?? '')
+    question.open()
+  }
+  function send(body: object): Promise<string> {
+    return page.change(`Changing the ${NOUN[kind]}s…`, 'POST', `${page.path}/${kind}`, { ...body, ...(process === '' ? {} : { process }) })
+  }
+</script>
+
+{#snippet list(of: Kind, title: string, note: string)}
+  {@const rows = rowsOf(of)}
+  <section class="sect" aria-labelledby="{of}-title" data-list={of}>
+    <div class="bar">
+      <h2 id="{of}-title">{title}</h2>
+      <span class="muted small">{note}</span>
+      <span class="acts end">
+        <Act class="slim" denied={blocked} onpress={() => ask(pasting, of)} aria-label="Paste several {NOUN[of]}s" data-paste>Paste…</Act>
+        <Act class="slim" denied={blocked} onpress={() => ask(setting, of)} data-add>Add a {NOUN[of]}…</Act>
+      </span>
+    </div>
+    <ul class="items">
+      {#each rows as row (`${row.name} ${row.processes.join()}`)}
+        <li data-variable={row.name}>
+          <div class="what">
+            <strong class="mono">{row.name}</strong>
+            {#if row.value !== null}<code class="value">{row.value || '""'}</code>
+            {:else if of === 'env'}<span class="muted small">The value is hidden because it contains a secret.</span>{/if}
+            {#if processes.length > 1 || !row.persistent}
+              <span class="muted small">
+                {[
+                  ...(processes.length === 1 ? [] : [row.processes.length === processes.length ? `in all ${plural(processes.length, 'process', 'processes')}` : `in ${row.processes.join(', ')}`]),
+                  ...(row.persistent ? [] : ['set by the deploy']),
+                ].join(', ')}
+              </span>
+            {/if}
+          </div>
+          <div class="acts">
+            <Act class="slim" denied={blocked} onpress={() => ask(setting, of, row)} aria-label="{of === 'env' ? 'Edit' : 'Replace'} {row.name}" data-edit>{of === 'env' ? 'Edit…' : 'Replace…'}</Act>
+            <Act class="slim" denied={blocked} onpress={() => ask(removing, of, row)} aria-label="Remove {row.name}" data-remove>Remove…</Act>
+          </div>
+        </li>
+      {:else}
+        <li class="muted">{page.denied('run') || page.config.error || (page.config.value === null ? 'Loading…' : `No ${NOUN[of]}s.`)}</li>
+      {/each}
+    </ul>
+  </section>
+{/snippet}
+
+{@render list('env', 'Variables', 'each change deploys a new release')}
+{@render list('secrets', 'Secrets', 'the dashboard never shows their values')}
+
+<Question bind:this={setting} title={known ? `Change ${name}` : `Add a ${NOUN[kind]}`} verb="Save and deploy" submit={(more) => send({ set: { [name]: value }, ...more })} onclose={() => (value = '')}>
+  {#if !known}<label>Name <input class="field mono" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value={name} data-name /></label>{/if}
+  <label>
+    {known && kind === 'secrets' ? 'New value' : 'Value'}
+    <textarea class="field mono" rows="2" required={kind === 'secrets'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value data-value></textarea>
+  </label>
+  <ProcessSelect {page} bind:value={process} all="All processes" />
+  <p class="muted small">Later deploys keep this value.</p>
+</Question>
+<Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save and deploy" submit={async (more) => send({ set: variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
+  <label>One NAME=value per line <textarea class="field mono" rows="8" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value></textarea></label>
+  <ProcessSelect {page} bind:value={process} all="All processes" />
+  <p class="muted small">Everything after the = is the value, including quotes.</p>
+</Question>
+<Question bind:this={removing} title="Remove {name}?" verb="Remove and deploy" danger submit={(more) => send({ unset: [name], ...more })}>
+  <p>{kind === 'env' ? "If the app's files or image set this variable, the next deploy sets it again." : 'A rollback does not restore a secret.'}</p>
+  <ProcessSelect {page} bind:value={process} all="All processes" />
+</Question>
+
+<style>
+  .value {
+    max-height: 8lh;
+    overflow: hidden;
+    white-space: pre-wrap;
+  }
+</style>

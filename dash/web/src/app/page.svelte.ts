@@ -1,0 +1,87 @@
+/*
+ * page - the state that the parts of an app's page share: the app, its settings, and the change in progress.
+ */
+import { ask, changeApp, failureOf, reasonOf, type AppChange, type Json } from '../lib/api'
+import { appOf } from '../lib/apps'
+import { apps } from '../lib/apps.svelte'
+import { live } from '../lib/live.svelte'
+import { Resource } from '../lib/resource.svelte'
+import { denial, type Right } from '../lib/rights'
+import type { Config, Detail } from './types'
+
+const CALM_MS = 2000
+const BUSY_MS = 500
+
+export class Page {
+  readonly name: string
+  /** Of the app's routes. */
+  readonly path: string
+  readonly status = new Resource<Detail & Json>(() => this.path)
+  readonly config = new Resource<Config>(() => (this.denied('run') === '' ? `${this.path}/config` : ''))
+  readonly detail = $derived(this.status.status === 404 ? null : this.status.value)
+  readonly app = $derived(this.detail === null ? null : appOf(this.detail))
+
+  /** What this page is changing, in words. Empty: nothing. */
+  doing = $state('')
+  progress = $state.raw<AppChange | null>(null)
+  failed = $state('')
+
+  constructor(name: string) {
+    this.name = name
+    this.path = `/v1/apps/${name}`
+  }
+
+  watch(): () => void {
+    return this.status.watch(() => (this.doing !== '' || this.detail?.rollout ? BUSY_MS : CALM_MS))
+  }
+
+  /** Why the token may not do this. Empty: it may. */
+  denied(right: Right): string {
+    return this.app === null ? 'The app is not loaded.' : denial(live.who, right, this.app)
+  }
+
+  /** The same, or that another change must end first. */
+  blocked(right: Right): string {
+    return this.denied(right) || (this.doing !== '' || this.detail?.rollout ? 'Another change of this app is in progress.' : '')
+  }
+
+  /** Sends a request that is complete with its response. Returns the error, or "". */
+  async send(method: string, path: string, body?: Json): Promise<string> {
+    return ask(method, path, body).then(() => '', reasonOf)
+  }
+
+  /**
+   * Starts a change, and returns once it has ended or its rollout has begun. Returns the error until then, or "".
+   * The page shows what happens later.
+   */
+  change(doing: string, method: 'POST' | 'DELETE', path: string, body?: Json): Promise<string> {
+    const revision = this.detail?.revision
+    this.doing = doing
+    this.failed = ''
+    this.progress = null
+    return new Promise((resolve) => {
+      let accepted = false
+      const told = (progress: AppChange): void => {
+        this.progress = progress
+        if (!progress.ended && this.detail?.revision !== revision) {
+          accepted = true
+          resolve('')
+        }
+      }
+      void changeApp(method, path, body, told)
+        .then(failureOf, reasonOf)
+        .then(async (error) => {
+          await Promise.all([this.status.refresh(), apps.refresh()])
+          this.doing = ''
+          this.failed = accepted ? error : ''
+          resolve(error)
+        })
+    })
+  }
+
+  /** For a button without a dialog: the page shows any error. */
+  async run(doing: string, method: 'POST' | 'DELETE', path: string, body?: Json): Promise<void> {
+    const error = await this.change(doing, method, path, body)
+    this.failed ||= error
+  }
+}

@@ -1,0 +1,147 @@
+/*
+ * types - the JSON of the app routes, as docs/openapi.json describes it. The node that serves this page also
+ * serves these routes, so both always have the same version.
+ */
+export interface Process {
+  readonly name: string
+  readonly count: number
+  readonly memory_bytes: number
+  readonly desired?: number
+  readonly healthy?: number
+  readonly cause?: string | null
+}
+
+export interface Replica {
+  readonly id: string
+  readonly release: number
+  readonly state: string
+  readonly machine: string
+  readonly process: string | null
+  readonly healthy: boolean
+  readonly restarts: number
+}
+
+export interface AppEvent {
+  readonly type: string
+  readonly time: string
+  readonly by: string | null
+  readonly text: string
+  readonly release: number | null
+  readonly warning: string | null
+}
+
+export interface Published {
+  readonly port: number
+  readonly target: number
+  readonly protocol: string
+  readonly process: string
+}
+
+export interface Detail {
+  readonly release: number
+  readonly revision: number
+  readonly processes: readonly Process[]
+  readonly replicas: readonly Replica[]
+  readonly schedules: readonly { readonly name: string; readonly times: string }[]
+  readonly rollout: { readonly release: number; readonly phase: string; readonly by: string | null } | null
+  readonly history: readonly AppEvent[]
+  readonly published: readonly Published[]
+  readonly address_warnings: readonly string[]
+  readonly private: boolean
+  readonly port: number | null
+  readonly lan_url: string | null
+  readonly may_change: boolean
+}
+
+export interface ProcessConfig {
+  readonly name: string
+  readonly image: string | null
+  readonly command: string | null
+  /** A value is null if it contains a secret. */
+  readonly env: readonly { readonly name: string; readonly value: string | null; readonly persistent: boolean }[]
+  readonly secrets: readonly string[]
+  readonly mounts: readonly { readonly volume: string; readonly path: string; readonly read_only: boolean }[]
+}
+
+export interface Config {
+  readonly release: number
+  readonly processes: readonly ProcessConfig[]
+  readonly schedules: readonly { readonly name: string; readonly times: string; readonly command: string | null }[]
+}
+
+export interface Difference {
+  readonly process: string
+  readonly kind: string
+  readonly name: string
+  readonly change: 'added' | 'removed' | 'changed'
+  readonly from: string | null
+  readonly to: string | null
+}
+
+export interface Release {
+  readonly release: number
+  readonly deployed_at: string
+  readonly from: string
+  readonly repository: string | null
+  readonly branch: string | null
+}
+
+export interface Domain {
+  readonly name: string
+  readonly state: string
+  readonly url: string | null
+  readonly method: string
+  readonly certificate: { readonly issuer: string; readonly not_after: string | null } | null
+  readonly order: { readonly progress: string | null } | null
+  readonly error: string | null
+}
+
+export interface Volume {
+  readonly name: string
+  readonly disk: {
+    readonly machine: string
+    readonly size_bytes: number
+    readonly used_bytes: number
+    readonly growing_to_bytes: number | null
+    readonly busy: boolean
+    readonly percent: number
+    readonly error: string | null
+    readonly snapshots: readonly { readonly number: number; readonly time: string; readonly bytes: number }[]
+  } | null
+  readonly standby: {
+    readonly state: string
+    readonly cause: string | null
+    readonly primary: string | null
+    readonly primary_reachable: boolean
+    readonly machine: string | null
+    readonly time_ms: number | null
+    readonly age_ms: number | null
+    readonly percent: number
+    readonly failover_s: number
+  } | null
+  readonly backup: { readonly state: string; readonly age_ms: number | null; readonly error: string | null } | null
+}
+
+export interface Volumes {
+  readonly volumes: readonly Volume[]
+  readonly backups: { readonly enabled: boolean; readonly running: boolean; readonly error: string | null } | null
+  readonly warnings: readonly string[]
+}
+
+export interface LogLine {
+  readonly time: string
+  readonly from: string
+  readonly text: string
+  readonly vm: string
+  readonly offset: number
+  readonly machine: string
+  readonly process: string
+  readonly release: number
+}
+
+export interface LogPage {
+  readonly lines: readonly LogLine[]
+  /** The cursor for older lines. */
+  readonly next: string | null
+  readonly warnings: readonly string[]
+}

@@ -1,0 +1,46 @@
+/*
+ * volumes - the state of a volume's backup and standby, in words. Pure.
+ */
+import { age } from '../lib/format'
+import type { Look } from '../lib/status'
+import type { Volume, Volumes } from './types'
+
+export function backupLook({ backup }: Volume, backups: Volumes['backups']): Look {
+  if (backups === null) {
+    return { tone: 'warn', word: 'unknown' }
+  }
+  const newest = backup?.age_ms == null ? 'no backup yet' : `${age(backup.age_ms)} old`
+  const running = backups.running ? '; a backup is running' : ''
+  if (!backups.enabled) {
+    return { tone: 'idle', word: 'backups are off' }
+  }
+  if (backup === null) {
+    return { tone: 'warn', word: `no backup is reported${running}` }
+  }
+  return backup.state === 'failed'
+    ? { tone: 'bad', word: `${newest}; the last attempt failed${backup.error === null ? '' : `: ${backup.error}`}${running}` }
+    : { tone: backup.state === 'ok' ? 'ok' : 'warn', word: newest + running }
+}
+
+export function standbyLook({ standby }: Volume): Look {
+  if (standby === null) {
+    return { tone: 'warn', word: 'unknown' }
+  }
+  const machine = standby.machine ?? 'another machine'
+  const behind = standby.age_ms === null ? 'incomplete' : `${age(standby.age_ms)} old`
+  const failover = standby.failover_s > 0 ? `, failover after ${standby.failover_s} s` : ''
+  switch (standby.state) {
+    case 'none':
+      return { tone: 'idle', word: 'none' }
+    case 'current':
+      return { tone: 'ok', word: `${behind}, on ${machine}${failover}` }
+    case 'behind':
+      return { tone: 'warn', word: `behind: ${behind}, on ${machine}${failover}` }
+    case 'copying':
+      return { tone: 'busy', word: `copying to ${machine}, ${standby.percent}%` }
+    case 'unknown':
+      return { tone: 'warn', word: `${machine} does not answer` }
+    default:
+      return { tone: 'busy', word: `${standby.state} to ${machine}` }
+  }
+}

@@ -1,0 +1,31 @@
+/*
+ * rights - why a token may not do something, in words. The cluster enforces the same rules. Pure.
+ */
+import type { Who } from '../core/types'
+
+export const SCOPES = {
+  run: ['run', 'read'],
+  change: ['launch', 'run', 'read', 'destroy'],
+  deploy: ['launch', 'run', 'read', 'destroy', 'exec'],
+  destroy: ['destroy', 'read'],
+  admin: ['admin'],
+} as const
+
+export type Right = keyof typeof SCOPES
+
+/** Empty: the user may. */
+export function denial(who: Who | null, right: Right, app?: { readonly owner: string; readonly collaborators: readonly string[] }): string {
+  if (who === null) {
+    return 'You are not signed in.'
+  }
+  if (app !== undefined && app.owner !== who.subject && !who.scopes.includes('admin')) {
+    if (right === 'destroy') {
+      return `Only the owner, ${app.owner}, and admins can destroy this app.`
+    }
+    if (!app.collaborators.includes(who.subject)) {
+      return `This app belongs to ${app.owner}, and you are not a collaborator.`
+    }
+  }
+  const missing = SCOPES[right].filter((scope) => !who.scopes.includes(scope))
+  return missing.length === 0 ? '' : `Your token lacks the scope${missing.length > 1 ? 's' : ''} "${missing.join('", "')}".`
+}
