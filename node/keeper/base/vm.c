@@ -283,3 +283,10 @@ void vm_free(struct vm *vm)
     json_decref(vm->json);
     *vm = (struct vm){.json = NULL};
 }
+
+bool vm_uses_crun(const struct vm *vm)
+{
+    const char *slash = strrchr(vm->runtime, '/');
+
+    return strcmp(slash != NULL ? slash + 1 : vm->runtime, "crun") == 0;
+}

@@ -381,7 +381,7 @@ char *bundle_config(const struct vm *vm, const struct bundle_host *host)
     const bool image = vm->layers != NULL;
     json_t *command = host->shared_app ? app_share_command(vm) : json_deep_copy(vm->command);
     json_t *program = process_describe(vm, command, vm->container.tty ? "xterm" : NULL);
-    const char *root = public_root_is_needed(vm) ? PUBLIC_ROOT : image ? ROOT_FOLDER : "root";
+    const char *root = !vm_uses_crun(vm) ? PUBLIC_ROOT : image ? ROOT_FOLDER : "root";
 
     json_decref(command);
     return text_of(json_pack("{s:s, s:{s:s, s:b}, s:s, s:o, s:o, s:o}", "ociVersion", "1.0.0",

@@ -2,18 +2,11 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <string.h>
+#include <stddef.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
 #include "node/keeper/fs/root.h"
-
-bool public_root_is_needed(const struct vm *vm)
-{
-    const char *slash = strrchr(vm->runtime, '/');
-
-    return strcmp(slash != NULL ? slash + 1 : vm->runtime, "crun") != 0;
-}
 
 static bool publish(const char *root)
 {

@@ -8,12 +8,8 @@
 
 #include <stdbool.h>
 
-#include "node/keeper/base/vm.h"
-
 #define PUBLIC_ROOT "/run/flylight-root"
 
-/* Pure. */
-bool public_root_is_needed(const struct vm *vm);
 /* For child_way's `prepare`, with and without an image. False: errno. */
 bool public_root_of_image(void);
 bool public_root_of_host(void);

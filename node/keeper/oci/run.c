@@ -21,6 +21,7 @@
 #include "node/keeper/oci/orphans.h"
 #include "node/keeper/oci/process.h"
 #include "node/keeper/oci/public_root.h"
+#include "node/keeper/oci/seccomp_cache.h"
 #include "node/keeper/oci/shares.h"
 #include "node/keeper/oci/stop_signal.h"
 #include "node/keeper/oci/verdict.h"
@@ -46,7 +47,7 @@ static bool tool(struct run *run, enum run_stage stage, const char *const *argum
         argv[i + 3] = arguments[i];
     }
     memcpy(way.fds, fds, sizeof way.fds);
-    if (stage == RUN_CREATE && public_root_is_needed(run->vm)) {
+    if (stage == RUN_CREATE && !vm_uses_crun(run->vm)) {
         way.prepare = run->vm->layers != NULL ? public_root_of_image : public_root_of_host;
     }
     run->stage = stage;
@@ -333,6 +334,7 @@ static void on_tool_ended(struct child *child, int status)
             refuse_as_told(run, "create", status);
             return;
         }
+        seccomp_cache_fill(run->vm, run->root);
         start(run);
         return;
     case RUN_START:
@@ -422,6 +424,7 @@ void run_begin(struct run *run)
         output_say(run->output,
                    "the host's /dev/null was owned by a VM; ownership was restored to root");
     }
+    seccomp_cache_use(run->vm);
     create(run);
 }
 

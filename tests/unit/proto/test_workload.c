@@ -93,7 +93,7 @@ static void test_bounds(void **state)
     (void)state;
     expect("as it is", &w, NULL);
     w.n_command = WORKLOAD_WORDS_MAX;
-    w.n_env = WORKLOAD_VARIABLES_MAX;
+    w.n_env = 256; /* only old edges leave variables in a workload */
     expect("all words and variables", &w, NULL);
     w.n_command++;
     expect("a word too many", &w, "into a script");
