@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/backup/worker.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/remote/worker.h"
@@ -63,6 +64,9 @@ int main(int argc, char **argv)
     }
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
+    if (argc == 2 && strcmp(argv[1], BACKUP_WORKER_OPTION) == 0) {
+        return backup_worker_main(argv[0]);
+    }
     if (argc >= 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0)) {
         argv[1] = (char *)(uintptr_t) "version";
     }

@@ -54,3 +54,16 @@ groups:
         for: 5m
         annotations:
           summary: "{{ $labels.instance }} is overloaded and rejects calls: add more edges"
+      - alert: FlylightVolumeBackup
+        expr: max by (volume, owner, state) (flynode_volume_backup_age_seconds{state!="ok"})
+        for: 1h
+        annotations:
+          summary: "The backup of volume {{ $labels.volume }} is {{ $labels.state }}: run flyrpc backup status"
+      - alert: FlylightBackupFails
+        expr: max(flynode_backup_failures) > 1
+        annotations:
+          summary: "Backups keep failing or are partial: run flyrpc backup status"
+      - alert: FlylightBackupOverdue
+        expr: min(flynode_backup_overdue_seconds) > 86400
+        annotations:
+          summary: "A backup has been due for more than a day: run flyrpc backup status"

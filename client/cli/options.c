@@ -463,7 +463,7 @@ int command_dispatch(const char *name, const char *doc, const struct command_ent
                      size_t count, int argc, char **argv)
 {
     static char help[] = "--help";
-    const char *names[64];
+    const char *names[128];
     size_t known = 0;
 
     usage_name = name;

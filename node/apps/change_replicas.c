@@ -202,6 +202,9 @@ bool change_deploy(const struct change *c)
                           "read the app again", "release number %u has already been used", number);
     }
     take_rollout(c);
+    if (c->q->restore != NULL) {
+        return change_restore(c);
+    }
     if (!restrict_region(c) || !within_quota(c, use_of(d->app.current), use_of(&d->next.pb)) ||
         !change_select(c, &d->next.pb, selected) || !volume_groups_place(d, c->v, c->refusal)) {
         return false;

@@ -13,6 +13,7 @@
 #include "node/front/apps/release_fetch.h"
 #include "node/front/auth/auth.h"
 #include "node/front/auth/key_holder.h"
+#include "node/front/backups/backups.h"
 #include "node/front/core/front_timers.h"
 #include "node/front/core/steps.h"
 #include "node/front/deploys/follower.h"
@@ -146,6 +147,7 @@ struct front *front_create(const struct front_config *config)
     front_issuer_load(f);
     f->deploys = deploy_jobs_create();
     f->follower = follower_create();
+    backups_create(f);
     front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
@@ -177,6 +179,7 @@ void front_destroy(struct front *f)
     key_holder_destroy(f);
     deploy_jobs_destroy(f->deploys);
     follower_destroy(f->follower);
+    backups_destroy(f);
     front_cordons_destroy(f);
     steps_destroy(f->steps);
     free(f->directs.slots);
@@ -224,6 +227,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
     due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
     due_ms = follower_deadline(f) < due_ms ? follower_deadline(f) : due_ms;
+    due_ms = backups_deadline(f) < due_ms ? backups_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
     due_ms = domains_deadline(f) < due_ms ? domains_deadline(f) : due_ms;
@@ -244,6 +248,7 @@ void front_turn(struct front *f, struct owner_now now)
     key_holder_turn(f, now.boot_ms);
     deploy_jobs_turn(f, now.boot_ms);
     follower_turn(f, now);
+    backups_turn(f, now);
     front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);

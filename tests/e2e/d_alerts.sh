@@ -58,6 +58,7 @@ jq -r '.data.groups[].rules[].name' "$out" >"$tmp/names"
 [ "$(wc -l <"$tmp/names")" -eq "$(grep -c 'alert:' "$rules")" ] || fail "Prometheus does not take all rules"
 while read -r name; do
     expression=$(rule "$name")
+    [ "$name" != FlylightVolumeBackup ] || continue # it has a series for each volume
     for figure in $(grep -oE '\b(up|flynode_[a-z_]+|flyrpc_[a-z_]+)\b' <<<"$expression"); do
         gives "$figure" || fail "$name: there is no $figure"
     done
@@ -65,6 +66,12 @@ while read -r name; do
     gives "$(sed -E 's/ (==|<|>) [0-9. *]+$//' <<<"$expression")" || fail "$name: its expression gives nothing"
     expect_equal "$(asks "$expression")" 0 "$name of a cluster that is well"
 done <"$tmp/names"
+
+step "a volume without a backup"
+expect_equal "$(asks "$(rule FlylightVolumeBackup)")" 0 "FlylightVolumeBackup without volumes"
+expect_exit 0 flyrpc deploy "$tmp/site" --name keeper --volume files:/data:10MB -- sleep 1000
+wait_for 30 "FlylightVolumeBackup" gives "$(rule FlylightVolumeBackup)"
+gives 'flynode_volume_backup_age_seconds{volume="files",state="missing"}' || fail "the metric does not name the volume"
 
 step "a node is gone"
 kill9_node b

@@ -67,6 +67,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
     [Edge/Candidates]=read [Edge/Events]=watch [SignInCodes/Create]=read
+    [Backups/Status]="read admin" [Backups/Start]=admin [Backups/Job]=admin [BackupNodes/ReadFile]=admin
+    [BackupNodes/RestoreDomain]=admin
     [Domains/List]="read run" [Domains/Change]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
@@ -83,6 +85,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
+    [BackupNodes/Exchange]="edge peer"
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
@@ -150,7 +153,7 @@ for role in edge peer dash; do
         fi
     done
     for method in "${!scope_of[@]}"; do
-        if [[ $role = edge && $method =~ ^Deploys/(Upload|Get|Cancel)$ ]]; then
+        if [[ $role = edge && $method =~ ^(Deploys/(Upload|Get|Cancel)|BackupNodes/ReadFile)$ ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge forwards these with the user's token
         else
             answers "$role" 7 ROLE "$method"

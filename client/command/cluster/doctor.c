@@ -13,6 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/command/backup/backup_findings.h"
 #include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
 #include "client/lib/output/shape.h"
@@ -345,6 +346,11 @@ static void put_domain_finding(void *user, const char *text, const char *fix)
     put(user, "domains", text, fix);
 }
 
+static void put_backup_finding(void *user, const char *text, const char *fix)
+{
+    put(user, "backups", text, fix);
+}
+
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -406,7 +412,7 @@ COMMAND_MAIN(command_doctor)
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
                "Checks nodes, ports, clocks, certificates, versions, runtimes, the disk space of "
-               "hosts, apps, domains and your "
+               "hosts, apps, backups, domains and your "
                "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",
@@ -431,6 +437,7 @@ COMMAND_MAIN(command_doctor)
         if (!lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
             look_at_runtimes(&d);
             look_at_apps(&d);
+            backup_findings(&command, put_backup_finding, &d);
         }
         domain_findings(&command, put_domain_finding, &d);
         look_at_disk(&d);

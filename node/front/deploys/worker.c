@@ -116,9 +116,10 @@ static size_t inherit_environment(char **out)
 }
 
 /* The child gets fds[i] as descriptor i, and no others. Returns an errno. */
-static int spawn(pid_t *pid, const int fds[static CHILD_FDS], const char *url, const char *token)
+static int spawn(struct deploy_worker *w, const int fds[static CHILD_FDS], const char *url,
+                 const char *token)
 {
-    static const char *const argv[] = {"flyrpc", EDGE_WORKER_OPTION, NULL};
+    const char *const argv[] = {"flyrpc", w->option, NULL};
     char *environment[FLY_ARRAY_COUNT(inherited) + 4] = {NULL};
     size_t count = inherit_environment(environment);
     char address[DIRECTORY_URL_SIZE + 16];
@@ -146,7 +147,7 @@ static int spawn(pid_t *pid, const int fds[static CHILD_FDS], const char *url, c
     FLY_CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0 &&
               posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
                                                         POSIX_SPAWN_SETSID) == 0);
-    const int failed = posix_spawnp(pid, find_program(path), &files, &attributes,
+    const int failed = posix_spawnp(&w->pid, find_program(path), &files, &attributes,
                                     (char *const *)(uintptr_t)argv, environment);
     (void)posix_spawnattr_destroy(&attributes);
     (void)posix_spawn_file_actions_destroy(&files);
@@ -183,11 +184,14 @@ enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front 
     int fds[CHILD_FDS] = {-1, -1, -1, -1, -1, -1};
     char url[DIRECTORY_URL_SIZE];
 
-    *w = (struct deploy_worker){.control = -1, .out = -1, .err = -1};
+    const char *option = w->option != NULL ? w->option : EDGE_WORKER_OPTION;
+    *w = (struct deploy_worker){.option = option, .control = -1, .out = -1, .err = -1};
     if (!find_edge(f, url)) {
         return fly_error_set(error, FLY_UNAVAILABLE, "no edge is running");
     }
-    warn_if_unconfined();
+    if (strcmp(option, EDGE_WORKER_OPTION) == 0) {
+        warn_if_unconfined();
+    }
     bool opened = open_pipe(&fds[STDIN_FILENO], &w->control, true) &&
                   open_pipe(&fds[STDOUT_FILENO], &w->out, false) &&
                   open_pipe(&fds[STDERR_FILENO], &w->err, false);
@@ -198,7 +202,7 @@ enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front 
     for (int i = 0; i < CHILD_FDS; i++) {
         opened = opened && fds[i] >= 0;
     }
-    const int failed = opened ? spawn(&w->pid, fds, url, token) : EMFILE;
+    const int failed = opened ? spawn(w, fds, url, token) : EMFILE;
     for (int i = 0; i < CHILD_FDS; i++) {
         close_fd(&fds[i]);
     }

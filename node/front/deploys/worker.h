@@ -18,8 +18,9 @@ enum { DEPLOY_WORKER_POLL_MS = 50, DEPLOY_WORKER_LIFE_MS = 3600000 };
 struct front;
 
 struct deploy_worker {
-    pid_t pid;   /* 0: it does not run */
-    int control; /* -1: it was interrupted */
+    const char *option; /* flyrpc's only argument; NULL: EDGE_WORKER_OPTION */
+    pid_t pid;          /* 0: it does not run */
+    int control;        /* -1: it was interrupted */
     int out;
     int err;
     int exit_code;

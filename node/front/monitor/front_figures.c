@@ -10,6 +10,7 @@
 #include "node/edge/token_book.h"
 #include "node/folder/renewal.h"
 #include "node/front/auth/auth.h"
+#include "node/front/backups/backups.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/monitor/app_metrics.h"
 #include "node/front/monitor/monitor.h"
@@ -168,6 +169,7 @@ void front_figures_turn(struct front *f, struct owner_now now)
         put_slice(out, owner_state(owner));
     }
     app_metrics_write(f, out);
+    backups_write_metrics(f, out, now);
     FLY_CHECK(fclose(out) == 0);
     status_page_tell(f->page, ready, text, size);
 }

@@ -121,6 +121,26 @@ static void list_queue(struct listing *l, const struct work_queue *q)
     }
 }
 
+/* Returns the slot at which the next page begins; 0: there is none. */
+static uint32_t list_page(struct listing *l, const Fly__V1__WorkRequest *q)
+{
+    enum { PAGE_BYTES = 512 << 10 };
+    const bool here = slice_totals(owner_state(l->owner))->tag == q->page_slice;
+    size_t size = 0;
+
+    for (uint32_t slot = q->page_from; here && slot < work_job_slots(l->work); slot++) {
+        const struct work_job *job = work_job_at(l->work, slot);
+        if (l->count == l->max || size > PAGE_BYTES) {
+            return slot;
+        }
+        if (job->number != 0 && job->place != WORK_WORKED) {
+            work_job_fill(&l->jobs[l->count], l->owner, slot, l->now, !job->data_away);
+            size += fly__v1__work_job__get_packed_size(&l->jobs[l->count++].pb);
+        }
+    }
+    return 0;
+}
+
 void work_tell_list(struct owner *owner, const Fly__V1__WorkRequest *q, struct owner_now now,
                     work_tell *tell, void *user)
 {
@@ -135,7 +155,8 @@ void work_tell_list(struct owner *owner, const Fly__V1__WorkRequest *q, struct o
     l.jobs = calloc(l.max, sizeof *l.jobs);
     Fly__V1__WorkJob **pointers = calloc(l.max, sizeof(void *));
     FLY_CHECK(l.jobs != NULL && pointers != NULL);
-    for (uint32_t i = 0; i < work_queue_slots(l.work); i++) {
+    reply.page_next = q->page_slice != 0 && q->queue[0] == '\0' ? list_page(&l, q) : 0;
+    for (uint32_t i = 0; q->page_slice == 0 && i < work_queue_slots(l.work); i++) {
         const struct work_queue *queue = work_queue_at(l.work, i);
         if (queue->name[0] != '\0' && (q->queue[0] == '\0' || strcmp(queue->name, q->queue) == 0)) {
             list_queue(&l, queue);

@@ -1,0 +1,224 @@
+#include "client/backup/job.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/lib/output/progress.h"
+#include "fly/v1/apps.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+struct backup_kept {
+    struct backup_kept *next;
+    max_align_t bytes[];
+};
+
+void backup_job_fini(struct backup_job *job)
+{
+    while (job->kept != NULL) {
+        struct backup_kept *next = job->kept->next;
+        free(job->kept);
+        job->kept = next;
+    }
+    json_decref(job->result);
+}
+
+void *backup_alloc(struct backup_job *job, size_t size)
+{
+    struct backup_kept *kept = calloc(1, sizeof *kept + size);
+
+    FLY_CHECK(kept != NULL);
+    kept->next = job->kept;
+    job->kept = kept;
+    return kept->bytes;
+}
+
+/* An array is full when its count is 0 or a power of two. */
+void *backup_grow(struct backup_job *job, void *array, size_t count, size_t size)
+{
+    if ((count & (count - 1)) != 0) {
+        return array;
+    }
+    void *grown = backup_alloc(job, (count > 0 ? 2 * count : 1) * size);
+    return count > 0 ? memcpy(grown, array, count * size) : grown;
+}
+
+void *backup_message(struct backup_job *job, const ProtobufCMessageDescriptor *type)
+{
+    void *message = backup_alloc(job, type->sizeof_message);
+
+    protobuf_c_message_init(type, message);
+    return message;
+}
+
+static void *allocate(void *job, size_t size)
+{
+    return backup_alloc(job, size);
+}
+
+static void release(void *job, void *pointer)
+{
+    (void)job;
+    (void)pointer;
+}
+
+void *backup_unpack(struct backup_job *job, const ProtobufCMessageDescriptor *type,
+                    const void *bytes, size_t size)
+{
+    ProtobufCAllocator allocator = {allocate, release, job};
+
+    return protobuf_c_message_unpack(type, &allocator, size, bytes);
+}
+
+ProtobufCBinaryData backup_pack(struct backup_job *job, const ProtobufCMessage *message)
+{
+    uint8_t *bytes = backup_alloc(job, protobuf_c_message_get_packed_size(message));
+
+    return (ProtobufCBinaryData){protobuf_c_message_pack(message, bytes), bytes};
+}
+
+char *backup_text(struct backup_job *job, const char *format, ...)
+{
+    char *text = NULL;
+    va_list arguments;
+
+    va_start(arguments, format);
+    const int size = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    FLY_CHECK(size >= 0);
+    char *kept = memcpy(backup_alloc(job, (size_t)size + 1), text, (size_t)size);
+    free(text);
+    return kept;
+}
+
+bool backup_fail(struct backup_job *job, enum fly_status status, const char *format, ...)
+{
+    struct fly_error error = {.status = status};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(error.text, sizeof error.text, format, arguments);
+    va_end(arguments);
+    job->error = error;
+    return false;
+}
+
+bool backup_fail_call(struct backup_job *job, struct failure *failure)
+{
+    (void)backup_fail(job, failure->status, "%s", failure->message);
+    failure_fini(failure);
+    return false;
+}
+
+void *backup_call(struct backup_job *job, const struct rpc_method *method,
+                  const ProtobufCMessage *request)
+{
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    void *message = NULL;
+
+    if (session_call_again(&job->command->session, method, request, BACKUP_CALL_MS, &reply,
+                           &failure) == FLY_OK) {
+        uint8_t *bytes = malloc(protobuf_c_message_get_packed_size(reply.message) + 1);
+        FLY_CHECK(bytes != NULL);
+        const size_t size = protobuf_c_message_pack(reply.message, bytes);
+        message = backup_unpack(job, reply.message->descriptor, bytes, size);
+        free(bytes);
+    } else {
+        (void)backup_fail_call(job, &failure);
+    }
+    rpc_reply_fini(&reply);
+    return message;
+}
+
+const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job)
+{
+    Fly__V1__ListAppsReply *all = backup_message(job, &fly__v1__list_apps_reply__descriptor);
+    Fly__V1__ListAppsRequest request = FLY__V1__LIST_APPS_REQUEST__INIT;
+
+    do {
+        const Fly__V1__ListAppsReply *page = backup_call(job, &rpc_apps_list, &request.base);
+        if (page == NULL) {
+            return NULL;
+        }
+        for (size_t i = 0; i < page->n_apps; i++) {
+            BACKUP_APPEND(job, all, apps, page->apps[i]);
+        }
+        request.after = page->next;
+    } while (request.after[0] != '\0');
+    return all;
+}
+
+const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job)
+{
+    Fly__V1__ListMachinesReply *all =
+        backup_message(job, &fly__v1__list_machines_reply__descriptor);
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+
+    do {
+        const Fly__V1__ListMachinesReply *page =
+            backup_call(job, &rpc_edge_machines, &request.base);
+        if (page == NULL) {
+            return NULL;
+        }
+        for (size_t i = 0; i < page->n_machines; i++) {
+            if (page->machines[i]->programs) {
+                BACKUP_APPEND(job, all, machines, page->machines[i]);
+            }
+        }
+        request.after = page->next;
+    } while (request.after[0] != '\0');
+    return all;
+}
+
+const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job)
+{
+    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+
+    return backup_call(job, &rpc_edge_volumes, &request.base);
+}
+
+const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
+                                              const char *volume)
+{
+    const bool owns = app->current != NULL && strcmp(app->owner, owner) == 0;
+
+    for (size_t i = 0; owns && i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            if (strcmp(p->volumes[k], volume) == 0) {
+                return p;
+            }
+        }
+    }
+    return NULL;
+}
+
+bool backup_write(int fd, const void *data, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        const ssize_t written = write(fd, (const char *)data + done, size - done);
+        if (session_interrupted() || (written < 0 && errno != EINTR)) {
+            return false;
+        }
+        done += written > 0 ? (size_t)written : 0;
+    }
+    return true;
+}
+
+void backup_show_progress(void *user, uint64_t done_bytes, uint64_t total_bytes)
+{
+    progress_transfer(user, done_bytes, total_bytes > done_bytes ? total_bytes : done_bytes);
+}
+
+json_t *backup_time_json(int64_t time_ms)
+{
+    char text[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(time_ms, text);
+    return time_ms != 0 ? json_string(text) : json_null();
+}

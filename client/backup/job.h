@@ -1,0 +1,69 @@
+/*
+ * job - the state of one run of the backup worker, its memory, and its calls to the cluster.
+ *
+ * A function that returns false or NULL has set `error`. Memory, messages and JSON values that the
+ * job hands out live until backup_job_fini.
+ */
+#ifndef FLY_CLIENT_BACKUP_JOB_H
+#define FLY_CLIENT_BACKUP_JOB_H
+
+#include "client/backup/restic.h"
+#include "client/cli/command.h"
+#include "fly/v1/backup_nodes.pb-c.h"
+
+enum { BACKUP_CALL_MS = 30000 };
+
+struct backup_job {
+    struct command *command;
+    const Fly__V1__BackupOrder *order;
+    const Fly__V1__StartBackupRequest *request;
+    struct restic restic;
+    struct fly_error error;
+    Fly__V1__BackupOutcome outcome;
+    json_t *result; /* an object, which the worker prints */
+    struct backup_kept *kept;
+};
+
+/* Appends to a repeated field of a message whose arrays are the job's. */
+#define BACKUP_APPEND(job, message, field, value)                                                  \
+    do {                                                                                           \
+        (message)->field = backup_grow(job, (message)->field, (message)->n_##field,                \
+                                       sizeof(__typeof__((message)->field[0])));                   \
+        (message)->field[(message)->n_##field++] = (value);                                        \
+    } while (0)
+
+void backup_job_fini(struct backup_job *job);
+/* Zeroed. */
+void *backup_alloc(struct backup_job *job, size_t size);
+void *backup_grow(struct backup_job *job, void *array, size_t count, size_t size);
+void *backup_message(struct backup_job *job, const ProtobufCMessageDescriptor *type);
+/* NULL: the bytes are no such message. Does not set `error`. */
+void *backup_unpack(struct backup_job *job, const ProtobufCMessageDescriptor *type,
+                    const void *bytes, size_t size);
+ProtobufCBinaryData backup_pack(struct backup_job *job, const ProtobufCMessage *message);
+__attribute__((format(printf, 2, 3))) char *backup_text(struct backup_job *job, const char *format,
+                                                        ...);
+
+/* Always false. The arguments may point into `error`. */
+__attribute__((format(printf, 3, 4))) bool
+backup_fail(struct backup_job *job, enum fly_status status, const char *format, ...);
+/* Takes over and finishes a failure. Always false. */
+bool backup_fail_call(struct backup_job *job, struct failure *failure);
+/* A call that is safe to repeat. Returns the reply's message. */
+void *backup_call(struct backup_job *job, const struct rpc_method *method,
+                  const ProtobufCMessage *request);
+/* All apps that exist, as one page. */
+const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job);
+/* The machines that run programs, as one page. */
+const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job);
+const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
+/* The process of the app's current release that uses the volume; NULL: there is none. */
+const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
+                                              const char *volume);
+/* False: the reader has gone, or the job was interrupted. Does not set `error`. */
+bool backup_write(int fd, const void *data, size_t size);
+/* For volume_transfer.progress; `user` is the text. */
+void backup_show_progress(void *user, uint64_t done_bytes, uint64_t total_bytes);
+json_t *backup_time_json(int64_t time_ms);
+
+#endif

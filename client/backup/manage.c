@@ -1,0 +1,293 @@
+#include "client/backup/manage.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/backup/repository.h"
+#include "client/lib/output/shape.h"
+
+enum { FIRST_MS = 600000 };
+
+/* --- setup --- */
+
+static bool has_entries(const char *path)
+{
+    DIR *directory = opendir(path);
+    bool found = false;
+
+    for (const struct dirent *e; directory != NULL && (e = readdir(directory)) != NULL;) {
+        found = found || (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
+                          strcmp(e->d_name, "lost+found") != 0);
+    }
+    if (directory != NULL) {
+        (void)closedir(directory);
+    }
+    return found;
+}
+
+/* restic would create missing parents, and so fill the disk below a mount point that is not in use.
+ */
+static bool check_directory(struct backup_job *job, const char *path)
+{
+    const char *node = job->order->node;
+    const char *place = access(path, F_OK) == 0 ? path : dirname(backup_text(job, "%s", path));
+    struct stat here;
+    struct stat state;
+    struct stat root;
+
+    if (stat(place, &here) != 0) {
+        return backup_fail(
+            job, FLY_NOT_FOUND,
+            "node %s cannot find %s: %s; mount the disk, or name its node with --node", node, place,
+            strerror(errno));
+    }
+    if (access(place, W_OK | X_OK) != 0) {
+        return backup_fail(job, FLY_PERMISSION_DENIED,
+                           "node %s cannot write to %s: %s; the packaged node needs a directory of "
+                           "the user flylight, and ReadWritePaths= in `systemctl edit flynode`",
+                           node, place, strerror(errno));
+    }
+    if ((stat(job->order->state_directory, &state) == 0 && state.st_dev == here.st_dev) ||
+        (stat("/", &root) == 0 && root.st_dev == here.st_dev)) {
+        command_say(job->command,
+                    "warning: %s is on the system disk or state disk of node %s. Backups may fill "
+                    "that disk, and are lost with it. If you meant another disk, mount it first.",
+                    path, node);
+    }
+    return true;
+}
+
+static bool open_or_create(struct backup_job *job, char **id, bool *created)
+{
+    const char *location = job->request->settings->repository->location;
+
+    if (repository_open(job, id)) {
+        /* proves that the node may write, as it must for every backup */
+        return restic_run(&job->restic, (const char *const[]){"cat", "config", NULL}, NULL, NULL,
+                          &job->error) == FLY_OK;
+    }
+    if (job->error.status != FLY_NOT_FOUND) {
+        return false;
+    }
+    if (backup_is_directory(location) && has_entries(location)) {
+        return backup_fail(job, FLY_FAILED_PRECONDITION,
+                           "%s on node %s is neither empty nor a repository", location,
+                           job->order->node);
+    }
+    command_say(job->command, "creating the repository");
+    *created = true;
+    return restic_run(&job->restic, (const char *const[]){"init", NULL}, NULL, NULL, &job->error) ==
+               FLY_OK &&
+           repository_open(job, id);
+}
+
+bool backup_set_up(struct backup_job *job)
+{
+    Fly__V1__BackupSettings *settings = job->request->settings;
+    Fly__V1__BackupRepository *repository = settings->repository;
+    const int64_t interval_ms = settings->interval_s * INT64_C(1000);
+    char location[BACKUP_LOCATION_SIZE];
+    struct backup_catalog catalog = {0};
+    bool created = false;
+    size_t foreign = 0;
+
+    if ((backup_is_directory(repository->location) &&
+         !check_directory(job, repository->location)) ||
+        !open_or_create(job, &settings->repository_id, &created) ||
+        (!created && !repository_list(job, &catalog))) {
+        return false;
+    }
+    for (size_t i = 0; i < catalog.n_snapshots; i++) {
+        foreign += catalog.snapshots[i]->is_manifest &&
+                   strcmp(catalog.snapshots[i]->series, job->order->own_series) != 0;
+    }
+    if (foreign > 0) {
+        command_say(job->command,
+                    "the repository has backups of another cluster, which this cluster can restore "
+                    "and never prunes");
+    }
+    char *hosts = restic_known_hosts(&job->restic);
+    if (repository->ssh_known_hosts[0] == '\0' && hosts[0] != '\0') {
+        repository->ssh_known_hosts = backup_text(job, "%s", hosts);
+        command_say(job->command, "from now on, the server must have this host key: %.*s",
+                    (int)strcspn(hosts, "\n"), hosts);
+    }
+    free(hosts);
+    settings->first_ms = session_wall_ms(&job->command->session) +
+                         (foreign > 0 || interval_ms < FIRST_MS ? interval_ms : FIRST_MS);
+    job->outcome.settings = settings;
+    backup_location_text(repository->location, location);
+    (void)json_object_update_new(
+        job->result, json_pack("{s:o,s:s?,s:b,s:I}", "repository", shape_text(location), "node",
+                               repository->node[0] != '\0' ? repository->node : NULL, "created",
+                               created, "interval_s", (json_int_t)settings->interval_s));
+    return true;
+}
+
+/* --- list and check --- */
+
+static json_t *summarize(const struct backup_job *job, const struct backup_snapshot *s)
+{
+    return json_pack("{s:s,s:o,s:I,s:I,s:I,s:I,s:b,s:o,s:b}", "id", s->id, "time",
+                     backup_time_json(s->time_ms), "apps", (json_int_t)s->apps, "volumes",
+                     (json_int_t)s->volumes, "queues", (json_int_t)s->queues, "bytes",
+                     (json_int_t)s->bytes, "complete", s->problems == 0, "series",
+                     shape_text(s->series), "this_cluster",
+                     strcmp(s->series, job->order->own_series) == 0);
+}
+
+static json_t *entry(const char *kind, const char *name, const char *owner, int64_t time_ms,
+                     const Fly__V1__SavedPart *part)
+{
+    return json_pack("{s:s,s:o,s:o,s:o,s:I}", "kind", kind, "name", shape_text(name), "owner",
+                     shape_text(owner), "time", backup_time_json(time_ms), "bytes",
+                     (json_int_t)(part != NULL ? part->size : 0));
+}
+
+static bool list_contents(struct backup_job *job, const struct backup_snapshot *backup)
+{
+    const Fly__V1__BackupManifest *m = repository_read_manifest(job, backup->id);
+
+    if (m == NULL) {
+        return false;
+    }
+    json_t *contents = json_array();
+    json_t *problems = json_array();
+    for (size_t i = 0; i < m->n_apps; i++) {
+        const Fly__V1__SavedApp *a = m->apps[i];
+        (void)json_array_append_new(
+            contents, entry("app", a->record->name, a->record->owner, a->time_ms, a->contents));
+    }
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = m->volumes[i];
+        (void)json_array_append_new(contents,
+                                    entry("volume", v->name, v->owner, v->time_ms, v->image));
+    }
+    for (size_t i = 0; i < m->n_queues; i++) {
+        (void)json_array_append_new(
+            contents, entry("queue", m->queues[i]->queue->name, "", m->queues[i]->time_ms, NULL));
+    }
+    for (size_t i = 0; i < m->n_domains; i++) {
+        (void)json_array_append_new(
+            contents, entry("domain", m->domains[i]->name, m->domains[i]->owner, m->time_ms, NULL));
+    }
+    for (size_t i = 0; i < m->n_problems; i++) {
+        (void)json_array_append_new(problems, shape_text(m->problems[i]));
+    }
+    (void)json_object_update_new(job->result, summarize(job, backup));
+    (void)json_object_update_new(
+        job->result, json_pack("{s:o,s:o}", "contents", contents, "problems", problems));
+    return true;
+}
+
+bool backup_list(struct backup_job *job)
+{
+    struct backup_catalog catalog;
+
+    if (!repository_list(job, &catalog)) {
+        return false;
+    }
+    if (catalog.damaged) {
+        command_say(job->command, "warning: restic cannot read every snapshot, so backups may be "
+                                  "missing here: run `flyrpc backup check`");
+    }
+    if (job->request->from[0] != '\0') {
+        const struct backup_snapshot *backup = repository_backup(job, &catalog, job->request->from);
+        return backup != NULL && list_contents(job, backup);
+    }
+    json_t *list = json_array();
+    for (size_t i = 0; i < catalog.n_snapshots; i++) {
+        if (catalog.snapshots[i]->is_manifest) {
+            (void)json_array_append_new(list, summarize(job, catalog.snapshots[i]));
+        }
+    }
+    return json_object_set_new(job->result, "backups", list) == 0;
+}
+
+bool backup_check(struct backup_job *job)
+{
+    struct backup_catalog catalog;
+    json_int_t count = 0;
+
+    command_say(job->command, "reading all data in the repository");
+    if (restic_run(&job->restic, (const char *const[]){"unlock", NULL}, NULL, NULL, &job->error) !=
+            FLY_OK ||
+        restic_run(&job->restic, (const char *const[]){"check", "--read-data", NULL}, NULL, NULL,
+                   &job->error) != FLY_OK ||
+        !repository_list(job, &catalog)) {
+        return false;
+    }
+    for (size_t i = 0; i < catalog.n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog.snapshots[i];
+        for (size_t k = 0; k < s->n_parts; k++) {
+            if (repository_find(&catalog, s->parts[k]) == NULL) {
+                return backup_fail(job, FLY_DATA_LOSS,
+                                   "the repository is damaged: backup %s lacks the snapshot %s",
+                                   s->id, s->parts[k]);
+            }
+        }
+        count += s->is_manifest;
+    }
+    return json_object_set_new(job->result, "checked", json_integer(count)) == 0;
+}
+
+/* --- keys --- */
+
+static const struct backup_snapshot *newest_backup(struct backup_job *job,
+                                                   const struct backup_catalog *catalog)
+{
+    const struct backup_snapshot *newest = NULL;
+
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        if (s->is_manifest && newest != NULL && strcmp(s->series, newest->series) != 0) {
+            (void)backup_fail(job, FLY_FAILED_PRECONDITION,
+                              "the repository has backups of several clusters, such as %s and %s: "
+                              "choose one with --from",
+                              newest->id, s->id);
+            return NULL;
+        }
+        newest = newest == NULL && s->is_manifest ? s : newest;
+    }
+    if (newest == NULL) {
+        (void)backup_fail(job, FLY_NOT_FOUND, "the repository has no backup");
+    }
+    return newest;
+}
+
+bool backup_write_keys(struct backup_job *job, const char *from, const char *directory)
+{
+    struct backup_catalog catalog;
+    const struct backup_snapshot *backup = !repository_list(job, &catalog) ? NULL
+                                           : from[0] != '\0'
+                                               ? repository_backup(job, &catalog, from)
+                                               : newest_backup(job, &catalog);
+    const Fly__V1__BackupManifest *m =
+        backup != NULL ? repository_read_manifest(job, backup->id) : NULL;
+
+    if (m == NULL) {
+        return false;
+    }
+    bool ok = mkdir(directory, 0700) == 0;
+    for (size_t i = 0; ok && i < m->n_keys; i++) {
+        const Fly__V1__SavedKey *key = m->keys[i];
+        if (strchr(key->name, '/') != NULL) {
+            return backup_fail(job, FLY_DATA_LOSS, "a key in the backup has an invalid name");
+        }
+        const int fd = open(backup_text(job, "%s/%s", directory, key->name),
+                            O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        ok = fd >= 0 && backup_write(fd, key->contents.data, key->contents.len);
+        ok = fd >= 0 && close(fd) == 0 && ok;
+    }
+    if (!ok) {
+        return backup_fail(job, FLY_UNKNOWN, "cannot create %s: %s", directory, strerror(errno));
+    }
+    return json_object_update_new(job->result, json_pack("{s:s,s:o}", "backup", backup->id,
+                                                         "directory", shape_text(directory))) == 0;
+}

@@ -1,0 +1,351 @@
+#include "client/backup/repository.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/lib/output/progress.h"
+#include "proto/base/check.h"
+
+#define MANIFEST_NAME "manifest"
+
+enum { PIPE_SIZE = 1 << 20, ID_DIGITS = 8 };
+
+struct words {
+    const char **list;
+    size_t n_list;
+};
+
+/* --- listing --- */
+
+static json_t *read_json(struct backup_job *job, const char *const *arguments)
+{
+    char *text = NULL;
+
+    if (restic_run(&job->restic, arguments, &text, NULL, &job->error) != FLY_OK) {
+        return NULL;
+    }
+    json_t *value = json_loads(text, JSON_DECODE_ANY, NULL);
+    free(text);
+    if (value == NULL) {
+        (void)backup_fail(job, FLY_INTERNAL, "restic printed invalid JSON");
+    }
+    return value;
+}
+
+bool repository_open(struct backup_job *job, char **id)
+{
+    json_t *config =
+        read_json(job, (const char *const[]){"cat", "config", "--no-lock", "--quiet", NULL});
+    const char *found = json_string_value(json_object_get(config, "id"));
+
+    if (config == NULL) {
+        return false;
+    }
+    *id = backup_text(job, "%s", found != NULL ? found : "");
+    json_decref(config);
+    return true;
+}
+
+static const char *value_of(const char *tag, const char *name)
+{
+    return strncmp(tag, name, strlen(name)) == 0 ? tag + strlen(name) : NULL;
+}
+
+static void take_tag(struct backup_job *job, struct backup_snapshot *s, const char *tag)
+{
+    const struct {
+        const char *name;
+        uint64_t *value;
+    } numbers[] = {{"apps=", &s->apps},
+                   {"volumes=", &s->volumes},
+                   {"queues=", &s->queues},
+                   {"problems=", &s->problems},
+                   {"bytes=", &s->bytes}};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(numbers); i++) {
+        if (value_of(tag, numbers[i].name) != NULL) {
+            *numbers[i].value = strtoull(value_of(tag, numbers[i].name), NULL, 10);
+        }
+    }
+    if (value_of(tag, "time=") != NULL) {
+        s->time_ms = strtoll(value_of(tag, "time="), NULL, 10);
+    } else if (value_of(tag, "series=") != NULL) {
+        s->series = backup_text(job, "%s", value_of(tag, "series="));
+    } else if (value_of(tag, "part=") != NULL) {
+        BACKUP_APPEND(job, s, parts, backup_text(job, "%s", value_of(tag, "part=")));
+    }
+    s->is_manifest = s->is_manifest || strcmp(tag, MANIFEST_NAME) == 0;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct backup_snapshot *x = *(struct backup_snapshot *const *)a;
+    const struct backup_snapshot *y = *(struct backup_snapshot *const *)b;
+
+    return (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
+}
+
+bool repository_list(struct backup_job *job, struct backup_catalog *out)
+{
+    json_t *list = read_json(
+        job, (const char *const[]){"snapshots", "--json", "--no-lock", "--tag=flylight", NULL});
+
+    *out = (struct backup_catalog){.damaged = job->restic.warned};
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *tags = json_object_get(json_array_get(list, i), "tags");
+        const char *id = json_string_value(json_object_get(json_array_get(list, i), "id"));
+        struct backup_snapshot *s = backup_alloc(job, sizeof *s);
+        for (size_t k = 0; json_is_string(json_array_get(tags, k)); k++) {
+            take_tag(job, s, json_string_value(json_array_get(tags, k)));
+        }
+        if (id != NULL && s->series != NULL && s->time_ms > 0) {
+            s->id = backup_text(job, "%.*s", ID_DIGITS, id);
+            BACKUP_APPEND(job, out, snapshots, s);
+        }
+    }
+    if (out->n_snapshots > 0) {
+        qsort(out->snapshots, out->n_snapshots, sizeof(void *), newest_first);
+    }
+    const bool listed = list != NULL;
+    json_decref(list);
+    return listed;
+}
+
+const struct backup_snapshot *repository_find(const struct backup_catalog *catalog, const char *id)
+{
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        if (strcmp(catalog->snapshots[i]->id, id) == 0) {
+            return catalog->snapshots[i];
+        }
+    }
+    return NULL;
+}
+
+const struct backup_snapshot *
+repository_backup(struct backup_job *job, const struct backup_catalog *catalog, const char *prefix)
+{
+    const struct backup_snapshot *found = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        if (s->is_manifest && value_of(s->id, prefix) != NULL) {
+            found = s;
+            count++;
+        }
+    }
+    if (count != 1) {
+        (void)backup_fail(job, FLY_NOT_FOUND,
+                          "%s backup's id begins with '%.64s': see `flyrpc "
+                          "backup list`",
+                          count == 0 ? "no" : "more than one", prefix);
+    }
+    return count == 1 ? found : NULL;
+}
+
+/* --- reading --- */
+
+Fly__V1__BackupManifest *repository_read_manifest(struct backup_job *job, const char *id)
+{
+    const char *const arguments[] = {"dump", "--no-lock",         "--quiet", "--",
+                                     id,     ("/" MANIFEST_NAME), NULL};
+    char *bytes = NULL;
+    size_t size = 0;
+
+    if (restic_run(&job->restic, arguments, &bytes, &size, &job->error) != FLY_OK) {
+        return NULL;
+    }
+    Fly__V1__BackupManifest *m =
+        backup_unpack(job, &fly__v1__backup_manifest__descriptor, bytes, size);
+    free(bytes);
+    bool valid = m != NULL && m->format != 0;
+    for (size_t i = 0; valid && i < m->n_apps; i++) {
+        const Fly__V1__App *app = m->apps[i]->record;
+        valid = app != NULL && app->current != NULL && app->current->n_processes > 0;
+    }
+    for (size_t i = 0; valid && i < m->n_queues; i++) {
+        valid = m->queues[i]->queue != NULL;
+    }
+    if (m != NULL && m->format > BACKUP_FORMAT) {
+        (void)backup_fail(job, FLY_UNIMPLEMENTED, "backup %s needs a newer Flylight", id);
+        return NULL;
+    }
+    if (!valid) {
+        (void)backup_fail(job, FLY_DATA_LOSS, "the manifest of backup %s is damaged", id);
+    }
+    return valid ? m : NULL;
+}
+
+static void open_pipe(int ends[static 2])
+{
+    FLY_CHECK(pipe2(ends, O_CLOEXEC) == 0);
+    (void)fcntl(ends[0], F_SETPIPE_SZ, PIPE_SIZE);
+}
+
+/* Whether restic has closed its end, which it does only by exiting. */
+static bool restic_has_left(int fd)
+{
+    struct pollfd end = {.fd = fd};
+
+    return poll(&end, 1, 0) > 0;
+}
+
+bool repository_read_part(struct backup_job *job, const Fly__V1__SavedPart *part,
+                          repository_stream *consume, void *user)
+{
+    const char *const arguments[] = {"dump",         "--no-lock", "--quiet", "--",
+                                     part->snapshot, part->path,  NULL};
+    struct fly_error error;
+    int ends[2];
+
+    open_pipe(ends);
+    const bool started = restic_start(&job->restic, arguments, -1, ends[1], &job->error) == FLY_OK;
+    (void)close(ends[1]);
+    const bool consumed = started && consume(job, ends[0], user);
+    const bool gave_up = started && !consumed && !restic_has_left(ends[0]);
+    (void)close(ends[0]);
+    progress_end();
+    if (started && restic_finish(&job->restic, NULL, NULL, &error) != FLY_OK && !gave_up) {
+        job->error = error;
+        return false;
+    }
+    return consumed;
+}
+
+struct copy {
+    int fd;
+    uint64_t size;
+    const char *what;
+};
+
+static bool copy_all(struct backup_job *job, int fd, void *user)
+{
+    static uint8_t bytes[PIPE_SIZE];
+    const struct copy *copy = user;
+    uint64_t done = 0;
+
+    for (ssize_t size; (size = read(fd, bytes, sizeof bytes)) != 0;) {
+        if (session_interrupted()) {
+            return backup_fail(job, FLY_CANCELLED, "interrupted");
+        }
+        if (size < 0 ? errno != EINTR
+                     : copy->fd >= 0 && !backup_write(copy->fd, bytes, (size_t)size)) {
+            return backup_fail(job, FLY_UNAVAILABLE, "cannot write a temporary file on node %s: %s",
+                               job->order->node, strerror(errno));
+        }
+        done += size > 0 ? (uint64_t)size : 0;
+        progress_transfer(copy->what, done, done > copy->size ? done : copy->size);
+    }
+    return done == copy->size ||
+           backup_fail(job, FLY_DATA_LOSS, "the repository is damaged: a part has the wrong size");
+}
+
+bool repository_copy_part(struct backup_job *job, const Fly__V1__SavedPart *part, int fd,
+                          const char *what)
+{
+    return repository_read_part(job, part, copy_all, &(struct copy){fd, part->size, what});
+}
+
+/* --- writing --- */
+
+static struct words backup_arguments(struct backup_job *job, const char *name, int64_t time_ms)
+{
+    static const char *const fixed[] = {"backup",  "--stdin",        "--json",         "--quiet",
+                                        "--force", "--tag=flylight", "--host=flylight"};
+    struct words w = {0};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(fixed); i++) {
+        BACKUP_APPEND(job, &w, list, fixed[i]);
+    }
+    BACKUP_APPEND(job, &w, list, backup_text(job, "--stdin-filename=%s", name));
+    BACKUP_APPEND(job, &w, list,
+                  backup_text(job, "--tag=series=%s,time=%lld", job->request->settings->series,
+                              (long long)time_ms));
+    return w;
+}
+
+/* Waits for `restic backup`, whose last line describes the snapshot. */
+static Fly__V1__SavedPart *finish_backup(struct backup_job *job, const char *name)
+{
+    Fly__V1__SavedPart *part = backup_message(job, &fly__v1__saved_part__descriptor);
+    char *text = NULL;
+    size_t size = 0;
+
+    if (restic_finish(&job->restic, &text, &size, &job->error) != FLY_OK) {
+        return NULL;
+    }
+    const char *newline = size > 0 ? memrchr(text, '\n', size - 1) : NULL;
+    json_t *summary = json_loads(newline != NULL ? newline : text, 0, NULL);
+    const char *id = json_string_value(json_object_get(summary, "snapshot_id"));
+    part->snapshot = backup_text(job, "%.*s", ID_DIGITS, id != NULL ? id : "");
+    part->path = backup_text(job, "/%s", name);
+    part->size = (uint64_t)json_integer_value(json_object_get(summary, "total_bytes_processed"));
+    json_decref(summary);
+    free(text);
+    if (part->snapshot[0] == '\0') {
+        (void)backup_fail(job, FLY_INTERNAL, "restic did not name the snapshot that it stored");
+        return NULL;
+    }
+    return part;
+}
+
+Fly__V1__SavedPart *repository_write_part(struct backup_job *job, const char *name,
+                                          repository_stream *produce, void *user, bool *refused)
+{
+    struct words w = backup_arguments(job, name, session_wall_ms(&job->command->session));
+    struct fly_error ignored;
+    int ends[2];
+
+    BACKUP_APPEND(job, &w, list, NULL);
+    open_pipe(ends);
+    const bool started = restic_start(&job->restic, w.list, ends[0], -1, &job->error) == FLY_OK;
+    (void)close(ends[0]);
+    const bool produced = started && produce(job, ends[1], user);
+    progress_end();
+    *refused = !started || produced || restic_has_left(ends[1]);
+    if (!*refused) { /* restic must not see the end of its input */
+        restic_interrupt();
+        (void)restic_finish(&job->restic, NULL, NULL, &ignored);
+    }
+    (void)close(ends[1]);
+    Fly__V1__SavedPart *part = started && *refused ? finish_backup(job, name) : NULL;
+    return produced ? part : NULL;
+}
+
+static uint64_t add_part(struct backup_job *job, struct words *w, const Fly__V1__SavedPart *part)
+{
+    if (part != NULL) {
+        BACKUP_APPEND(job, w, list, backup_text(job, "--tag=part=%s", part->snapshot));
+    }
+    return part != NULL ? part->size : 0;
+}
+
+char *repository_write_manifest(struct backup_job *job, const Fly__V1__BackupManifest *m)
+{
+    struct words w = backup_arguments(job, MANIFEST_NAME, m->time_ms);
+    const ProtobufCBinaryData packed = backup_pack(job, &m->base);
+    uint64_t bytes = packed.len;
+
+    for (size_t i = 0; i < m->n_apps; i++) {
+        bytes += add_part(job, &w, m->apps[i]->contents);
+    }
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        bytes += add_part(job, &w, m->volumes[i]->image);
+    }
+    BACKUP_APPEND(
+        job, &w, list,
+        backup_text(
+            job, "--tag=" MANIFEST_NAME ",apps=%zu,volumes=%zu,queues=%zu,problems=%zu,bytes=%llu",
+            m->n_apps, m->n_volumes, m->n_queues, m->n_problems, (unsigned long long)bytes));
+    BACKUP_APPEND(job, &w, list, NULL);
+    const int file =
+        restic_memory_file(packed.data, packed.len); /* unlike a pipe, never cut short */
+    const bool started = restic_start(&job->restic, w.list, file, -1, &job->error) == FLY_OK;
+    (void)close(file);
+    const Fly__V1__SavedPart *part = started ? finish_backup(job, MANIFEST_NAME) : NULL;
+    return part != NULL ? part->snapshot : NULL;
+}

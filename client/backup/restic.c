@@ -1,0 +1,330 @@
+#include "client/backup/restic.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/lib/output/text.h"
+#include "client/lib/session/session.h"
+#include "proto/base/check.h"
+#include "proto/base/parent_death.h"
+
+enum { EXIT_MISSING = 127, SECRET_MIN = 8, DETAIL_SIZE = 200 };
+
+static volatile sig_atomic_t running;
+
+int restic_memory_file(const void *data, size_t size)
+{
+    const int fd = memfd_create("restic", MFD_CLOEXEC);
+
+    FLY_CHECK(fd >= 0 && fchmod(fd, 0600) == 0);
+    for (size_t done = 0; done < size;) {
+        const ssize_t written = pwrite(fd, (const char *)data + done, size - done, (off_t)done);
+        FLY_CHECK(written > 0);
+        done += (size_t)written;
+    }
+    return fd;
+}
+
+char *restic_read_file(int fd, size_t *size)
+{
+    struct stat facts;
+    size_t done = 0;
+
+    FLY_CHECK(fstat(fd, &facts) == 0);
+    char *text = calloc(1, (size_t)facts.st_size + 1);
+    FLY_CHECK(text != NULL);
+    for (ssize_t got = 1; got > 0 && done < (size_t)facts.st_size;) {
+        got = pread(fd, text + done, (size_t)facts.st_size - done, (off_t)done);
+        done += got > 0 ? (size_t)got : 0;
+    }
+    if (size != NULL) {
+        *size = done;
+    }
+    return text;
+}
+
+/* --- settings --- */
+
+__attribute__((format(printf, 2, 3))) static void add_variable(struct restic *r, const char *format,
+                                                               ...)
+{
+    size_t count = 0;
+    va_list arguments;
+
+    while (r->env[count] != NULL) {
+        count++;
+    }
+    va_start(arguments, format);
+    FLY_CHECK(count + 1 < RESTIC_ENV_MAX && vasprintf(&r->env[count], format, arguments) > 0);
+    va_end(arguments);
+}
+
+/* ssh closes the descriptors that it inherits, so it opens the files through this process. Without
+ * a key, ssh uses the settings of this process's user. */
+static void add_ssh_command(struct restic *r, const struct backup_sftp *sftp)
+{
+    const Fly__V1__BackupRepository *repository = r->repository;
+    char key[128] = "";
+    char hosts[160] = "";
+
+    if (repository->ssh_key[0] != '\0') {
+        r->key = restic_memory_file(repository->ssh_key, strlen(repository->ssh_key));
+        (void)snprintf(key, sizeof key, " -F /dev/null -oIdentitiesOnly=yes -i /proc/%d/fd/%d",
+                       getpid(), r->key);
+    }
+    if (r->key >= 0 || repository->ssh_known_hosts[0] != '\0') {
+        r->known_hosts =
+            restic_memory_file(repository->ssh_known_hosts, strlen(repository->ssh_known_hosts));
+        (void)snprintf(hosts, sizeof hosts,
+                       " -oUpdateHostKeys=no -oUserKnownHostsFile=/proc/%d/fd/%d "
+                       "-oStrictHostKeyChecking=%s",
+                       getpid(), r->known_hosts,
+                       repository->ssh_known_hosts[0] != '\0' ? "yes" : "accept-new");
+    }
+    (void)snprintf(r->options[r->option_count++], sizeof r->options[0],
+                   "--option=sftp.command=ssh -oBatchMode=yes -oLogLevel=ERROR -oConnectTimeout=20 "
+                   "-oServerAliveInterval=30%s%s%s%s%s%s -s -- %s sftp",
+                   key, hosts, sftp->port[0] != '\0' ? " -p " : "", sftp->port,
+                   sftp->user[0] != '\0' ? " -l " : "", sftp->user, sftp->host);
+}
+
+void restic_init(struct restic *r, const Fly__V1__BackupRepository *repository, const char *cache)
+{
+    static const char *const inherited[] = {"PATH",          "TMPDIR",       "https_proxy",
+                                            "HTTPS_PROXY",   "no_proxy",     "NO_PROXY",
+                                            "SSL_CERT_FILE", "SSL_CERT_DIR", "SSH_AUTH_SOCK"};
+    struct backup_sftp sftp;
+
+    *r = (struct restic){.repository = repository, .key = -1, .known_hosts = -1, .ca = -1};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(inherited); i++) {
+        const char *value = getenv(inherited[i]);
+        if (value != NULL) {
+            add_variable(r, "%s=%s", inherited[i], value);
+        }
+    }
+    for (size_t i = 0; i < repository->n_env; i++) {
+        add_variable(r, "%s", repository->env[i]);
+    }
+    add_variable(r, "RESTIC_REPOSITORY=%s", repository->location);
+    add_variable(r, "RESTIC_PASSWORD=%s", repository->password);
+    if (cache != NULL) {
+        add_variable(r, "RESTIC_CACHE_DIR=%s", cache);
+    }
+    (void)snprintf(r->options[r->option_count++], sizeof r->options[0], "%s",
+                   cache != NULL ? "--cleanup-cache" : "--no-cache");
+    if (repository->ca_certificate[0] != '\0') {
+        r->ca = restic_memory_file(repository->ca_certificate, strlen(repository->ca_certificate));
+        (void)snprintf(r->options[r->option_count++], sizeof r->options[0],
+                       "--cacert=/proc/%d/fd/%d", getpid(), r->ca);
+    }
+    if (backup_sftp_parse(repository->location, &sftp)) {
+        add_ssh_command(r, &sftp);
+    }
+}
+
+void restic_fini(struct restic *r)
+{
+    const int files[] = {r->key, r->known_hosts, r->ca};
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
+        if (files[i] >= 0) {
+            (void)close(files[i]);
+        }
+    }
+    for (size_t i = 0; r->env[i] != NULL; i++) {
+        free(r->env[i]);
+    }
+}
+
+char *restic_known_hosts(const struct restic *r)
+{
+    char *text = r->known_hosts >= 0 ? restic_read_file(r->known_hosts, NULL) : strdup("");
+
+    FLY_CHECK(text != NULL);
+    return text;
+}
+
+/* --- processes --- */
+
+static _Noreturn void execute(const struct restic *r, const char **argv, int input, int output,
+                              pid_t parent)
+{
+    const struct sigaction usual = {.sa_handler = SIG_DFL};
+    const int in = input >= 0 ? input : open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+    (void)sigaction(SIGINT, &usual, NULL);
+    (void)sigaction(SIGPIPE, &usual, NULL);
+    (void)umask(077);
+    if (parent_death_signal(parent, SIGINT) && dup2(in, STDIN_FILENO) >= 0 &&
+        dup2(output, STDOUT_FILENO) >= 0 && dup2(r->errors, STDERR_FILENO) >= 0) {
+        closefrom(STDERR_FILENO + 1);
+        (void)execvpe("restic", (char *const *)(uintptr_t)argv, r->env);
+    }
+    _exit(EXIT_MISSING);
+}
+
+enum fly_status restic_start(struct restic *r, const char *const *arguments, int input, int output,
+                             struct fly_error *error)
+{
+    const pid_t parent = getpid();
+    size_t count = 0;
+
+    if (session_interrupted()) {
+        return fly_error_set(error, FLY_CANCELLED, "interrupted");
+    }
+    while (arguments[count] != NULL) {
+        count++;
+    }
+    const char **argv = calloc(count + r->option_count + 2, sizeof argv[0]);
+    FLY_CHECK(argv != NULL && r->pid == 0);
+    argv[0] = "restic";
+    for (size_t i = 0; i < r->option_count + count; i++) {
+        argv[i + 1] = i < r->option_count ? r->options[i] : arguments[i - r->option_count];
+    }
+    r->output = restic_memory_file("", 0);
+    r->errors = restic_memory_file("", 0);
+    const pid_t pid = fork();
+    if (pid == 0) {
+        execute(r, argv, input, output >= 0 ? output : r->output, parent);
+    }
+    free(argv);
+    if (pid < 0) {
+        (void)close(r->output);
+        (void)close(r->errors);
+        return fly_error_set(error, FLY_UNAVAILABLE, "cannot start restic: %s", strerror(errno));
+    }
+    running = r->pid = pid;
+    return FLY_OK;
+}
+
+void restic_interrupt(void)
+{
+    if (running != 0) {
+        (void)kill(running, SIGINT);
+    }
+}
+
+/* --- failures --- */
+
+static void mask(char *text, const char *secret, size_t size)
+{
+    for (char *at = text; size > 0 && (at = memmem(at, strlen(at), secret, size)) != NULL;
+         at += size) {
+        memset(at, '*', size);
+    }
+}
+
+static void mask_secrets(const Fly__V1__BackupRepository *repository, char *text)
+{
+    const char *url = strstr(repository->location, "://");
+    const char *colon = url != NULL ? strchr(url + strlen("://"), ':') : NULL;
+    const char *end = colon != NULL ? strrchr(colon, '@') : NULL;
+
+    if (end != NULL) {
+        mask(text, colon, (size_t)(end - colon) + 1);
+    }
+    for (size_t i = 0; i < repository->n_env; i++) {
+        const char *value = strchr(repository->env[i], '=') + 1;
+        mask(text, value, strlen(value) >= SECRET_MIN ? strlen(value) : 0);
+    }
+}
+
+/* restic has one exit code for all failures, so its words tell them apart. The first match counts.
+ */
+static const struct cause {
+    const char *words;
+    enum fly_status status;
+    const char *meaning;
+} causes[] = {
+    {"wrong password", FLY_UNAUTHENTICATED, "the repository's password is wrong"},
+    {"no space left", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
+    {"quota exceeded", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
+    {"insufficient storage", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
+    {"already locked", FLY_ABORTED, "another restic process has locked the repository"},
+    {"host key", FLY_UNAVAILABLE, "the SFTP server's host key is unknown or has changed"},
+    {"permission denied (", FLY_UNAVAILABLE, "the SFTP server refuses the key (see --ssh-key)"},
+    {"permission denied", FLY_PERMISSION_DENIED, "the node may not use the repository"},
+    {"read-only file system", FLY_PERMISSION_DENIED, "the node may not write to the repository"},
+    {"subprocess ssh", FLY_UNAVAILABLE, "cannot reach the SFTP server"},
+    {"dial tcp", FLY_UNAVAILABLE, "cannot reach the repository"},
+    {"x509", FLY_UNAVAILABLE, "the server's certificate is not trusted (see --cacert)"},
+    {"unable to open config file", FLY_NOT_FOUND, "there is no repository at this location"},
+    {"verification failed", FLY_DATA_LOSS, "the repository is damaged"},
+    {"does not match", FLY_DATA_LOSS, "the repository is damaged"},
+    {"invalid data", FLY_DATA_LOSS, "the repository is damaged"},
+    {"not found in", FLY_DATA_LOSS, "the repository is damaged"},
+    {"no such file", FLY_DATA_LOSS, "the repository is damaged"},
+    {"does not exist", FLY_DATA_LOSS, "the repository is damaged"},
+    {"unexpected EOF", FLY_DATA_LOSS, "the repository is damaged"},
+    {"contains errors", FLY_DATA_LOSS, "the repository is damaged"},
+    {"no matching ID", FLY_DATA_LOSS, "the repository is damaged"},
+    {"Fatal:", FLY_UNAVAILABLE, "restic failed"},
+    {"", FLY_UNAVAILABLE, "restic failed"},
+};
+
+static enum fly_status explain(const struct restic *r, char *errors, struct fly_error *error)
+{
+    const struct cause *cause = causes;
+    char detail[DETAIL_SIZE];
+
+    mask_secrets(r->repository, errors);
+    while (strcasestr(errors, cause->words) == NULL) {
+        cause++;
+    }
+    char *line = strcasestr(errors, cause->words);
+    while (line > errors && line[-1] != '\n') {
+        line--;
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    const size_t size = strlen(line); /* a long line ends with the cause */
+    text_clean(line + (size < sizeof detail ? 0 : size - sizeof detail + 1), detail, sizeof detail);
+    return fly_error_set(error, cause->status, "%s (restic: %s)", cause->meaning, detail);
+}
+
+enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struct fly_error *error)
+{
+    enum fly_status status = FLY_OK;
+    siginfo_t end = {0};
+
+    while (waitid(P_PID, (id_t)r->pid, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
+    }
+    running = 0;
+    (void)waitpid(r->pid, NULL, 0);
+    r->pid = 0;
+    char *errors = restic_read_file(r->errors, NULL);
+    r->warned = errors[0] != '\0';
+    if (session_interrupted()) {
+        status = fly_error_set(error, FLY_CANCELLED, "interrupted");
+    } else if (end.si_code != CLD_EXITED) {
+        status =
+            fly_error_set(error, FLY_CANCELLED, "restic was killed by signal %d", end.si_status);
+    } else if (end.si_status == EXIT_MISSING) {
+        status = fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "restic is not installed: sudo apt install restic");
+    } else if (end.si_status != 0) {
+        status = explain(r, errors, error);
+    } else if (text != NULL) {
+        *text = restic_read_file(r->output, size);
+    }
+    free(errors);
+    (void)close(r->output);
+    (void)close(r->errors);
+    return status;
+}
+
+enum fly_status restic_run(struct restic *r, const char *const *arguments, char **text,
+                           size_t *size, struct fly_error *error)
+{
+    const enum fly_status status = restic_start(r, arguments, -1, -1, error);
+
+    return status != FLY_OK ? status : restic_finish(r, text, size, error);
+}

@@ -1,0 +1,250 @@
+#include "client/backup/restore.h"
+
+#include <string.h>
+
+#include "client/lib/output/shape.h"
+#include "fly/v1/backup_nodes.rpc.h"
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/time.h"
+
+/* --- before anything changes --- */
+
+static void say_age(const struct restoring *r, const char *kind, const char *name, int64_t time_ms)
+{
+    char when[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(time_ms, when);
+    if (time_ms < r->manifest->time_ms) {
+        command_say(r->job->command, "%s %s comes from an earlier backup, of %s", kind, name, when);
+    }
+}
+
+static void describe_plan(struct restoring *r)
+{
+    json_t *planned = json_array();
+    char when[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(r->manifest->time_ms, when);
+    command_say(r->job->command, "using backup %s of %s%s", r->backup->id, when,
+                r->manifest->n_problems > 0 ? ", which is partial" : "");
+    for (size_t i = 0; i < r->plan.n_apps; i++) {
+        const Fly__V1__App *app = r->plan.apps[i]->record;
+        say_age(r, "app", app->name, r->plan.apps[i]->time_ms);
+        (void)json_array_append_new(planned, json_sprintf("app %s of %s", app->name, app->owner));
+    }
+    for (size_t i = 0; i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        say_age(r, "volume", v->name, v->time_ms);
+        (void)json_array_append_new(planned, json_sprintf("volume %s of %s", v->name, v->owner));
+    }
+    for (size_t i = 0; i < r->plan.n_queues; i++) {
+        (void)json_array_append_new(planned,
+                                    json_sprintf("queue %s", r->plan.queues[i]->queue->name));
+    }
+    (void)json_object_set_new(r->job->result, "planned", planned);
+}
+
+static bool verify_part(struct restoring *r, const Fly__V1__SavedPart *part, const char *kind,
+                        const char *name)
+{
+    struct backup_job *job = r->job;
+    const char *what = backup_text(job, "verifying %s %s", kind, name);
+
+    if (part == NULL) {
+        return true;
+    }
+    command_say(job->command, "%s", what);
+    return repository_copy_part(job, part, -1, what) ||
+           backup_fail(job, job->error.status, "cannot read %s %s, so nothing was changed: %s",
+                       kind, name, job->error.text);
+}
+
+static bool verify_plan(struct restoring *r)
+{
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < r->plan.n_volumes; i++) {
+        ok = verify_part(r, r->plan.volumes[i]->image, "volume", r->plan.volumes[i]->name);
+    }
+    for (size_t i = 0; ok && i < r->plan.n_apps; i++) {
+        ok = verify_part(r, r->plan.apps[i]->contents, "app", r->plan.apps[i]->record->name);
+    }
+    return ok;
+}
+
+/* --- settings: the cluster's own stay, unless the user has chosen to overwrite --- */
+
+static void restore_regions(struct restoring *r)
+{
+    const Fly__V1__RegionsRequest ask = FLY__V1__REGIONS_REQUEST__INIT;
+    const Fly__V1__RegionsReply *live = backup_call(r->job, &rpc_edge_regions, &ask.base);
+
+    for (size_t i = 0; i < r->manifest->n_regions; i++) {
+        Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
+        set.region = r->manifest->regions[i];
+        bool known = set.region->city[0] == '\0'; /* only machines named it */
+        for (size_t k = 0; live != NULL && k < live->n_regions; k++) {
+            known = known || (strcmp(live->regions[k]->code, set.region->code) == 0 &&
+                              live->regions[k]->city[0] != '\0');
+        }
+        if (!known && (live == NULL || backup_call(r->job, &rpc_edge_set, &set.base) == NULL)) {
+            (void)restore_problem(r, "region", set.region->code, "");
+        }
+    }
+}
+
+static bool has_limit(const Fly__V1__Quota *q)
+{
+    return q->max != NULL && (q->max->vms != 0 || q->max->cores != 0 || q->max->memory_bytes != 0);
+}
+
+static void restore_quotas(struct restoring *r)
+{
+    const Fly__V1__QuotasRequest ask = FLY__V1__QUOTAS_REQUEST__INIT;
+    const Fly__V1__QuotasReply *live = backup_call(r->job, &rpc_edge_quotas, &ask.base);
+
+    for (size_t i = 0; i < r->manifest->n_quotas; i++) {
+        Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
+        set.quota = r->manifest->quotas[i];
+        bool stays = !has_limit(set.quota);
+        for (size_t k = 0; live != NULL && k < live->n_quotas; k++) {
+            stays = stays || (strcmp(live->quotas[k]->subject, set.quota->subject) == 0 &&
+                              has_limit(live->quotas[k]) && !r->job->request->overwrite);
+        }
+        if (!stays && (live == NULL || backup_call(r->job, &rpc_edge_set, &set.base) == NULL)) {
+            (void)restore_problem(r, "the quota of", set.quota->subject, "");
+        }
+    }
+}
+
+/* Also for apps that were skipped, because an interrupted restore may have left their domains. */
+static void restore_domains(struct restoring *r)
+{
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+
+    for (size_t i = 0; i < r->manifest->n_domains && !session_interrupted(); i++) {
+        Fly__V1__RestoreDomainRequest request = FLY__V1__RESTORE_DOMAIN_REQUEST__INIT;
+        request.record = r->manifest->domains[i];
+        if ((q->app[0] != '\0' && strcmp(q->app, request.record->app) != 0) ||
+            (q->owner[0] != '\0' && strcmp(q->owner, request.record->owner) != 0)) {
+            continue;
+        }
+        if (backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base) != NULL) {
+            restore_done(r, "domain", request.record->name, "");
+        } else {
+            (void)restore_problem(r, "domain", request.record->name, "");
+        }
+    }
+}
+
+/* --- the restore --- */
+
+static bool has_volumes(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        if (app->current->processes[i]->n_volumes > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The record of an app whose host was given up still names that host. */
+static void check_volume_users(struct restoring *r)
+{
+    for (size_t i = 0; r->job->request->volume[0] != '\0' && i < r->placed.n_volumes; i++) {
+        const Fly__V1__HostVolume *v = r->placed.volumes[i];
+        for (size_t k = 0; k < r->apps->n_apps; k++) {
+            const Fly__V1__App *app = r->apps->apps[k]->app;
+            const Fly__V1__AppProcess *p = backup_volume_user(app, v->subject, v->name);
+            if (p != NULL && p->slice != v->slice) {
+                command_say(r->job->command,
+                            "app %s still expects the volume on its old host: deploy the app again",
+                            app->name);
+            }
+        }
+    }
+}
+
+/* Apps with volumes go first, because other apps usually depend on them. */
+static void apply_plan(struct restoring *r)
+{
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+    const bool whole = q->app[0] == '\0' && q->volume[0] == '\0';
+
+    if (whole) {
+        restore_regions(r);
+    }
+    for (size_t i = 0; i < r->plan.n_queues && !session_interrupted(); i++) {
+        restore_queue(r, r->plan.queues[i]);
+    }
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < r->plan.n_apps && !session_interrupted(); i++) {
+            if (has_volumes(r->plan.apps[i]->record) == (pass == 0)) {
+                restore_app(r, r->plan.apps[i]);
+            }
+        }
+    }
+    for (size_t i = 0; i < r->plan.n_volumes && !session_interrupted(); i++) {
+        if (!r->volume_tried[i]) {
+            (void)restore_volume(r, i, 0, NULL);
+        }
+    }
+    check_volume_users(r);
+    if (q->volume[0] == '\0') {
+        restore_domains(r);
+    }
+    if (whole && !session_interrupted()) {
+        restore_quotas(r);
+    }
+    for (size_t i = 0; whole && i < r->manifest->n_problems; i++) {
+        command_say(r->job->command, "when the backup was made, %s", r->manifest->problems[i]);
+    }
+    if (whole && strcmp(r->manifest->cluster, r->job->order->cluster) != 0) {
+        command_say(r->job->command, "this cluster has new keys, so users must sign in again");
+    }
+    if (whole && r->job->order->own_series[0] == '\0') {
+        command_say(r->job->command, "backups are off: turn them on with `flyrpc backup setup`");
+    }
+}
+
+bool backup_restore(struct backup_job *job)
+{
+    const Fly__V1__StartBackupRequest *q = job->request;
+    struct restoring r = {
+        .job = job, .plan = FLY__V1__BACKUP_MANIFEST__INIT, .placed = FLY__V1__VOLUMES_REPLY__INIT};
+
+    if (!restore_plan(&r)) {
+        return false;
+    }
+    describe_plan(&r);
+    const json_t *existing = json_object_get(job->result, "existing");
+    const size_t count = json_array_size(existing);
+    if (q->dry_run) {
+        return true;
+    }
+    if (count > 0 && !q->overwrite && !q->skip_existing) {
+        return backup_fail(job, FLY_ALREADY_EXISTS,
+                           "%s%s, so nothing was changed: --yes overwrites what exists, and "
+                           "--skip-existing restores only the rest",
+                           json_string_value(json_array_get(existing, 0)),
+                           count > 1 ? backup_text(job, " and %zu more exist", count - 1)
+                                     : " exists");
+    }
+    if (!verify_plan(&r)) {
+        return false;
+    }
+    r.restored = json_array();
+    r.problems = json_array();
+    (void)json_object_update_new(
+        job->result, json_pack("{s:o,s:o}", "restored", r.restored, "problems", r.problems));
+    apply_plan(&r);
+    if (session_interrupted()) {
+        return backup_fail(job, FLY_CANCELLED,
+                           "interrupted: repeat the command with %s to continue",
+                           q->overwrite ? "--yes" : "--skip-existing");
+    }
+    return json_array_size(r.problems) == 0 ||
+           backup_fail(job, FLY_UNKNOWN, "the restore is incomplete: %s",
+                       json_string_value(json_array_get(r.problems, 0)));
+}

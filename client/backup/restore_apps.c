@@ -1,0 +1,238 @@
+/* restore_apps - restores an app: its volumes, then its releases and its record. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/backup/restore.h"
+#include "fly/v1/apps.rpc.h"
+#include "proto/model/region_list.h"
+
+enum { HOSTS_WANTED = 2 };
+
+struct app_restore {
+    struct restoring *r;
+    const Fly__V1__SavedApp *saved;
+    Fly__V1__App *app; /* the backup's record, adapted to this cluster */
+    Fly__V1__Workload **workloads;
+    size_t n_workloads;
+    Fly__V1__ChangeAppRequest request;
+    Fly__V1__AppRollout rollout;
+};
+
+static bool has_host_in(const struct restoring *r, const char *regions)
+{
+    char word[REGION_WORD_SIZE];
+
+    for (const char *at = regions; word_list_next(&at, word);) {
+        for (size_t i = 0; i < r->hosts->n_machines; i++) {
+            if (region_is_any(word) || strcasecmp(word, r->hosts->machines[i]->region) == 0) {
+                return true;
+            }
+        }
+    }
+    return regions[0] == '\0';
+}
+
+/* In a cluster that has used the release's number, or has destroyed the app since, the current
+ * release becomes a new one. Otherwise the earlier releases return too. */
+static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
+{
+    struct backup_job *job = a->r->job;
+    Fly__V1__AppRelease *release = a->app->current;
+    const bool is_new = live->last_number == 0 && live->destroyed_ms == 0;
+    const uint32_t number =
+        release->number > live->last_number ? release->number : live->last_number + 1;
+    const int64_t now_ms = session_wall_ms(&job->command->session);
+    const bool moves = !has_host_in(a->r, release->region);
+
+    if (moves) {
+        command_say(job->command, "no host is in region %s, so app %s may now run in any region",
+                    release->region, a->app->name);
+        release->region = backup_text(job, "any");
+    }
+    for (size_t i = 0; i < a->saved->n_workloads; i++) {
+        Fly__V1__Workload *w =
+            backup_unpack(job, &fly__v1__workload__descriptor, a->saved->workloads[i].data,
+                          a->saved->workloads[i].len);
+        if (w == NULL || w->release == NULL) {
+            return backup_fail(job, FLY_DATA_LOSS, "a release in the backup is damaged");
+        }
+        if (!is_new && w->release->number != release->number) {
+            continue;
+        }
+        if (!is_new) {
+            w->release->number = number;
+            w->release->time_ms = now_ms > live->destroyed_ms ? now_ms : live->destroyed_ms + 1;
+        }
+        w->release->region = moves ? release->region : w->release->region;
+        BACKUP_APPEND(job, a, workloads, w);
+    }
+    release->number = number;
+    for (size_t i = 0; i < release->n_processes; i++) {
+        release->processes[i]->release = number;
+    }
+    return true;
+}
+
+/* A process goes where one of its volumes already is; 0: the cluster chooses. */
+static void follow_volumes(const struct app_restore *a)
+{
+    for (size_t i = 0; i < a->app->current->n_processes; i++) {
+        Fly__V1__AppProcess *p = a->app->current->processes[i];
+        p->slice = 0;
+        for (size_t k = 0; k < p->n_volumes && p->slice == 0; k++) {
+            const Fly__V1__HostVolume *v = restore_find_volume(a->r, a->app->owner, p->volumes[k]);
+            p->slice = v != NULL ? v->slice : 0;
+        }
+    }
+}
+
+static const Fly__V1__App *read_live(const struct app_restore *a)
+{
+    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
+
+    request.name = a->app->name;
+    request.owner = a->app->owner;
+    const Fly__V1__GetAppReply *got = backup_call(a->r->job, &rpc_apps_get, &request.base);
+    return got != NULL ? got->status->app : NULL;
+}
+
+static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run)
+{
+    const Fly__V1__App *live = read_live(a);
+    Fly__V1__App settings = FLY__V1__APP__INIT;
+
+    if (live == NULL) {
+        return NULL;
+    }
+    settings.stopped = a->app->stopped;
+    settings.port = a->app->port;
+    settings.collaborators = a->app->collaborators;
+    settings.n_collaborators = a->app->n_collaborators;
+    settings.follow = a->app->follow;
+    a->rollout.release = a->app->current;
+    a->rollout.what = backup_text(a->r->job, "restored from backup %s", a->r->backup->id);
+    a->request.name = a->app->name;
+    a->request.owner = a->app->owner;
+    a->request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+    a->request.id = fly_rng_next(&a->r->job->command->session.rng) | 1;
+    a->request.revision = live->revision;
+    a->request.dry_run = dry_run;
+    a->request.rollout = &a->rollout;
+    Fly__V1__ChangeAppRequest request = a->request;
+    request.restore = &settings;
+    return backup_call(a->r->job, &rpc_apps_change, &request.base);
+}
+
+/* Stores the releases on the hosts of the volumes, and on two hosts in all. */
+static bool stage(struct app_restore *a, const Fly__V1__ChangeAppReply *plan)
+{
+    struct backup_job *job = a->r->job;
+
+    (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
+    for (size_t i = 0; i < plan->n_hosts && !session_interrupted(); i++) {
+        const Fly__V1__AppHost *host = plan->hosts[i];
+        if (!host->required && a->request.n_staged >= HOSTS_WANTED) {
+            break;
+        }
+        if (restore_releases(a->r, a->saved, a->workloads, a->n_workloads, host->slice)) {
+            BACKUP_APPEND(job, &a->request, staged, host->slice);
+        } else if (host->required) {
+            return false;
+        }
+    }
+    return a->request.n_staged > 0;
+}
+
+/* The host that the plan gives the volume's process, or else the first of the plan. */
+static uint32_t planned_slice(const Fly__V1__ChangeAppReply *plan, const Fly__V1__SavedVolume *v)
+{
+    Fly__V1__App planned = *plan->app;
+
+    planned.current = planned.rollout != NULL ? planned.rollout->release : NULL;
+    const Fly__V1__AppProcess *p = backup_volume_user(&planned, v->owner, v->name);
+    return p != NULL && p->slice != 0 ? p->slice : plan->n_hosts > 0 ? plan->hosts[0]->slice : 0;
+}
+
+static bool was_restored(const struct restoring *r, const Fly__V1__SavedVolume *v)
+{
+    for (size_t i = 0; i < r->placed.n_volumes; i++) {
+        if (r->placed.volumes[i]->name == v->name) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool restore_volumes(struct app_restore *a, const Fly__V1__ChangeAppReply *plan)
+{
+    struct restoring *r = a->r;
+    const Fly__V1__App *existing = restore_find_app(r, a->app->owner, a->app->name);
+
+    for (size_t i = 0; i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        if (backup_volume_user(a->app, v->owner, v->name) != NULL &&
+            !(r->volume_tried[i] ? was_restored(r, v)
+                                 : restore_volume(r, i, planned_slice(plan, v), existing))) {
+            return backup_fail(r->job, FLY_UNAVAILABLE, "its volume %s was not restored%s", v->name,
+                               existing != NULL ? ", and the app may be stopped" : "");
+        }
+    }
+    follow_volumes(a);
+    return true;
+}
+
+/* A host would create an empty volume in place of one that the backup could not copy. */
+static const char *lost_volume(const struct app_restore *a)
+{
+    for (size_t i = 0; i < a->r->manifest->n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = a->r->manifest->volumes[i];
+        if (backup_volume_user(a->app, v->owner, v->name) != NULL &&
+            restore_find_volume(a->r, v->owner, v->name) == NULL) {
+            return v->name;
+        }
+    }
+    return NULL;
+}
+
+static bool restore_record(struct app_restore *a)
+{
+    struct backup_job *job = a->r->job;
+    const Fly__V1__App *live = read_live(a);
+
+    if (live == NULL || !adapt_releases(a, live)) {
+        return false;
+    }
+    follow_volumes(a);
+    const Fly__V1__ChangeAppReply *plan = submit(a, true);
+    if (plan == NULL || !restore_volumes(a, plan)) {
+        return false;
+    }
+    const char *lost = lost_volume(a);
+    a->app->stopped = a->app->stopped || lost != NULL;
+    if (!stage(a, plan) || submit(a, false) == NULL) {
+        return false;
+    }
+    restore_done(a->r, "app", a->app->name, a->app->owner);
+    if (a->app->n_standbys > 0) {
+        command_say(job->command, "app %s had a standby: turn it on with `flyrpc volume standby`",
+                    a->app->name);
+    }
+    return lost == NULL ||
+           backup_fail(job, FLY_DATA_LOSS,
+                       "it stays stopped, because the backup has no copy of its volume %s", lost);
+}
+
+void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved)
+{
+    struct app_restore a = {.r = r,
+                            .saved = saved,
+                            .app = saved->record,
+                            .request = FLY__V1__CHANGE_APP_REQUEST__INIT,
+                            .rollout = FLY__V1__APP_ROLLOUT__INIT};
+
+    command_say(r->job->command, "restoring app %s of %s", a.app->name, a.app->owner);
+    if (!restore_record(&a)) {
+        (void)restore_problem(r, "app", a.app->name, a.app->owner);
+    }
+}

@@ -1,0 +1,84 @@
+/* restore_notes - what a restore has found in the cluster, and what it has done. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/backup/restore.h"
+#include "client/lib/output/shape.h"
+
+static char *describe(struct restoring *r, const char *kind, const char *name, const char *owner)
+{
+    return backup_text(r->job, "%s %s%s%s", kind, name, owner[0] != '\0' ? " of " : "", owner);
+}
+
+void restore_done(struct restoring *r, const char *kind, const char *name, const char *owner)
+{
+    const char *text = describe(r, kind, name, owner);
+
+    command_say(r->job->command, "restored %s", text);
+    (void)json_array_append_new(r->restored, shape_text(text));
+}
+
+bool restore_problem(struct restoring *r, const char *kind, const char *name, const char *owner)
+{
+    const char *text =
+        backup_text(r->job, "%s: %s", describe(r, kind, name, owner), r->job->error.text);
+
+    command_say(r->job->command, "%s", text);
+    (void)json_array_append_new(r->problems, shape_text(text));
+    return false;
+}
+
+const Fly__V1__App *restore_find_app(const struct restoring *r, const char *owner, const char *name)
+{
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__App *app = r->apps->apps[i]->app;
+        if (strcmp(app->owner, owner) == 0 && strcmp(app->name, name) == 0) {
+            return app;
+        }
+    }
+    return NULL;
+}
+
+/* Of several copies, the one that an app uses counts. */
+const Fly__V1__HostVolume *restore_find_volume(const struct restoring *r, const char *owner,
+                                               const char *name)
+{
+    const Fly__V1__HostVolume *found = NULL;
+
+    for (size_t i = 0; i < r->volumes->n_volumes + r->placed.n_volumes; i++) {
+        const Fly__V1__HostVolume *v = i < r->volumes->n_volumes
+                                           ? r->volumes->volumes[i]
+                                           : r->placed.volumes[i - r->volumes->n_volumes];
+        if (strcmp(v->subject, owner) != 0 || strcmp(v->name, name) != 0) {
+            continue;
+        }
+        found = v;
+        for (size_t k = 0; k < r->apps->n_apps; k++) {
+            const Fly__V1__AppProcess *p = backup_volume_user(r->apps->apps[k]->app, owner, name);
+            if (p != NULL && p->slice == v->slice) {
+                return v;
+            }
+        }
+    }
+    return found;
+}
+
+const Fly__V1__WorkQueue *restore_find_queue(const struct restoring *r, const char *name)
+{
+    for (size_t i = 0; i < r->queues->n_queues; i++) {
+        if (strcmp(r->queues->queues[i]->name, name) == 0) {
+            return r->queues->queues[i];
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__Machine *restore_find_host(const struct restoring *r, uint32_t slice)
+{
+    for (size_t i = 0; i < r->hosts->n_machines; i++) {
+        if (strtoul(r->hosts->machines[i]->slice, NULL, 16) == slice) {
+            return r->hosts->machines[i];
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,216 @@
+/* restore_plan - chooses the backup and what to restore from it, and finds what is in the way. */
+#include <string.h>
+
+#include "client/backup/restore.h"
+#include "client/lib/output/shape.h"
+#include "fly/v1/work.rpc.h"
+
+/* --- the backup --- */
+
+static bool is_wanted(const Fly__V1__StartBackupRequest *q, const char *wanted, const char *owner,
+                      const char *name)
+{
+    return strcmp(wanted, name) == 0 && (q->owner[0] == '\0' || strcmp(q->owner, owner) == 0);
+}
+
+/* How many apps or volumes of the manifest the request names. */
+static size_t count_named(const Fly__V1__StartBackupRequest *q, const Fly__V1__BackupManifest *m)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < m->n_apps; i++) {
+        count += is_wanted(q, q->app, m->apps[i]->record->owner, m->apps[i]->record->name);
+    }
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = m->volumes[i];
+        count += v->image != NULL && is_wanted(q, q->volume, v->owner, v->name);
+    }
+    return count;
+}
+
+static bool names_one(const Fly__V1__StartBackupRequest *q)
+{
+    return q->app[0] != '\0' || q->volume[0] != '\0';
+}
+
+static bool has_contents(const struct backup_snapshot *s)
+{
+    return s->is_manifest && s->apps + s->volumes + s->queues > 0;
+}
+
+/* The backups of a new or half-restored cluster must not hide the older ones. NULL: failed. */
+static const char *choose_series(struct backup_job *job, const struct backup_catalog *catalog)
+{
+    const struct backup_snapshot *newest = NULL;
+    const struct backup_snapshot *other = NULL;
+
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        if (!has_contents(s)) {
+            continue;
+        }
+        if (names_one(job->request) && strcmp(s->series, job->order->own_series) == 0) {
+            return s->series;
+        }
+        newest = newest != NULL ? newest : s;
+        other = other == NULL && strcmp(s->series, newest->series) != 0 ? s : other;
+    }
+    if (newest == NULL) {
+        (void)backup_fail(job, FLY_NOT_FOUND,
+                          "the repository has no backup with an app, a volume or a queue");
+    } else if (other != NULL) {
+        (void)backup_fail(job, FLY_FAILED_PRECONDITION,
+                          "the repository has backups of several clusters, such as %s and %s: "
+                          "see `flyrpc backup list`, and choose one with --from",
+                          newest->id, other->id);
+    }
+    return newest != NULL && other == NULL ? newest->series : NULL;
+}
+
+/* The newest backup that has what the request names. */
+static bool choose_backup(struct restoring *r, const struct backup_catalog *catalog)
+{
+    struct backup_job *job = r->job;
+    const Fly__V1__StartBackupRequest *q = job->request;
+
+    if (q->from[0] != '\0') {
+        r->backup = repository_backup(job, catalog, q->from);
+        r->manifest = r->backup != NULL ? repository_read_manifest(job, r->backup->id) : NULL;
+        return r->manifest != NULL;
+    }
+    if (catalog->damaged) {
+        return backup_fail(job, FLY_DATA_LOSS,
+                           "the repository is damaged, and its newest backup may be unreadable: "
+                           "see `flyrpc backup list`, and choose a backup with --from");
+    }
+    const char *series = choose_series(job, catalog);
+    for (size_t i = 0; series != NULL && i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        if (has_contents(s) && strcmp(s->series, series) == 0) {
+            r->backup = s;
+            r->manifest = repository_read_manifest(job, s->id);
+            if (r->manifest == NULL || !names_one(q) || count_named(q, r->manifest) > 0) {
+                break;
+            }
+        }
+    }
+    return r->manifest != NULL;
+}
+
+/* --- the selection --- */
+
+/* Notes something that exists already. Returns whether it is to be restored nevertheless. */
+static bool meets(struct restoring *r, const char *kind, const char *name, const char *owner)
+{
+    const char *text =
+        backup_text(r->job, "%s %s%s%s", kind, name, owner[0] != '\0' ? " of " : "", owner);
+
+    (void)json_array_append_new(json_object_get(r->job->result, "existing"), shape_text(text));
+    return !r->job->request->skip_existing;
+}
+
+static void select_volumes(struct restoring *r, const Fly__V1__App *app)
+{
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+
+    for (size_t i = 0; i < r->manifest->n_volumes; i++) {
+        Fly__V1__SavedVolume *v = r->manifest->volumes[i];
+        const bool wanted = app != NULL
+                                ? backup_volume_user(app, v->owner, v->name) != NULL
+                                : !names_one(q) || is_wanted(q, q->volume, v->owner, v->name);
+        if (wanted && v->image != NULL &&
+            (restore_find_volume(r, v->owner, v->name) == NULL ||
+             meets(r, "volume", v->name, v->owner))) {
+            BACKUP_APPEND(r->job, &r->plan, volumes, v);
+        }
+    }
+}
+
+static void select_all(struct restoring *r)
+{
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+    const Fly__V1__App *named = NULL;
+
+    for (size_t i = 0; i < r->manifest->n_apps; i++) {
+        Fly__V1__SavedApp *saved = r->manifest->apps[i];
+        const Fly__V1__App *app = saved->record;
+        const bool is_named = is_wanted(q, q->app, app->owner, app->name);
+        named = is_named ? app : named;
+        if ((is_named || !names_one(q)) && (restore_find_app(r, app->owner, app->name) == NULL ||
+                                            meets(r, "app", app->name, app->owner))) {
+            BACKUP_APPEND(r->job, &r->plan, apps, saved);
+        }
+    }
+    select_volumes(r, named);
+    /* A queue only gains the jobs that it lacks. In the cluster that made the backup, those are
+     * jobs that have already run. */
+    for (size_t i = 0; !names_one(q) && i < r->manifest->n_queues; i++) {
+        Fly__V1__SavedQueue *saved = r->manifest->queues[i];
+        if (strcmp(r->backup->series, r->job->order->own_series) != 0 ||
+            restore_find_queue(r, saved->queue->name) == NULL ||
+            meets(r, "queue", saved->queue->name, "")) {
+            BACKUP_APPEND(r->job, &r->plan, queues, saved);
+        }
+    }
+}
+
+static bool read_cluster(struct restoring *r)
+{
+    struct backup_job *job = r->job;
+    Fly__V1__WorkRequest queues = FLY__V1__WORK_REQUEST__INIT;
+
+    queues.kind = FLY__V1__WORK_KIND__WORK_KIND_QUEUES;
+    r->apps = backup_list_apps(job);
+    r->hosts = r->apps != NULL ? backup_list_hosts(job) : NULL;
+    r->volumes = r->hosts != NULL ? backup_list_volumes(job) : NULL;
+    r->queues = r->volumes != NULL ? backup_call(job, &rpc_work_read, &queues.base) : NULL;
+    return r->queues != NULL;
+}
+
+/* A silent host may have a newer copy of a volume, and would bring it back. */
+static bool check_hosts(struct restoring *r)
+{
+    if (r->plan.n_apps + r->plan.n_volumes > 0 && r->hosts->n_machines == 0) {
+        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                           "the cluster has no host that runs programs: join one with --host");
+    }
+    for (size_t i = 0; r->volumes->n_unreachable > 0 && i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        if (restore_find_volume(r, v->owner, v->name) == NULL) {
+            return backup_fail(r->job, FLY_UNAVAILABLE,
+                               "host %s does not answer, and may have volume %s: start the host, "
+                               "or give it up as `flyrpc doctor` describes",
+                               r->volumes->unreachable[0], v->name);
+        }
+    }
+    return true;
+}
+
+bool restore_plan(struct restoring *r)
+{
+    struct backup_job *job = r->job;
+    const Fly__V1__StartBackupRequest *q = job->request;
+    struct backup_catalog catalog;
+
+    if (!repository_list(job, &catalog) || !choose_backup(r, &catalog)) {
+        return false;
+    }
+    const size_t named = count_named(q, r->manifest);
+    if (names_one(q) && named != 1) {
+        return backup_fail(job, FLY_NOT_FOUND, "%s %s %s%s%s",
+                           named > 1            ? "several users have the"
+                           : q->from[0] != '\0' ? "the backup does not have the"
+                                                : "no backup has the",
+                           q->app[0] != '\0' ? "app" : "volume", q->app, q->volume,
+                           named > 1 ? ": choose one with --owner" : "");
+    }
+    (void)json_object_update_new(job->result,
+                                 json_pack("{s:s,s:o,s:[]}", "backup", r->backup->id, "time",
+                                           backup_time_json(r->manifest->time_ms), "existing"));
+    if (!read_cluster(r)) {
+        return false;
+    }
+    select_all(r);
+    r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
+    return check_hosts(r);
+}

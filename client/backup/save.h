@@ -1,0 +1,34 @@
+/*
+ * save - makes one backup of the cluster, verifies the repository and prunes it.
+ *
+ * What cannot be read now is taken over from the previous backup and noted as a problem. The newest
+ * backup thus names the last good copy of everything, and pruning always keeps the newest backup.
+ */
+#ifndef FLY_CLIENT_BACKUP_SAVE_H
+#define FLY_CLIENT_BACKUP_SAVE_H
+
+#include "client/backup/repository.h"
+
+struct saving {
+    struct backup_job *job;
+    struct backup_catalog catalog; /* before this backup */
+    Fly__V1__BackupManifest *manifest;
+    const Fly__V1__BackupManifest *previous; /* may be empty */
+    const Fly__V1__ListAppsReply *apps;
+    const Fly__V1__ListMachinesReply *hosts;
+};
+
+static inline void saving_problem(struct saving *s, char *text)
+{
+    command_say(s->job->command, "%s", text);
+    BACKUP_APPEND(s->job, s->manifest, problems, text);
+}
+
+/* These return false if the backup cannot go on. */
+bool save_apps(struct saving *s);
+bool save_volumes(struct saving *s);
+bool save_queues(struct saving *s);
+
+bool backup_save(struct backup_job *job);
+
+#endif

@@ -1,0 +1,102 @@
+#include "client/backup/worker.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/backup/manage.h"
+#include "client/backup/restore.h"
+#include "client/backup/save.h"
+#include "client/cli/print.h"
+#include "client/lib/output/shape.h"
+#include "proto/base/check.h"
+#include "proto/model/edge_worker.h"
+
+#define ACTION(name) FLY__V1__BACKUP_ACTION__BACKUP_ACTION_##name
+
+static void give_up(int number)
+{
+    (void)number;
+    session_interrupt();
+    restic_interrupt();
+}
+
+/* stdin becomes readable when the node cancels the job, or is gone. */
+static void watch_node(void)
+{
+    const struct sigaction stop = {.sa_handler = give_up};
+    const struct sigaction ignore = {.sa_handler = SIG_IGN};
+    struct pollfd control = {.fd = STDIN_FILENO, .events = POLLIN};
+
+    (void)sigaction(SIGIO, &stop, NULL);
+    (void)sigaction(SIGTERM, &stop, NULL);
+    (void)sigaction(SIGPIPE, &ignore, NULL);
+    (void)fcntl(STDIN_FILENO, F_SETOWN, getpid());
+    (void)fcntl(STDIN_FILENO, F_SETFL, O_ASYNC);
+    if (poll(&control, 1, 0) > 0) {
+        give_up(SIGIO);
+    }
+}
+
+static bool run(struct backup_job *job)
+{
+    static bool (*const actions[])(struct backup_job *) = {
+        [ACTION(NOW)] = backup_save,        [ACTION(SETUP)] = backup_set_up,
+        [ACTION(LIST)] = backup_list,       [ACTION(CHECK)] = backup_check,
+        [ACTION(RESTORE)] = backup_restore,
+    };
+    const Fly__V1__BackupRepository *repository = job->request->settings->repository;
+
+    FLY_CHECK(job->request->action < FLY_ARRAY_COUNT(actions) &&
+              actions[job->request->action] != NULL);
+    restic_init(&job->restic, repository,
+                backup_text(job, "%s/backup-cache", job->order->state_directory));
+    const bool ok = actions[job->request->action](job);
+    restic_fini(&job->restic);
+    if (!ok && job->error.status == FLY_NOT_FOUND && job->request->action != ACTION(SETUP) &&
+        job->request->action != ACTION(NOW) && backup_is_directory(repository->location) &&
+        access(backup_text(job, "%s/config", repository->location), F_OK) != 0) {
+        return backup_fail(job, FLY_NOT_FOUND,
+                           "node %s has no repository at %s: mount its disk, or name its node with "
+                           "--node",
+                           job->order->node, repository->location);
+    }
+    return ok;
+}
+
+int backup_worker_main(char *program)
+{
+    static const struct command_spec spec = {.name = "flyrpc backup", .doc = "Runs a node's job."};
+    static struct command command;
+    struct backup_job job = {
+        .command = &command, .outcome = FLY__V1__BACKUP_OUTCOME__INIT, .result = json_object()};
+    size_t size = 0;
+
+    if (lseek(EDGE_WORKER_ARGUMENTS_FD, 0, SEEK_END) <= 0) {
+        command_usage("only flynode uses %s", BACKUP_WORKER_OPTION);
+    }
+    char *bytes = restic_read_file(EDGE_WORKER_ARGUMENTS_FD, &size);
+    job.order = backup_unpack(&job, &fly__v1__backup_order__descriptor, bytes, size);
+    free(bytes);
+    FLY_CHECK(job.order != NULL && job.order->request != NULL);
+    job.request = job.order->request;
+    command_begin(&command, &spec, 1, (char *[]){program, NULL});
+    command.session.patient = true;
+    watch_node();
+    const bool ok = run(&job);
+    const ProtobufCBinaryData outcome = backup_pack(&job, &job.outcome.base);
+    FLY_CHECK(pwrite(EDGE_WORKER_ARCHIVE_FD, outcome.data, outcome.len, 0) == (ssize_t)outcome.len);
+    if (!ok) {
+        struct failure failure = {0};
+        (void)failure_set(&failure, job.error.status, job.error.text);
+        (void)json_object_update_new(job.result, shape_error(&failure));
+        failure_fini(&failure);
+    }
+    command_put_json(json_incref(job.result));
+    backup_job_fini(&job);
+    return command_end(&command, ok                      ? EXIT_DONE
+                                 : session_interrupted() ? EXIT_INTERRUPTED
+                                                         : EXIT_ERROR);
+}

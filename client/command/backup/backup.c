@@ -1,0 +1,267 @@
+/* flyrpc backup - backups of the whole cluster in a restic repository. */
+#include <string.h>
+#include <unistd.h>
+
+#include "client/backup/manage.h"
+#include "client/cli/dispatch.h"
+#include "client/cli/print.h"
+#include "client/command/backup/backup_input.h"
+#include "client/command/backup/backup_print.h"
+#include "client/command/backup/backup_run.h"
+#include "client/lib/output/shape_backup.h"
+#include "fly/v1/backups.rpc.h"
+#include "proto/base/check.h"
+
+#define ACTION(name) FLY__V1__BACKUP_ACTION__BACKUP_ACTION_##name
+#define OPTION(name, key, value, help)                                                             \
+    {                                                                                              \
+        name, BACKUP_OPTION_##key, value, 0, help, 0                                               \
+    }
+#define ACCESS_OPTIONS                                                                             \
+    OPTION("password-file", PASSWORD_FILE, "FILE", "Read the repository's password from FILE"),    \
+        OPTION("ssh-key", SSH_KEY, "FILE", "SFTP: a private key without a passphrase"),            \
+        OPTION("known-hosts", KNOWN_HOSTS, "FILE",                                                 \
+               "SFTP: the server's host key (default: trust the first key)"),                      \
+        OPTION("cacert", CACERT, "FILE", "Trust this CA for the repository's server")
+#define REPOSITORY_OPTIONS                                                                         \
+    OPTION("node", NODE, "NAME", "The only node that can reach the repository, or 'any'"),         \
+        ACCESS_OPTIONS
+#define REPOSITORY_DOC                                                                             \
+    "Without REPOSITORY or RESTIC_REPOSITORY, uses the cluster's repository. Needs a token with "  \
+    "scope admin."
+
+static struct command command;
+static struct backup_input input;
+
+static void begin(struct command_spec spec, Fly__V1__BackupAction action, int argc, char **argv)
+{
+    backup_input_init(&input, action);
+    spec.take = backup_input_take;
+    spec.user = &input;
+    if (action != ACTION(NOW) && action != ACTION(OFF) && spec.args_doc == NULL) {
+        spec.args_doc = "[REPOSITORY]";
+        spec.words_max = 1;
+    }
+    command_begin(&command, &spec, argc, argv);
+    if (spec.words_max > 0) {
+        backup_input_repository(&input, command.word_count > 0 ? command.words[0] : NULL);
+    }
+}
+
+/* Takes `result`, which may be NULL. */
+static int finish(int code, json_t *result, backup_print *print)
+{
+    json_t *list = json_object_get(result, "backups");
+
+    if (result != NULL && code != EXIT_DONE) {
+        command_say(&command, "%s", backup_text_at(json_object_get(result, "error"), "message"));
+    }
+    if (command.json && list != NULL) {
+        command_put_json_lines(json_incref(list));
+    } else if (command.json && result != NULL) {
+        command_put_json(json_incref(result));
+    } else if (code == EXIT_DONE) {
+        print(result);
+    }
+    json_decref(result);
+    return command_end(&command, code);
+}
+
+static int run(backup_print *print)
+{
+    json_t *result = NULL;
+    const int code = backup_run(&command, &input.request, &result);
+
+    return finish(code, result, print);
+}
+
+static int setup(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        OPTION("every", EVERY, "DURATION", "The time between backups (default: 1d)"),
+        OPTION("keep-last", KEEP_LAST, "N", "Keep the newest N backups (default: 3)"),
+        OPTION("keep-daily", KEEP_DAILY, "N", "Also keep one for each of N days (default: 7)"),
+        OPTION("keep-weekly", KEEP_WEEKLY, "N", "And for each of N weeks (default: 4)"),
+        OPTION("keep-monthly", KEEP_MONTHLY, "N", "And for each of N months (default: 6)"),
+        REPOSITORY_OPTIONS,
+        {0}};
+
+    begin(
+        (struct command_spec){
+            .name = "flyrpc backup setup",
+            .doc = "Turns on scheduled, encrypted backups of the whole cluster.\v"
+                   "REPOSITORY is a restic repository, which is created if necessary: a "
+                   "directory on a node, sftp:USER@HOST:/PATH, s3:HOST/BUCKET, b2:, azure: or "
+                   "rest:. The cluster stores the password (RESTIC_PASSWORD, "
+                   "RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND) and credentials such as "
+                   "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Replaces all earlier settings. "
+                   "Needs a token with scope admin.",
+            .options = options},
+        ACTION(SETUP), argc, argv);
+    return run(backup_print_setup);
+}
+
+static int now(int argc, char **argv)
+{
+    begin((struct command_spec){.name = "flyrpc backup now",
+                                .doc = "Makes a backup, verifies the repository and prunes it.\v"
+                                       "Exits 1 if the backup failed or is partial. Needs a token "
+                                       "with scope admin."},
+          ACTION(NOW), argc, argv);
+    return run(backup_print_now);
+}
+
+static int list(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        OPTION("from", FROM, "ID", "List the contents of this backup"), REPOSITORY_OPTIONS, {0}};
+
+    begin((struct command_spec){.name = "flyrpc backup list",
+                                .doc = "Lists the backups in a repository.\v" REPOSITORY_DOC,
+                                .options = options},
+          ACTION(LIST), argc, argv);
+    return run(backup_print_list);
+}
+
+static int check(int argc, char **argv)
+{
+    static const struct argp_option options[] = {REPOSITORY_OPTIONS, {0}};
+
+    begin((struct command_spec){.name = "flyrpc backup check",
+                                .doc =
+                                    "Reads and verifies all data in a repository.\v" REPOSITORY_DOC,
+                                .options = options},
+          ACTION(CHECK), argc, argv);
+    return run(backup_print_check);
+}
+
+static int off(int argc, char **argv)
+{
+    begin((struct command_spec){.name = "flyrpc backup off",
+                                .doc = "Turns backups off, and forgets the repository's password.\v"
+                                       "The repository is not changed. Needs a token with scope "
+                                       "admin."},
+          ACTION(OFF), argc, argv);
+    return run(backup_print_off);
+}
+
+static bool confirms_overwrite(const json_t *result)
+{
+    const json_t *existing = json_object_get(result, "existing");
+    char answer[16] = "";
+
+    if (strcmp(backup_text_at(json_object_get(result, "error"), "code"), "ALREADY_EXISTS") != 0 ||
+        command.json || isatty(STDIN_FILENO) != 1) {
+        return false;
+    }
+    for (size_t i = 0; json_is_string(json_array_get(existing, i)); i++) {
+        command_say(&command, "%s exists", json_string_value(json_array_get(existing, i)));
+    }
+    (void)fputs("Their changes since the backup will be lost. Type 'yes' to overwrite them: ",
+                stderr);
+    return fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0;
+}
+
+static int restore(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        OPTION("app", APP, "NAME", "Restore only this app, with its volumes and domains"),
+        OPTION("volume", VOLUME, "NAME", "Restore only this volume"),
+        OPTION("owner", OWNER, "USER", "Whose app or volume, if several users have the name"),
+        OPTION("from", FROM, "ID", "Restore from this backup (default: the newest)"),
+        OPTION("yes", YES, NULL, "Overwrite apps and volumes that exist, without asking"),
+        OPTION("skip-existing", SKIP_EXISTING, NULL, "Restore only what the cluster lacks"),
+        OPTION("dry-run", DRY_RUN, NULL, "Only show what would be restored"),
+        REPOSITORY_OPTIONS,
+        {0}};
+    json_t *result = NULL;
+
+    begin(
+        (struct command_spec){
+            .name = "flyrpc backup restore",
+            .doc = "Restores the whole cluster, one app or one volume from a backup.\v"
+                   "Verifies the data first, and asks before it overwrites anything. To continue "
+                   "an interrupted restore, repeat it with --skip-existing. " REPOSITORY_DOC,
+            .options = options},
+        ACTION(RESTORE), argc, argv);
+    const int code = backup_run(&command, &input.request, &result);
+    if (code == EXIT_DONE || !confirms_overwrite(result)) {
+        return finish(code, result, backup_print_restore);
+    }
+    static char from[32];
+    (void)fly_copy_string(from, sizeof from, backup_text_at(result, "backup"));
+    json_decref(result);
+    input.request.from = from;
+    input.request.overwrite = true;
+    return run(backup_print_restore);
+}
+
+static int keys(int argc, char **argv)
+{
+    static const struct argp_option options[] = {
+        OPTION("from", FROM, "ID", "Read this backup (default: the newest)"), ACCESS_OPTIONS, {0}};
+    struct backup_job job = {.command = &command};
+
+    begin(
+        (struct command_spec){
+            .name = "flyrpc backup keys",
+            .args_doc = "REPOSITORY DIRECTORY",
+            .doc = "Writes the cluster's keys from a backup into a new directory.\v"
+                   "Runs restic on this machine, and needs no cluster. A cluster that is created "
+                   "with `flynode init --keys DIRECTORY` accepts the old tokens and logins.",
+            .words_min = 2,
+            .words_max = 2,
+            .local = true,
+            .options = options},
+        ACTION(LIST), argc, argv);
+    job.result = json_object();
+    restic_init(&job.restic, &input.repository, NULL);
+    const bool ok = backup_write_keys(&job, input.request.from, command.words[1]);
+    json_t *result = ok ? json_incref(job.result) : NULL;
+    const int code = ok ? EXIT_DONE : command_fail_text(&command, job.error.text);
+    restic_fini(&job.restic);
+    backup_job_fini(&job);
+    return finish(code, result, backup_print_keys);
+}
+
+static int status(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc backup status",
+        .doc = "Shows the backup schedule, the last backup, and the last copy of each volume.\v"
+               "Needs a token with scope read. Only admins see the repository and other users' "
+               "volumes."};
+    const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    json_t *result = NULL;
+    int code = EXIT_DONE;
+
+    command_begin(&command, &spec, argc, argv);
+    if (command_call(&command, &rpc_backups_status, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        result = shape_backup_status(reply.message);
+    }
+    rpc_reply_fini(&reply);
+    return finish(code, result, backup_print_status);
+}
+
+COMMAND_MAIN(command_backup)
+{
+    static const struct command_entry commands[] = {
+        {"setup", setup, "Turn on scheduled backups", "/mnt/backup/flylight"},
+        {"now", now, "Make a backup now", NULL},
+        {"status", status, "Show the schedule, and the last copy of each volume", NULL},
+        {"list", list, "List the backups", NULL},
+        {"restore", restore, "Restore the cluster, an app or a volume", "--app shop"},
+        {"check", check, "Verify all data in the repository", NULL},
+        {"keys", keys, "Extract the cluster's keys for a new first node",
+         "/mnt/backup/flylight ./keys"},
+        {"off", off, "Turn off backups", NULL},
+    };
+
+    if (argc == 1 || (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)) {
+        return status(argc, argv);
+    }
+    return command_dispatch("flyrpc backup", "Backs up and restores volumes, apps and the cluster.",
+                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+}

@@ -1,0 +1,122 @@
+#include "client/command/backup/backup_findings.h"
+
+#include <string.h>
+
+#include "client/cli/print.h"
+#include "fly/v1/backups.rpc.h"
+#include "fly/v1/edge.rpc.h"
+
+enum { TEXT_SIZE = 512, OVERDUE_MS = 3600000 };
+
+struct findings {
+    const Fly__V1__BackupStatus *status;
+    backup_finding *report;
+    void *user;
+    size_t problems;
+};
+
+static void check_volume(struct findings *f, const char *owner, const char *name,
+                         const Fly__V1__VolumeBackup *backup)
+{
+    const char *state = backup != NULL ? backup->state : "missing";
+    char age[COMMAND_AGE_TEXT] = "";
+    char text[TEXT_SIZE];
+
+    if (strcmp(state, "ok") == 0) {
+        return;
+    }
+    if (backup == NULL || strcmp(state, "missing") == 0) {
+        (void)snprintf(text, sizeof text, "volume %s of %s has no backup", name, owner);
+    } else if (strcmp(state, "old") == 0) {
+        command_age_text((uint64_t)(f->status->now_ms - backup->time_ms), age);
+        (void)snprintf(text, sizeof text, "the backup of volume %s of %s is %s old", name, owner,
+                       age);
+    } else {
+        (void)snprintf(text, sizeof text, "the last backup of volume %s of %s failed: %s", name,
+                       owner, backup->error);
+    }
+    f->problems++;
+    f->report(f->user, text,
+              !f->status->enabled            ? "flyrpc backup setup REPOSITORY"
+              : strcmp(state, "failed") == 0 ? "fix the cause, then run flyrpc backup now"
+                                             : "flyrpc backup now");
+}
+
+static const Fly__V1__VolumeBackup *find_backup(const Fly__V1__BackupStatus *status,
+                                                const Fly__V1__HostVolume *v)
+{
+    for (size_t i = 0; i < status->n_volumes; i++) {
+        const Fly__V1__VolumeBackup *backup = status->volumes[i];
+        if (strcmp(backup->owner, v->subject) == 0 && strcmp(backup->name, v->name) == 0) {
+            return backup;
+        }
+    }
+    return NULL;
+}
+
+/* A volume that no host lists has been removed, unless a host does not answer. */
+static void check_volumes(struct findings *f, const Fly__V1__VolumesReply *found)
+{
+    for (size_t i = 0; i < found->n_volumes; i++) {
+        const Fly__V1__HostVolume *v = found->volumes[i];
+        const Fly__V1__VolumeBackup *backup = find_backup(f->status, v);
+        if (backup == NULL || found->n_unreachable == 0) {
+            check_volume(f, v->subject, v->name, backup);
+        }
+    }
+    for (size_t i = 0; found->n_unreachable > 0 && i < f->status->n_volumes; i++) {
+        const Fly__V1__VolumeBackup *backup = f->status->volumes[i];
+        check_volume(f, backup->owner, backup->name, backup);
+    }
+}
+
+static void check_schedule(struct findings *f)
+{
+    const Fly__V1__BackupStatus *s = f->status;
+    char age[COMMAND_AGE_TEXT];
+    char text[TEXT_SIZE];
+
+    if (s->last != NULL && s->last->failures > 0) {
+        (void)snprintf(text, sizeof text, "the last backup failed: %s", s->last->error);
+        f->report(f->user, text, "fix the cause, then run flyrpc backup now");
+    } else if (s->running_on[0] == '\0' && s->now_ms > s->next_ms + OVERDUE_MS) {
+        command_age_text((uint64_t)(s->now_ms - s->next_ms), age);
+        (void)snprintf(text, sizeof text, "a backup has been due for %s", age);
+        f->report(f->user, text, "start the repository's node, then run flyrpc backup now");
+    } else if (f->problems == 0) {
+        const int64_t age_ms = s->last != NULL ? s->now_ms - s->last->started_ms : 0;
+        command_age_text(age_ms > 0 ? (uint64_t)age_ms : 0, age);
+        (void)snprintf(text, sizeof text, "the last backup is complete, and %s old", age);
+        f->report(f->user, s->last != NULL ? text : "the first backup is scheduled", NULL);
+    }
+}
+
+void backup_findings(struct command *command, backup_finding *report, void *user)
+{
+    const Fly__V1__VolumesRequest ask_volumes = FLY__V1__VOLUMES_REQUEST__INIT;
+    const Fly__V1__BackupStatusRequest ask_status = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    struct rpc_reply volumes = {0};
+    struct rpc_reply status = {0};
+    struct failure failure = {0};
+    char text[TEXT_SIZE];
+
+    const bool listed =
+        command_try(command, &rpc_edge_volumes, &ask_volumes.base, &volumes, NULL) == FLY_OK;
+    const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)volumes.message;
+    if (command_try(command, &rpc_backups_status, &ask_status.base, &status, &failure) == FLY_OK) {
+        struct findings f = {(const Fly__V1__BackupStatus *)status.message, report, user, 0};
+        if (listed) {
+            check_volumes(&f, found);
+        }
+        if (f.status->enabled) {
+            check_schedule(&f);
+        }
+    } else if (listed && found->n_volumes > 0 && failure.status != FLY_UNIMPLEMENTED) {
+        (void)snprintf(text, sizeof text, "cannot read the state of the backups: %.400s",
+                       failure.message);
+        report(user, text, "start a node that holds the cluster's keys");
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&status);
+    rpc_reply_fini(&volumes);
+}

@@ -1,0 +1,75 @@
+#include "client/lib/output/shape_backup.h"
+
+#include "client/lib/output/shape.h"
+#include "fly/v1/backups.pb-c.h"
+#include "proto/base/time.h"
+
+static json_t *time_or_null(int64_t time_ms)
+{
+    char text[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(time_ms, text);
+    return time_ms != 0 ? json_string(text) : json_null();
+}
+
+static json_t *text_or_null(const char *text)
+{
+    return text[0] != '\0' ? shape_text(text) : json_null();
+}
+
+static json_t *shape_settings(const Fly__V1__BackupSettings *s)
+{
+    if (s == NULL || s->repository == NULL || s->retention == NULL) {
+        return json_null();
+    }
+    return json_pack(
+        "{s:o,s:o,s:I,s:{s:I,s:I,s:I,s:I}}", "repository", shape_text(s->repository->location),
+        "node", text_or_null(s->repository->node), "interval_s", (json_int_t)s->interval_s, "keep",
+        "last", (json_int_t)s->retention->last, "daily", (json_int_t)s->retention->daily, "weekly",
+        (json_int_t)s->retention->weekly, "monthly", (json_int_t)s->retention->monthly);
+}
+
+static json_t *shape_run(const Fly__V1__BackupRun *run)
+{
+    if (run == NULL) {
+        return json_null();
+    }
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:I,s:o}", "started_at", time_or_null(run->started_ms),
+                     "ended_at", time_or_null(run->ended_ms), "node", shape_text(run->node),
+                     "backup", text_or_null(run->backup), "error", text_or_null(run->error),
+                     "failures", (json_int_t)run->failures, "succeeded_at",
+                     time_or_null(run->succeeded_ms));
+}
+
+json_t *shape_backup_status(const ProtobufCMessage *reply)
+{
+    const Fly__V1__BackupStatus *s = (const Fly__V1__BackupStatus *)reply;
+    json_t *volumes = json_array();
+
+    for (size_t i = 0; i < s->n_volumes; i++) {
+        const Fly__V1__VolumeBackup *v = s->volumes[i];
+        (void)json_array_append_new(
+            volumes, json_pack("{s:o,s:o,s:o,s:o,s:o}", "name", shape_text(v->name), "owner",
+                               shape_text(v->owner), "state", shape_text(v->state), "time",
+                               time_or_null(v->time_ms), "error", text_or_null(v->error)));
+    }
+    return json_pack("{s:b,s:o,s:o,s:o,s:o,s:o,s:o}", "enabled", s->enabled, "settings",
+                     shape_settings(s->settings), "last", shape_run(s->last), "running_on",
+                     text_or_null(s->running_on), "next_at", time_or_null(s->next_ms), "volumes",
+                     volumes, "now", time_or_null(s->now_ms));
+}
+
+json_t *shape_backup_job(const ProtobufCMessage *reply)
+{
+    const Fly__V1__BackupJob *job = (const Fly__V1__BackupJob *)reply;
+    json_t *lines = json_array();
+
+    for (size_t i = 0; i < job->n_lines; i++) {
+        (void)json_array_append_new(lines, shape_text(job->lines[i]));
+    }
+    return json_pack("{s:o,s:o,s:b,s:o,s:I,s:o,s:o?,s:o}", "id", shape_text(job->id), "node",
+                     shape_text(job->node), "ended", job->ended, "lines", lines, "next_line",
+                     (json_int_t)job->next_line, "exit_code",
+                     job->ended ? json_integer(job->exit_code) : json_null(), "result",
+                     json_loads(job->result, 0, NULL), "error", text_or_null(job->error));
+}
