@@ -341,7 +341,8 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     return true;
 }
 
-/* Whether the log should have it. On the way to another state only restarts are news. */
+/* Whether the log should have it. On the way to another state only restarts are news, and
+ * that a service has begun to run. */
 static bool is_news(const struct agent_step *report)
 {
     const struct agent_vm *vm = &report->vm;
@@ -350,7 +351,10 @@ static bool is_news(const struct agent_step *report)
         return false;
     }
     if (report->state == VM_CREATING || report->state == VM_STOPPING) {
-        return report->state != vm->state || report->seen.restarts != vm->seen.restarts;
+        const bool runs = report->seen.reason == FLY__V1__VM_REASON__VM_REASON_CHECKING ||
+                          report->seen.reason == FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
+        return report->state != vm->state || report->seen.restarts != vm->seen.restarts ||
+               (runs && report->seen.reason != vm->seen.reason);
     }
     return report->state != vm->state || !vm_seen_equal(&report->seen, &vm->seen);
 }

@@ -51,7 +51,8 @@ struct release {
     uint64_t memory_bytes;
     struct reservation reservation;
     int64_t time_ms;
-    bool used; /* by a VM */
+    bool service; /* its replicas may outlive the other processes of its release */
+    bool used;    /* by a VM */
     bool dropped;
     bool kept; /* by retention */
     bool live; /* a VM uses a process of its release */
@@ -75,6 +76,7 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
                           .memory_bytes = of->memory_bytes,
                           .reservation = RESERVATION_OF(of),
                           .time_ms = of->time_ms,
+                          .service = w->service != NULL,
                           .dropped = info->st_mtim.tv_sec == DROPPED_S};
     (void)fly_copy_string(r->owner, sizeof r->owner, w->owner);
     (void)fly_copy_string(r->app, sizeof r->app, of->app);
@@ -130,7 +132,7 @@ static void retain(struct retention *retention, struct release *first, const str
     const bool kept = lead != NULL && retention_keeps(retention, lead->made_of);
     for (struct release *r = first; r < end; r++) {
         r->kept = kept && !r->dropped;
-        r->live = live && !r->dropped;
+        r->live = (r->service ? r->used : live) && !r->dropped;
     }
 }
 
@@ -266,7 +268,8 @@ struct answer {
  * False: the workload cannot run safely without such a field. */
 static bool downgrade(Fly__V1__Workload *w, uint32_t software)
 {
-    if (software < SOFTWARE_PORTS && (w->unpublished || w->http2 || w->n_publish > 0)) {
+    if (software < SOFTWARE_PORTS &&
+        (w->service != NULL || w->unpublished || w->http2 || w->n_publish > 0)) {
         return false;
     }
     if (software < SOFTWARE_CONTAINERS && w->container != NULL) {

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "node/agent/agent_parts.h"
+#include "node/agent/service/service_file.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -181,6 +182,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
         (void)snprintf(folder, sizeof folder, "%s/folders/%s", dir, digest);
         (void)json_object_set_new(all, "folder", json_string(folder));
     }
+    service_file_add(all, w);
     char *text = json_dumps(all, JSON_INDENT(1));
     json_decref(all);
     FLY_CHECK(text != NULL);
@@ -290,6 +292,11 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
         if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
             json_is_true(json_object_get(all, "over_memory"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_MEMORY;
+        }
+        if (json_is_true(json_object_get(all, "checking"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_CHECKING;
+        } else if (json_is_true(json_object_get(all, "overdue"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
         }
         if (out->state == VM_STARTED && json_is_true(json_object_get(all, "sleeping"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_SLEEPING;

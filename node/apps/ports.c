@@ -16,6 +16,16 @@ static size_t add_claim(struct app_claim *claims, size_t count, struct app_claim
     return count + 1;
 }
 
+bool app_withholds(const Fly__V1__AppRelease *release, const Fly__V1__PublishedPort *port)
+{
+    for (size_t i = 0; i < release->n_withheld && !port->udp; i++) {
+        if (release->withheld[i] == port->port) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static size_t add_release(struct app_claim *claims, size_t count,
                           const Fly__V1__AppRelease *release)
 {
@@ -23,8 +33,10 @@ static size_t add_release(struct app_claim *claims, size_t count,
         const Fly__V1__AppProcess *p = release->processes[i];
         for (size_t k = 0; k < p->n_publish; k++) {
             const struct app_claim claim = {(uint16_t)p->publish[k]->port, p->publish[k]->udp,
-                                            false};
-            count = published_valid(p->publish[k]) ? add_claim(claims, count, claim) : count;
+                                            false, p->publish[k]->loopback};
+            count = published_valid(p->publish[k]) && !app_withholds(release, p->publish[k])
+                        ? add_claim(claims, count, claim)
+                        : count;
         }
     }
     return count;
@@ -75,7 +87,7 @@ const Fly__V1__AppProcess *app_process_by_key(const Fly__V1__App *app, uint32_t 
 
 uint16_t app_claim_target(const Fly__V1__AppProcess *process, struct app_claim claim)
 {
-    if (process->unpublished) {
+    if (process->unpublished && !claim.loopback) {
         return 0;
     }
     if (claim.stable) {
@@ -83,7 +95,8 @@ uint16_t app_claim_target(const Fly__V1__AppProcess *process, struct app_claim c
     }
     for (size_t i = 0; i < process->n_publish; i++) {
         const Fly__V1__PublishedPort *port = process->publish[i];
-        if (port->port == claim.port && (port->udp != 0) == claim.udp) {
+        if (port->port == claim.port && (port->udp != 0) == claim.udp &&
+            (claim.loopback || !port->loopback)) {
             return (uint16_t)port->target;
         }
     }

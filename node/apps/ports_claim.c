@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/check.h"
+
 enum { LOW_FIRST = 30000, LOW_COUNT = 2768, HIGH_FIRST = 61000 };
 
 #define INVALID(refusal, ...)                                                                      \
@@ -31,7 +33,9 @@ static void set_add_release(struct port_set *set, const Fly__V1__AppRelease *rel
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         for (size_t k = 0; k < p->n_publish; k++) {
-            set_add(set, p->publish[k]->port, p->publish[k]->udp);
+            if (!app_withholds(release, p->publish[k])) {
+                set_add(set, p->publish[k]->port, p->publish[k]->udp);
+            }
         }
     }
 }
@@ -190,6 +194,23 @@ static bool check_new(const struct ports_view *v, const Fly__V1__App *app,
     return true;
 }
 
+void ports_withhold(const struct ports_view *v, struct app_draft *d)
+{
+    Fly__V1__AppRelease *next = &d->next.pb;
+    struct port_set published = {0};
+
+    next->withheld = d->withheld;
+    next->n_withheld = 0;
+    set_add_release(&published, next);
+    for (size_t i = 0; i < v->conflict_count && next->processes[0]->service != NULL; i++) {
+        const Fly__V1__PublishedPort port = {.port = v->conflicts[i]->port};
+        if (v->conflicts[i]->proxy && set_has(&published, port.port, false) &&
+            !app_withholds(next, &port) && next->n_withheld < FLY_ARRAY_COUNT(d->withheld)) {
+            d->withheld[next->n_withheld++] = port.port;
+        }
+    }
+}
+
 bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app_refusal *refusal)
 {
     const Fly__V1__AppRelease *release = app_target(app);
@@ -204,11 +225,12 @@ bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app
         if (count > PUBLISHED_MAX) {
             return INVALID(refusal, "an app is limited to %d published ports", PUBLISHED_MAX);
         }
-        if (p->unpublished && p->n_publish > 0) {
-            return INVALID(refusal, "process %s is private, so it cannot publish ports", p->name);
-        }
         for (size_t k = 0; k < p->n_publish; k++) {
             const Fly__V1__PublishedPort *port = p->publish[k];
+            if (p->unpublished && !port->loopback) {
+                return INVALID(refusal, "process %s is private, so it cannot publish ports",
+                               p->name);
+            }
             if (!published_valid(port)) {
                 return INVALID(refusal, "published ports must be from 1 to 65535");
             }
@@ -217,7 +239,8 @@ bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app
                                published_protocol(port->udp));
             }
             set_add(&seen, port->port, port->udp);
-            if (!set_has(&held, port->port, port->udp) && !check_new(v, app, port, refusal)) {
+            if (!set_has(&held, port->port, port->udp) && !app_withholds(release, port) &&
+                !check_new(v, app, port, refusal)) {
                 return false;
             }
         }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "node/keeper/private/name_files.h"
+#include "node/keeper/private/service_life.h"
 #include "node/keeper/requests.h"
 #include "node/keeper/status.h"
 #include "proto/base/check.h"
@@ -230,6 +231,7 @@ static void on_running(struct run *run)
     }
     k->stats.started_ms = fly_clock_wall_ms();
     k->life.asked = health_is_enabled(&k->health) || (wakes && k->vm.port != 0);
+    k->life.trial = service_trial(&k->vm, NULL);
     obey(k, life_running(&k->life, fly_clock_boot_ms()));
     if (k->life.asked && k->life.state == LIFE_CREATING) {
         health_start(&k->health, wakes);
@@ -273,6 +275,7 @@ static void on_health(struct health *health, bool restart)
 {
     struct keeper *k = FLY_CONTAINER(health, struct keeper, health);
 
+    k->life.trial = service_trial(&k->vm, &health->record);
     life_health(&k->life, health->record.healthy, health->words);
     k->gate.port = health->answers != 0 ? health->answers : k->vm.port;
     obey(k, LIFE_WAIT);
@@ -476,6 +479,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
         return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(errno));
     }
     (void)life_init(&k->life, k->vm.restart, health_is_enabled(&k->health));
+    k->life.max_restarts = service_max_restarts(&k->vm);
     open_gate(k);
     if (k->ending) {
         (void)life_stop(&k->life, 0, fly_clock_boot_ms());

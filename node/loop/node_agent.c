@@ -210,6 +210,13 @@ static const Fly__V1__App *find_app(void *user, const char *owner, const char *n
     return n->front != NULL ? apps_find(n->front, owner, name) : NULL;
 }
 
+static const Fly__V1__App *app_at(void *user, size_t index)
+{
+    const struct node *n = user;
+
+    return n->front != NULL && index < apps_count(n->front) ? apps_at(n->front, index) : NULL;
+}
+
 /* Any thread. */
 static void ring_execs(void *user)
 {
@@ -300,6 +307,7 @@ void node_agent_open(struct node *n)
                                            .ring = ring_execs,
                                            .open = open_tunnel,
                                            .app = find_app,
+                                           .app_at = app_at,
                                            .user = n};
 
     n->execs = execs_create(&execs);

@@ -48,6 +48,9 @@ int listen_bind(const struct ports_config *config, struct app_claim claim)
     if (config->loopback) {
         return bind_to(claim.stable ? directory_vm_host(config->address) : config->address, claim);
     }
+    if (claim.loopback) {
+        return bind_to("127.0.0.1", claim);
+    }
     int fd = bind_to(strchr(config->address, ':') != NULL ? "::" : "0.0.0.0", claim);
     if (fd >= 0 || errno != EADDRINUSE) {
         return fd;

@@ -59,14 +59,26 @@ static uint32_t key_of(struct app_claim claim)
     return (uint32_t)claim.port << 1 | claim.udp;
 }
 
+static bool is_reserved(const struct ports *p, uint16_t port)
+{
+    return p->config.reserves_https && (port == HTTPS_PORT || port == CONFIG_NAMES_TLS_PORT);
+}
+
+bool ports_is_proxy(const struct ports *p, uint16_t port)
+{
+    bool own = port == ingress_lan_port(p->config.ingress) || is_reserved(p, port);
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(p->config.proxy_ports); i++) {
+        own = own || port == p->config.proxy_ports[i];
+    }
+    return own;
+}
+
 static void explain(const struct ports *p, struct app_claim claim, int error,
                     char cause[static PORTS_CAUSE_SIZE])
 {
-    bool own = !claim.udp && claim.port == ingress_lan_port(p->config.ingress);
+    const bool own = !claim.udp && ports_is_proxy(p, claim.port);
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(p->config.proxy_ports); i++) {
-        own = own || (!claim.udp && claim.port == p->config.proxy_ports[i]);
-    }
     if (error == EADDRINUSE) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE, "%s on node %s is using it",
                        own || listen_is_own(claim) ? "Flylight" : "another program",
@@ -155,7 +167,8 @@ static void close_listener(struct listener *l)
 static bool is_for(const struct listener *l, const Fly__V1__App *app, struct app_claim claim)
 {
     return key_of(l->service.claim) == key_of(claim) && l->service.claim.stable == claim.stable &&
-           strcmp(l->service.name, app->name) == 0 && strcmp(l->service.owner, app->owner) == 0;
+           l->service.claim.loopback == claim.loopback && strcmp(l->service.name, app->name) == 0 &&
+           strcmp(l->service.owner, app->owner) == 0;
 }
 
 /* --- the set of listeners --- */
@@ -326,7 +339,7 @@ bool ports_probe(const struct ports *p, uint16_t port, bool udp,
     if (p == NULL || (own != NULL && own->error == 0)) {
         return true; /* the records say whose port that is */
     }
-    if (p->config.reserves_https && !udp && (port == HTTPS_PORT || port == CONFIG_NAMES_TLS_PORT)) {
+    if (!udp && is_reserved(p, port)) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE,
                        "node %s reserves it for domains (see 'flyrpc domains')", p->config.node);
         return false;

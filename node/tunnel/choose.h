@@ -5,7 +5,8 @@
  *
  *   1. The names that it links to. They mean its owner's app or VM, or else that of the user who
  *      has the name (node/names/names.h).
- *   2. The processes of its own app.
+ *   2. The processes of its own app. For a Compose service, these are the services in its
+ *      networks instead (scope.h): first those of its own app, then those of its owner's others.
  *   3. Its own app, and its owner's apps that link to it.
  *
  * An app's name means its main process, unless the request names a process too.
@@ -25,6 +26,8 @@ struct tunnel_view {
     /* Whether the node of the VM's host can be reached. */
     bool (*reachable)(const void *user, uint64_t vm);
     const void *user;
+    /* All records, in any order. NULL: there are no more. */
+    const Fly__V1__App *(*app_at)(const void *user, size_t index);
 };
 
 struct tunnel_wish {
@@ -33,6 +36,10 @@ struct tunnel_wish {
     const char *name;
     const char *process; /* "": none is named */
     bool linked;
+    uint32_t own_key;        /* the process_key of the VM that asks */
+    const char *own_service; /* the service that it is, or is a one-off run of; NULL or "": none */
+    uint32_t port;           /* 0: any */
+    bool udp;
 };
 
 /* Whether the VM may use the name. It need not lead anywhere yet. */

@@ -79,16 +79,20 @@ static void resolve(struct tunnel *t, uint64_t from, const struct tunnel_wish *w
 static void take_question(struct tunnel *t, const json_t *request)
 {
     const char *verb = text_of(request, "do");
-    const struct tunnel_wish wish = {.name = text_of(request, verb[0] == '\0' ? "name" : "host"),
-                                     .process = text_of(request, "process"),
-                                     .linked = !json_is_false(json_object_get(request, "linked"))};
+    const struct tunnel_wish wish = {
+        .name = text_of(request, verb[0] == '\0' ? "name" : "host"),
+        .process = text_of(request, "process"),
+        .linked = !json_is_false(json_object_get(request, "linked")),
+        .own_service = text_of(request, "service"),
+        .port = (uint32_t)json_integer_value(json_object_get(request, "port")),
+        .udp = strcmp(verb, "udp") == 0};
     struct tunnel_target target;
     struct fly_error error;
     uint64_t from = 0;
     const bool has_vm = vmid_parse(text_of(request, "vm"), &from);
 
-    t->port = (uint32_t)json_integer_value(json_object_get(request, "port"));
-    t->udp = strcmp(verb, "udp") == 0;
+    t->port = wish.port;
+    t->udp = wish.udp;
     if (has_vm && strcmp(verb, "identify") == 0) {
         identify(t, from);
     } else if (!has_vm || wish.name[0] == '\0') {

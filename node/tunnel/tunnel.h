@@ -41,6 +41,8 @@ struct tunnels_config {
     bool (*open)(void *user, uint64_t vm, uint64_t ticket);
     /* NULL: this node has no record of the app. */
     const Fly__V1__App *(*app)(void *user, const char *owner, const char *name);
+    /* NULL: `index` is past the last record. */
+    const Fly__V1__App *(*app_at)(void *user, size_t index);
     void *user;
 };
 

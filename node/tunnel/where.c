@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/record.h"
+#include "node/keeper/private/link_wire.h"
 #include "proto/base/bytes.h"
 #include "proto/model/ports/process_key.h"
 #include "proto/model/run_label.h"
@@ -65,6 +66,13 @@ static const Fly__V1__App *find_app(const void *user, const char *owner, const c
     return node->app(node->user, owner, name);
 }
 
+static const Fly__V1__App *app_at(const void *user, size_t index)
+{
+    const struct tunnels_config *node = user;
+
+    return node->app_at(node->user, index);
+}
+
 static bool is_reachable(const void *user, uint64_t vm)
 {
     const struct tunnels_config *node = user;
@@ -78,7 +86,8 @@ static bool is_reachable(const void *user, uint64_t vm)
 
 static struct tunnel_view view_of(const struct tunnels_config *node)
 {
-    return (struct tunnel_view){registry_names(node->registry), find_app, is_reachable, node};
+    return (struct tunnel_view){registry_names(node->registry), find_app, is_reachable, node,
+                                app_at};
 }
 
 static struct tunnel_wish wish_of(const struct local_vm *asker, const struct tunnel_wish *wish)
@@ -87,6 +96,7 @@ static struct tunnel_wish wish_of(const struct local_vm *asker, const struct tun
 
     own.subject = asker->subject;
     own.own_app = asker->app;
+    own.own_key = asker->process;
     return own;
 }
 
@@ -151,7 +161,11 @@ json_t *where_identity(const struct tunnels_config *node, uint64_t vm, struct fl
     const Fly__V1__AppProcess *own = tunnel_process(app, local.process, &is_main);
     const Fly__V1__AppRelease *release = app != NULL ? app_target(app) : NULL;
     json_t *processes = json_array();
-    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+    /* The answer must fit a packet. Services have their names from their networks. */
+    for (size_t i = 0, size = 0; release != NULL && release->processes[0]->service == NULL &&
+                                 i < release->n_processes && size < LINKS_PACKET_MAX / 2;
+         i++) {
+        size += strlen(release->processes[i]->name) + strlen("\"\",");
         (void)json_array_append_new(processes, json_string(release->processes[i]->name));
     }
     return json_pack("{s:s, s:s, s:s, s:b, s:o}", "owner", local.subject, "app", local.app,

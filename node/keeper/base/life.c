@@ -99,6 +99,7 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
 
     l->alive = false;
     l->healthy = false;
+    l->trial = LIFE_UNTRIED;
     l->end = end;
     if (words != NULL) {
         say(l, "%s", words);
@@ -115,7 +116,8 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
     if (wanted) {
         return rest(l, LIFE_STOPPED);
     }
-    if (l->restart == LIFE_ALWAYS || (l->restart == LIFE_ON_FAILURE && !good)) {
+    if (l->restart == LIFE_ALWAYS || (l->restart == LIFE_ON_FAILURE && !good &&
+                                      (l->max_restarts == 0 || l->restarts < l->max_restarts))) {
         return pause_first(l, now_ms);
     }
     return rest(l, good ? LIFE_STOPPED : LIFE_FAILED);

@@ -33,6 +33,9 @@ enum life_step {
     LIFE_KILL,
 };
 
+/* Of a Compose service that runs and has not passed its health check yet. */
+enum life_trial { LIFE_UNTRIED, LIFE_CHECKING, LIFE_OVERDUE };
+
 /* How the program ended last. */
 struct life_end {
     bool known; /* false: it never did */
@@ -44,6 +47,8 @@ struct life_end {
 
 struct life {
     enum life_policy restart;
+    uint32_t max_restarts; /* of LIFE_ON_FAILURE; 0: any number. The caller sets it, and `trial` */
+    enum life_trial trial;
     bool asked; /* its health is looked at */
     enum life_state state;
     bool healthy;

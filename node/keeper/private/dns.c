@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/keeper/private/dns_forward.h"
+#include "node/keeper/private/service_names.h"
 #include "node/keeper/private/steer.h"
 #include "proto/base/check.h"
 
@@ -167,10 +168,28 @@ static bool resolve_address(struct client *c, uint32_t address)
     return false;
 }
 
+/* `internal`: the name had that suffix. A service's alias may look like any public name. */
+static bool may_be_private(const struct link_asker *asker, const char *name, bool internal)
+{
+    struct link_target target;
+
+    if (link_target_parse(name, &target)) {
+        return internal || target.process[0] == '\0';
+    }
+    return service_of(asker->vm) != NULL && name[0] != '\0' && strlen(name) < LINK_NAME_SIZE;
+}
+
+/* As in the VM's /etc/hosts. A service may listen on the address of its own name. */
+static bool is_own_name(const struct link_asker *asker, const char *name)
+{
+    return (strcmp(name, "localhost") == 0 || service_is_self(asker->vm, name) ||
+            (strcmp(name, asker->vm->name) == 0 && link_name_is_hostname(asker->vm))) &&
+           !link_names_linked(&asker->names, name);
+}
+
 static void resolve(struct client *c)
 {
     struct link_asker *asker = c->dns->asker;
-    struct link_target target;
     char name[DNS_NAME_SIZE];
     uint32_t address = 0;
 
@@ -186,13 +205,10 @@ static void resolve(struct client *c)
     memcpy(name, c->question.name, strlen(c->question.name) + 1);
     const bool internal = cut_suffix(name, INTERNAL);
     c->dial = (struct dial){.done = on_resolved};
-    if (!c->question.ordinary || !link_target_parse(name, &target) ||
-        (!internal && target.process[0] != '\0')) {
+    if (!c->question.ordinary || !may_be_private(asker, name, internal)) {
         resolve_like_the_host(c);
-    } else if (!internal &&
-               (strcmp(name, asker->vm->name) == 0 || strcmp(name, "localhost") == 0) &&
-               !link_names_linked(&asker->names, name)) {
-        reply_with_address(c, INADDR_LOOPBACK); /* as in the VM's /etc/hosts */
+    } else if (!internal && is_own_name(asker, name)) {
+        reply_with_address(c, INADDR_LOOPBACK);
     } else if (fly_copy_string(c->private_name, sizeof c->private_name, name) &&
                link_names_find(&asker->names, name) < 0) {
         link_ask_resolve(asker, &c->dial, c->private_name);

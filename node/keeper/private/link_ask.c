@@ -9,6 +9,7 @@
 
 #include "node/keeper/base/packet.h"
 #include "node/keeper/private/link_wire.h"
+#include "node/keeper/private/service_names.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -197,14 +198,15 @@ static void ask_node(struct dial *dial)
     static const struct sockaddr_un node = {.sun_family = AF_UNIX, .sun_path = LINKS_SOCKET};
     const struct link_asker *asker = dial->ask.asker;
     struct link_target to = {.app = ""};
+    const char *name = link_target_parse(dial->ask.name, &to) ? to.app : dial->ask.name;
 
-    (void)link_target_parse(dial->ask.name, &to);
     dial->ask.direct = false;
     /* An older node takes every request with "name" for a TCP connection. */
-    json_t *request = json_pack("{s:s, s:s*, s:s, s:s, s:i, s:b}", "vm", asker->vm->id, "do",
+    json_t *request = json_pack("{s:s, s:s*, s:s, s:s, s:i, s:b, s:O*}", "vm", asker->vm->id, "do",
                                 verbs[dial->ask.kind], dial->ask.kind == TCP ? "name" : "host",
-                                to.app, "process", to.process, "port", (int)dial->port, "linked",
-                                link_names_linked(&asker->names, to.app));
+                                name, "process", name == to.app ? to.process : "", "port",
+                                (int)dial->port, "linked", link_names_linked(&asker->names, name),
+                                "service", json_object_get(service_of(asker->vm), "process"));
     if (send_request(dial, &node, SOCK_SEQPACKET, request)) {
         return;
     }

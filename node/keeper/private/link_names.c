@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/keeper/private/service_names.h"
 #include "proto/base/check.h"
 
 void link_names_init(struct link_names *names, const struct vm *vm)
@@ -91,6 +92,14 @@ bool link_target_parse(const char *text, struct link_target *out)
     return rest != NULL && *rest == '\0';
 }
 
+bool link_name_is_hostname(const struct vm *vm)
+{
+    const json_t *hostname = json_object_get(json_object_get(vm->json, "container"), "hostname");
+
+    return service_of(vm) == NULL || !json_is_string(hostname) ||
+           strcmp(json_string_value(hostname), vm->name) == 0;
+}
+
 /* Programs listen on localhost or on $HOSTNAME, and the keeper dials 127.0.0.1. */
 char *link_hosts(const struct vm *vm)
 {
@@ -102,7 +111,7 @@ char *link_hosts(const struct vm *vm)
     FLY_CHECK(file != NULL);
     link_names_init(&names, vm);
     (void)fputs("127.0.0.1 localhost\n::1 ip6-localhost\n", file);
-    if (link_names_find(&names, vm->name) < 0) {
+    if (link_names_find(&names, vm->name) < 0 && link_name_is_hostname(vm)) {
         (void)fprintf(file, "127.0.0.1 %s\n", vm->name);
     }
     for (int i = 0; i < names.count; i++) {

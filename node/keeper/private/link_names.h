@@ -1,8 +1,9 @@
 /*
  * link_names - the names of a VM's private network, and their addresses inside the VM.
  *
- * A name is NAME or PROCESS.process.APP. Each name keeps its own loopback address while the keeper
- * runs. The VM's links come first and are in /etc/hosts; DNS queries add the other names.
+ * A name is NAME, PROCESS.process.APP, or any alias of a Compose service. Each name keeps its own
+ * loopback address while the keeper runs. The VM's links come first and are in /etc/hosts; DNS
+ * queries add the other names.
  */
 #ifndef FLY_KEEPER_LINK_NAMES_H
 #define FLY_KEEPER_LINK_NAMES_H
@@ -53,6 +54,8 @@ bool link_names_linked(const struct link_names *names, const char *app);
 /* False: the text is not a name of a private network. */
 bool link_target_parse(const char *text, struct link_target *out);
 
+/* Whether the VM's name means the VM itself. For a service it is the name of the project. */
+bool link_name_is_hostname(const struct vm *vm);
 /* The text of /etc/hosts, which the caller frees. */
 char *link_hosts(const struct vm *vm);
 

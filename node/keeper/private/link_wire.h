@@ -3,7 +3,7 @@
  *
  * A keeper sends one packet to LINKS_SOCKET and gets one back. Every request has "vm", the keeper's
  * own id. "process" is optional. "linked" says that the VM has a link to the name, and is true if
- * it is absent.
+ * it is absent. "service" names the Compose service that the VM is, or is a one-off run of.
  *
  *   {"name":"db","port":5432}             {"ok":true,"vm":ID} with a socket that leads there
  *   {"do":"udp","host":"db","port":53}    the same, but the request carries a datagram stream

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "node/keeper/private/dns_message.h"
+#include "node/keeper/private/service_names.h"
 #include "node/keeper/private/steer.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -27,7 +28,12 @@ static void dial_out(struct relay *relay, struct dial *dial, int caller)
     struct links *links = FLY_CONTAINER(relay, struct links, relay);
     struct sockaddr_in to = {.sin_port = 0};
     socklen_t size = sizeof to;
+    const int target = handshakes_take(&links->handshakes, caller);
 
+    if (target >= 0) {
+        dial->done(dial, target, 0);
+        return;
+    }
     (void)getsockname(caller, (struct sockaddr *)&to, &size);
     const int index = link_names_at(&links->asker.names, ntohl(to.sin_addr.s_addr));
     if (index >= 0) {
@@ -85,6 +91,8 @@ void links_init(struct links *links, struct loop *loop, uint32_t files)
     links->relay =
         (struct relay){.loop = loop, .dial = dial_out, .output = links->output, .outgoing = true};
     relay_init(&links->relay, files);
+    links->handshakes = (struct handshakes){.asker = &links->asker, .raw = &links->raw};
+    handshakes_init(&links->handshakes);
     links->udp = (struct udp_out){.asker = &links->asker, .raw = &links->raw};
     udp_out_init(&links->udp);
     links->dns = (struct dns){.asker = &links->asker, .raw = &links->raw};
@@ -157,6 +165,9 @@ void links_open(struct links *links)
     if (links->steered < 0) {
         log_failure(links, "links do not work: Linux 5.9 or newer must allow BPF on this host");
         (void)listen_at(links, DNS_PORT);
+    } else if (service_of(links->vm) != NULL &&
+               !handshakes_open(&links->handshakes, links->inside, links->relay.listener.fd)) {
+        log_failure(links, "connect() may succeed before another service has accepted");
     }
     if (!links->identified) {
         identify(&links->identify_again);
@@ -178,6 +189,7 @@ void links_shut(struct links *links)
     }
     relay_shut(&links->relay);
     loop_close(links->asker.loop, &links->datagrams);
+    handshakes_shut(&links->handshakes);
     dns_close(&links->dns);
     udp_in_shut(&links->inbound.udp);
     close_socket(&links->steered);

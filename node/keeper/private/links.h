@@ -11,6 +11,7 @@
 
 #include "node/keeper/net/relay.h"
 #include "node/keeper/private/dns.h"
+#include "node/keeper/private/handshake.h"
 #include "node/keeper/private/inbound.h"
 #include "node/keeper/private/link_ask.h"
 #include "node/keeper/private/udp_out.h"
@@ -24,6 +25,7 @@ struct links {
 
     struct link_asker asker;
     struct relay relay; /* of the VM's own connections */
+    struct handshakes handshakes;
     struct udp_out udp;
     struct dns dns;
     struct inbound inbound;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/keeper/private/service_names.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 
@@ -23,6 +24,9 @@ bool neighbors_announce(const struct vm *vm, json_t *identity)
     }
     (void)json_object_set_new(identity, "links", links);
     (void)json_object_set_new(identity, "name", json_string(vm->name));
+    if (service_of(vm) != NULL) {
+        (void)json_object_set(identity, "service", service_of(vm));
+    }
     return json_dump_file(identity, FILE_NAME ".new", JSON_COMPACT) == 0 &&
            rename(FILE_NAME ".new", FILE_NAME) == 0;
 }
@@ -71,7 +75,12 @@ static bool may_reach(const struct neighbors *n, const struct link_names *names,
 {
     const int index = link_names_find(names, text_of(other, "name"));
     const char *app = text_of(n->self, "app");
+    json_t *service = json_object_get(other, "service");
 
+    if (service != NULL) {
+        return !is_stranger(n, other) && json_is_true(json_object_get(service, "replica")) &&
+               service_answers_to(service, json_object_get(n->self, "service"), NULL);
+    }
     if (is_stranger(n, other)) {
         return index >= 0 && strcmp(names->list[index].last_vm, id) == 0;
     }
@@ -114,19 +123,39 @@ static enum readiness readiness_of(const char *id)
     return !runs ? STOPPED : healthy ? HEALTHY : RUNNING;
 }
 
+/* A name may belong to a service of the own app on another host, so a service of another app counts
+ * only if the node chose it last. */
+static bool means_service(const struct neighbors *n, const struct link_names *names,
+                          const char *name, const json_t *other)
+{
+    const json_t *own = json_object_get(n->self, "service");
+    const char *linked = json_string_value(json_object_get(json_object_get(own, "links"), name));
+    const int index = link_names_find(names, name);
+
+    return service_answers_to(json_object_get(other, "service"), own,
+                              linked != NULL ? linked : name) &&
+           (has(other, "app", text_of(n->self, "app")) ||
+            (index >= 0 && has(other, "id", names->list[index].last_vm)));
+}
+
+static bool means(const struct link_target *to, const json_t *other)
+{
+    return has(other, "name", to->app) &&
+           (to->process[0] != '\0' ? has(other, "process", to->process)
+                                   : json_is_true(json_object_get(other, "main")));
+}
+
 bool neighbors_choose(struct neighbors *n, const struct link_names *names, const char *name,
                       struct neighbor *out)
 {
     enum readiness best = STOPPED;
     struct link_target to;
+    const bool parsed = link_target_parse(name, &to);
 
-    if (!link_target_parse(name, &to)) {
-        return false;
-    }
     if (fly_clock_boot_ms() >= n->until_ms) {
         scan(n, names);
     }
-    if (to.process[0] == '\0' && !link_names_linked(names, name) &&
+    if (parsed && to.process[0] == '\0' && !link_names_linked(names, name) &&
         lists(n->self, "processes", name)) {
         memcpy(to.process, to.app, sizeof to.process);
         (void)fly_copy_string(to.app, sizeof to.app, text_of(n->self, "app"));
@@ -135,9 +164,9 @@ bool neighbors_choose(struct neighbors *n, const struct link_names *names, const
     const size_t first = n->turn;
     for (size_t i = 1; i <= count && best != HEALTHY; i++) {
         const json_t *other = json_array_get(n->list, (first + i) % count);
-        const bool meant = has(other, "name", to.app) &&
-                           (to.process[0] != '\0' ? has(other, "process", to.process)
-                                                  : json_is_true(json_object_get(other, "main")));
+        const bool meant = json_object_get(other, "service") != NULL
+                               ? means_service(n, names, name, other)
+                               : parsed && means(&to, other);
         const enum readiness readiness = meant ? readiness_of(text_of(other, "id")) : STOPPED;
         if (readiness > best) {
             best = readiness;

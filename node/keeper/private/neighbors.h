@@ -6,7 +6,8 @@
  *   {"owner":"ann","app":"shop","process":"worker","main":false,"processes":["web","worker"],
  *    "name":"shop","links":["db"]}
  *
- * "app" is the VM's own name if it belongs to no app. "main" says that "name" leads to it. Shell.
+ * "app" is the VM's own name if it belongs to no app. "main" says that "name" leads to it. A
+ * Compose service also has "service" (service_names.h). Shell.
  */
 #ifndef FLY_KEEPER_NEIGHBORS_H
 #define FLY_KEEPER_NEIGHBORS_H

@@ -10,7 +10,7 @@
 enum {
     SERVICE_NETWORKS_MAX = 64,
     SERVICE_LIST_MAX = 128, /* dependencies, links, and the aliases in one network */
-    SERVICE_NAME_MAX = 253, /* bytes of an alias, or of a network's name */
+    SERVICE_NAME_MAX = 128, /* bytes of an alias, or of a network's name */
 };
 
 /* INVALID_ARGUMENT says what to change. UNIMPLEMENTED: the message is from a newer version. */

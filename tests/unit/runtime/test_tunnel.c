@@ -77,11 +77,11 @@ static struct names *make(const struct given *given)
 
 #define LINK(NAME)                                                                                 \
     {                                                                                              \
-        "ann", "api", (NAME), "", true                                                             \
+        "ann", "api", (NAME), "", .linked = true                                                   \
     }
 #define FROM(APP, NAME, PROCESS)                                                                   \
     {                                                                                              \
-        "ann", (APP), (NAME), (PROCESS), false                                                     \
+        "ann", (APP), (NAME), (PROCESS), .linked = false                                           \
     }
 #define VM(NAME, SUBJECT, PORT, CONDITION)                                                         \
     {                                                                                              \
@@ -152,7 +152,7 @@ static const struct {
     {"an app without a link", FROM("api", "shop", ""), SHOP, 0, "no process or"},
     {"another app's process", FROM("api", "worker", ""), SHOP, 0, "no process or"},
     {"another user's app that links to this name",
-     {"eve", "db", "shop", "", false},
+     {"eve", "db", "shop", "", .linked = false},
      SHOP,
      0,
      "no process or"},
@@ -165,7 +165,7 @@ static void test_choose(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct names *names = make(rows[i].given);
-        const struct tunnel_view view = {names, find_app, is_reachable, rows[i].given};
+        const struct tunnel_view view = {names, find_app, is_reachable, rows[i].given, NULL};
         uint64_t seen = 0;
         error.text[0] = '\0';
         for (uint32_t chance = 0; chance < 8; chance++) {

@@ -1,0 +1,27 @@
+#include "node/keeper/private/service_life.h"
+
+#include "node/keeper/private/service_names.h"
+#include "proto/base/clock.h"
+
+enum { INTERVAL_MS = 5000 }; /* the default of HealthSettings */
+
+uint32_t service_max_restarts(const struct vm *vm)
+{
+    return (uint32_t)json_integer_value(json_object_get(service_of(vm), "max_restarts"));
+}
+
+enum life_trial service_trial(const struct vm *vm, const struct health_record *record)
+{
+    const struct vm_check *check = &vm->check;
+    const int64_t retries = check->policy.retries != 0 ? check->policy.retries : HEALTH_RETRIES;
+    const int64_t limit_ms = check->policy.start_period_ms +
+                             retries * (check->interval_ms != 0 ? check->interval_ms : INTERVAL_MS);
+
+    if (service_of(vm) == NULL) {
+        return LIFE_UNTRIED;
+    }
+    return record != NULL && record->failures >= retries &&
+                   fly_clock_boot_ms() - record->started_ms >= limit_ms
+               ? LIFE_OVERDUE
+               : LIFE_CHECKING;
+}
