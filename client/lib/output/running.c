@@ -25,6 +25,7 @@ static const struct reason {
     {FLY__V1__VM_REASON__VM_REASON_HOST, "host",
      "the host is unreachable: the VM's state is unknown"},
     {FLY__V1__VM_REASON__VM_REASON_SLEEPING, "sleeping", ""},
+    {FLY__V1__VM_REASON__VM_REASON_CHECKING, "checking", "the health check has not passed yet"},
 };
 
 #define COPY_SEEN(from)                                                                            \
