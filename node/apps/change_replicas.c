@@ -114,14 +114,23 @@ static void take_staged(const struct change *c)
     }
 }
 
-/* A kept service gets its further replicas when the rollout has ended. */
+/* A kept service gets its further replicas when the old replicas of the others have ended. */
 static bool try_growth(const struct change *c)
 {
     struct app_draft *d = c->d;
     const size_t before = d->app.n_slots;
+    uint8_t states[APP_SLOTS_MAX];
     bool fits = true;
 
-    for (size_t i = 0; i < d->next.pb.n_processes && !d->rollout.in_place; i++) {
+    for (size_t i = 0; i < before; i++) {
+        Fly__V1__AppSlot *slot = &d->slots[i];
+        const Fly__V1__AppProcess *p = app_process_of(&d->app, slot->release, slot->digest);
+        states[i] = (uint8_t)slot->state;
+        if (p != NULL && app_release_of(&d->app, p) == d->app.current && !app_is_kept(&d->app, p)) {
+            slot->state = FLY__V1__APP_SLOT_STATE__APP_SLOT_LOST;
+        }
+    }
+    for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->next.processes[i];
         const Fly__V1__AppProcess *old = app_process_of(&d->app, p->release, p->digest);
         for (uint32_t count = old->count; count < p->count && fits; count++) {
@@ -131,6 +140,9 @@ static bool try_growth(const struct change *c)
         }
     }
     d->app.n_slots = before;
+    for (size_t i = 0; i < before; i++) {
+        d->slots[i].state = (Fly__V1__AppSlotState)states[i];
+    }
     return fits;
 }
 

@@ -76,7 +76,7 @@ static struct cost cost_of(const struct search *s, const Fly__V1__AppProcess *ol
     const Fly__V1__AppProcess *successor = successor_of(s->d, old);
     const bool healthy =
         view_healthy(s->v, old, slice) >= app_slots(app, old, slice, SLOTS_RUNNING);
-    const bool last = healthy && successor != NULL &&
+    const bool last = healthy && successor != NULL && !app_share_a_volume(old, successor) &&
                       app_slots(app, successor, 0, SLOTS_ACTIVE) == 0 &&
                       healthy_in_slots(s, old) == 1;
 

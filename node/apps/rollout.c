@@ -105,12 +105,6 @@ static void drop_displaced(struct app_draft *d)
     }
 }
 
-/* Whether the rollout starts replicas of this process of its release now. */
-static bool is_due(const struct app_draft *d, const Fly__V1__AppProcess *p)
-{
-    return !app_is_kept(&d->app, p) && (!p->waiting || app_slots(&d->app, p, 0, SLOTS_ALL) > 0);
-}
-
 /* NULL: every replica that is due has a slot. */
 static const Fly__V1__AppProcess *place_replicas(struct app_draft *d, const struct app_view *v)
 {
@@ -119,8 +113,8 @@ static const Fly__V1__AppProcess *place_replicas(struct app_draft *d, const stru
     for (int pass = 0; pass < 2; pass++) { /* processes with volumes have no choice, and go first */
         for (size_t i = 0; i < d->next.pb.n_processes; i++) {
             Fly__V1__AppProcess *p = &d->next.processes[i];
-            if ((p->slice != 0) == (pass == 0) && is_due(d, p) && !slots_repair(d, v, p, MOVE_MS) &&
-                unplaced == NULL) {
+            if ((p->slice != 0) == (pass == 0) && slots_are_due(&d->app, p) &&
+                !slots_repair(d, v, p, MOVE_MS) && unplaced == NULL) {
                 unplaced = p;
             }
         }
@@ -138,6 +132,15 @@ bool rollout_place(struct app_draft *d, const struct app_view *v, struct app_ref
     drop_displaced(d);
     const Fly__V1__AppProcess *unplaced = place_replicas(d, v);
     return unplaced == NULL || place_explain(&d->app, v, unplaced, refusal);
+}
+
+/* The trial placement counted on the room of old services that yield only later in the order. */
+static void turn_in_place(struct app_draft *d, const struct app_refusal *refusal)
+{
+    if (!d->rollout.in_place && refusal->status == FLY_RESOURCE_EXHAUSTED &&
+        d->app.current != NULL && d->next.processes[0].service != NULL) {
+        d->rollout.in_place = d->changed = true;
+    }
 }
 
 static void enter_command(struct app_draft *d, const struct app_view *v)
@@ -168,8 +171,11 @@ static void enter_start(struct app_draft *d, const struct app_view *v)
 {
     struct app_refusal refusal;
 
-    if (!rollout_place(d, v, &refusal) && refusal.status != FLY_UNAVAILABLE &&
-        !d->rollout.in_place) {
+    if (rollout_place(d, v, &refusal)) {
+        return;
+    }
+    turn_in_place(d, &refusal);
+    if (refusal.status != FLY_UNAVAILABLE && !d->rollout.in_place) {
         rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
     }
 }
@@ -393,10 +399,14 @@ static void replace_next(struct app_draft *d, const struct app_view *v, struct a
 static struct delay step_start(struct app_draft *d, const struct app_view *v,
                                struct app_timers *timers)
 {
+    struct app_refusal refusal;
     struct verdict verdict;
 
     drop_displaced(d);
-    (void)place_replicas(d, v);
+    const Fly__V1__AppProcess *unplaced = place_replicas(d, v);
+    if (unplaced != NULL && !place_explain(&d->app, v, unplaced, &refusal)) {
+        turn_in_place(d, &refusal);
+    }
     struct delay delay = await_all(d, v, d->next.processes, d->next.pb.n_processes, timers);
     if (delay.failed) {
         return delay;

@@ -31,12 +31,18 @@ int64_t slots_patience_ms(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
     return p->web && may_move(app, p) && !app->stopped && !p->stopped ? APP_HEAL_MS : INT64_MAX;
 }
 
+bool slots_are_due(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    /* A service waits once more if its host restarts. */
+    return !app_is_kept(app, p) && (!p->waiting || app_slots(app, p, 0, SLOTS_ALL) > 0);
+}
+
 /* Whether `old` must end before `next` starts. A service yields to its own successor, but not to
  * another service with which that successor shares the volume too. */
 static bool yields_volume(const Fly__V1__App *app, const Fly__V1__AppProcess *old,
                           const Fly__V1__AppProcess *next)
 {
-    if (!app_share_a_volume(old, next) || next->waiting || app_is_kept(app, next)) {
+    if (!app_share_a_volume(old, next) || !slots_are_due(app, next)) {
         return false;
     }
     const Fly__V1__AppProcess *successor = app_process_named(app->rollout->release, old->name);

@@ -10,6 +10,8 @@
 
 /* How long a host must be gone before the process's replicas are replaced; INT64_MAX: for ever. */
 int64_t slots_patience_ms(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
+/* Whether it is the turn of this process of the rollout to have slots. */
+bool slots_are_due(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 /* Whether the current release's process must leave its volumes to the rollout. */
 bool slots_displaced(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 

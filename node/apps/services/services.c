@@ -213,7 +213,9 @@ void services_step(struct app_draft *d, const struct app_view *v, struct app_tim
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(ready); i++) {
         Fly__V1__AppProcess *p = service_at(d, i);
+        const bool was_completed = p != NULL && p->completed;
         interrupted[i] = p != NULL && observe(d, v, p);
+        timers->waited_ms = p != NULL && p->completed && !was_completed ? 0 : timers->waited_ms;
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(ready); i++) {
         const Fly__V1__AppProcess *p = service_at(d, i);

@@ -1,0 +1,12 @@
+# Compose services in a simulated cluster.
+
+file(GLOB simservices_sources CONFIGURE_DEPENDS *.c)
+add_executable(sim_services ${simservices_sources})
+target_link_libraries(sim_services PRIVATE fly_apps fly_options fly_sanitize)
+
+if(FLY_SANITIZE) # a seed takes ten times as long
+    add_test(NAME sim.services COMMAND sim_services 1 30)
+else()
+    add_test(NAME sim.services COMMAND sim_services 1 300)
+endif()
+set_tests_properties(sim.services PROPERTIES LABELS sim)
