@@ -169,9 +169,7 @@ static bool has_only_a_subdirectory(const char *folder)
 /* Files of other platforms that nothing here reads, and what does instead. */
 static enum fly_status say_nothing_found(const char *folder, struct fly_error *error)
 {
-    static const char *const others[] = {"docker-compose.yml", "docker-compose.yaml",
-                                         "compose.yaml",       "compose.yml",
-                                         "captain-definition", "config/deploy.yml"};
+    static const char *const others[] = {"captain-definition", "config/deploy.yml"};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(others); i++) {
         if (app_has(folder, others[i])) {

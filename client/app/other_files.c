@@ -8,7 +8,10 @@
 #include "proto/model/word_list.h"
 
 #define MOVE "move these settings to flylight.toml"
-#define COMPOSE "only this directory's app is deployed, without the file's services and settings"
+#define COMPOSE(name)                                                                              \
+    {                                                                                              \
+        name, WHOLE, "to deploy its services instead, use --file " name                            \
+    }
 
 enum syntax { WHOLE, JSON, YAML };
 
@@ -38,10 +41,10 @@ static const struct {
     {"fly.json", WHOLE, MOVE},
     {"fly.yaml", WHOLE, MOVE},
     {"config/deploy.yml", WHOLE, MOVE},
-    {"compose.yaml", WHOLE, COMPOSE},
-    {"compose.yml", WHOLE, COMPOSE},
-    {"docker-compose.yaml", WHOLE, COMPOSE},
-    {"docker-compose.yml", WHOLE, COMPOSE},
+    COMPOSE("compose.yaml"),
+    COMPOSE("compose.yml"),
+    COMPOSE("docker-compose.yaml"),
+    COMPOSE("docker-compose.yml"),
 };
 
 static const struct {

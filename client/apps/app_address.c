@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
+#include "client/apps/app_service.h"
 #include "client/cli/print.h"
 #include "client/lib/output/running.h"
 #include "client/lib/output/shape_address.h"
@@ -134,6 +135,9 @@ const char *app_address_lack(const Fly__V1__AppStatus *status)
 {
     const Fly__V1__AppRelease *release = shape_app_release(status->app);
 
+    if (app_service_is_project(release) && !release->processes[0]->web) {
+        return "no service lists a public web port in ports";
+    }
     if (release != NULL && release->n_processes > 0 && release->processes[0]->unpublished) {
         return "the app is private, and other apps reach it with --link";
     }

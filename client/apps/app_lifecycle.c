@@ -6,6 +6,7 @@
 
 #include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
+#include "client/apps/app_service.h"
 #include "client/cli/print.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/output/app_state.h"
@@ -18,12 +19,30 @@ enum { STEADY_MS = 1000 }; /* a worker that crashes at once is healthy for a mom
 
 struct watch {
     struct app_progress progress;
+    const char *service;
     int64_t healthy_since_ms; /* 0: not all replicas are healthy */
 };
 
-static bool has_stopped(void *user, const Fly__V1__AppStatus *status)
+static bool is_stopped(const Fly__V1__App *app, const char *service)
 {
-    if (!status->app->stopped || (status->settled && strcmp(status->state, "stopping") != 0)) {
+    for (size_t i = 0; service != NULL && app->current != NULL && i < app->current->n_processes;
+         i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        if (p->stopped && strcmp(p->name, service) == 0) {
+            return true;
+        }
+    }
+    return app->stopped != 0;
+}
+
+static bool has_stopped(void *user, const Fly__V1__AppStatus *whole)
+{
+    const char *service = ((const struct watch *)user)->service;
+    const Fly__V1__AppStatus own = app_service_status(whole, service);
+    const Fly__V1__AppStatus *status = &own;
+
+    if (!is_stopped(status->app, service) ||
+        (status->settled && strcmp(status->state, "stopping") != 0)) {
         return true;
     }
     app_say_stopping(&((struct watch *)user)->progress, status);
@@ -41,12 +60,14 @@ static bool has_failed(const Fly__V1__AppStatus *status)
     return strcmp(status->state, "failed") == 0;
 }
 
-static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
+static bool start_has_ended(void *user, const Fly__V1__AppStatus *whole)
 {
     struct watch *watch = user;
+    const Fly__V1__AppStatus own = app_service_status(whole, watch->service);
+    const Fly__V1__AppStatus *status = &own;
     const int64_t now_ms = fly_clock_boot_ms();
 
-    if (status->app->stopped || !app_exists(status->app)) {
+    if (is_stopped(status->app, watch->service) || !app_exists(status->app)) {
         return true;
     }
     if (status->healthy < status->desired) {
@@ -56,7 +77,8 @@ static bool start_has_ended(void *user, const Fly__V1__AppStatus *status)
     if (watch->healthy_since_ms == 0) {
         watch->healthy_since_ms = now_ms;
     }
-    return status->settled && now_ms - watch->healthy_since_ms >= STEADY_MS;
+    return status->settled && status->app->n_restarts == 0 &&
+           now_ms - watch->healthy_since_ms >= STEADY_MS;
 }
 
 /* Scripts read the fields of the VM where an app has one replica. */
@@ -75,12 +97,12 @@ static void put_result(struct command *command, const Fly__V1__AppStatus *status
     command_put_json(object);
 }
 
-static int judge_wait(const struct command *command, const Fly__V1__AppStatus *status, bool runs,
-                      bool timed_out)
+static int judge_wait(const struct command *command, const Fly__V1__AppStatus *status,
+                      const char *service, bool runs, bool timed_out)
 {
     char health[RPC_TEXT_SIZE];
 
-    if (!app_exists(status->app) || status->app->stopped == runs) {
+    if (!app_exists(status->app) || is_stopped(status->app, service) == runs) {
         command_say(command, "another command changed the app meanwhile");
         return EXIT_ERROR;
     }
@@ -99,9 +121,10 @@ static int judge_wait(const struct command *command, const Fly__V1__AppStatus *s
     return !runs && (timed_out || status->n_unreachable > 0) ? EXIT_TRY_AGAIN : EXIT_DONE;
 }
 
-static int report(struct command *command, const Fly__V1__App *app, bool runs, bool waits)
+static int report(struct command *command, const Fly__V1__App *app, const char *service, bool runs,
+                  bool waits)
 {
-    struct watch watch = {.progress.command = command};
+    struct watch watch = {.progress.command = command, .service = service};
     struct app_wait wait = {runs ? start_has_ended : has_stopped, &watch,
                             command->timeout_given_ms};
     struct app_view view = {0};
@@ -112,34 +135,54 @@ static int report(struct command *command, const Fly__V1__App *app, bool runs, b
     int code = waits ? app_wait(command, app->owner, app->name, &wait, &view)
                      : app_get(command, app->owner, app->name, &view);
     if (view.status != NULL && (code == EXIT_DONE || code == EXIT_DEADLINE)) {
-        put_result(command, view.status);
+        const Fly__V1__AppStatus own = app_service_status(view.status, service);
+        put_result(command, &own);
         for (size_t i = 0; !runs && i < view.status->n_unreachable; i++) {
             command_say(command,
                         "host %s is unreachable: its replicas may run until the host is back",
                         view.status->unreachable[i]);
         }
         if (waits || (runs && app_outage_holds_missing(view.status))) {
-            code = judge_wait(command, view.status, runs, code == EXIT_DEADLINE);
+            code = judge_wait(command, &own, service, runs, code == EXIT_DEADLINE);
         }
     }
     app_view_fini(&view);
     return code;
 }
 
-int app_set_running(struct command *command, const Fly__V1__App *app, bool runs, bool waits)
+int app_set_running(struct command *command, const Fly__V1__App *app, const char *service,
+                    Fly__V1__VmWant want, bool waits)
 {
+    const bool runs = want != FLY__V1__VM_WANT__VM_WANT_STOP;
+    const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !app->stopped;
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    char *services[] = {(char *)(uintptr_t)service};
     struct rpc_reply reply = {0};
 
+    if (service != NULL && !app_service_is_project(app->current)) {
+        command_usage("only the services of a Compose project stop and start one by one: use "
+                      "'flyrpc scale %s %s=N'",
+                      app->name, service);
+    }
+    if (service != NULL) {
+        app_service_require(app, service);
+    }
+    request.services = services;
+    request.n_services = service != NULL;
     request.name = app->name;
     request.owner = app->owner;
-    request.change =
-        runs ? FLY__V1__APP_CHANGE__APP_CHANGE_START : FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
+    request.change = restarts ? FLY__V1__APP_CHANGE__APP_CHANGE_RESTART
+                     : runs   ? FLY__V1__APP_CHANGE__APP_CHANGE_START
+                              : FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
     request.any_revision = true;
     int code = app_change(command, &request, &reply);
     if (code == EXIT_DONE) {
-        command_did(command, "the app %s was asked to %s", app->name, runs ? "start" : "stop");
-        code = report(command, ((const Fly__V1__ChangeAppReply *)reply.message)->app, runs, waits);
+        command_did(command, "the app %s was asked to %s", app->name,
+                    restarts ? "restart"
+                    : runs   ? "start"
+                             : "stop");
+        code = report(command, ((const Fly__V1__ChangeAppReply *)reply.message)->app, service, runs,
+                      waits || restarts);
     }
     rpc_reply_fini(&reply);
     return code;

@@ -4,8 +4,10 @@
 
 #include "client/apps/app_calls.h"
 
-/* Stops or starts all replicas until further notice, and prints the app. Returns an exit code. */
-int app_set_running(struct command *command, const Fly__V1__App *app, bool runs, bool waits);
+/* Stops or starts replicas until further notice, or restarts those of a Compose project, and prints
+ * the app. `service` NULL: all of them. Returns an exit code. */
+int app_set_running(struct command *command, const Fly__V1__App *app, const char *service,
+                    Fly__V1__VmWant want, bool waits);
 /* Waits for any rollout, and fills command->copies with the replicas that a restart covers. Returns
  * an exit code, which is an error if there are none. */
 int app_choose_restarts(struct command *command, struct app_view *view);

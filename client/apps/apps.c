@@ -7,11 +7,14 @@
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/apps/app_print.h"
+#include "client/apps/app_service.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape_app.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
+
+static const char *ps_service; /* NULL: all processes */
 
 /* Runs a command that prints all apps, or the app that its argument names. */
 static int show_apps(const struct command_spec *spec, int argc, char **argv,
@@ -23,6 +26,7 @@ static int show_apps(const struct command_spec *spec, int argc, char **argv,
     int code = EXIT_DONE;
 
     command_begin(&command, spec, argc, argv);
+    ps_service = strcmp(spec->name, "flyrpc ps") == 0 ? app_service_take(&command, NULL) : NULL;
     const char *name = command.word_count > 0 ? command_plain(command.words[0]) : NULL;
     if (name != NULL && name[0] == '\0') {
         command_usage("the app's name is empty");
@@ -121,7 +125,8 @@ static int put_replicas(struct command *command, const struct app_list *list)
         const Fly__V1__AppStatus *status = list->apps[i];
         if (!command->json) {
             app_health_text(status, health);
-            command_say(command, "%s has %s", status->app->name, health);
+            command_say(command, "%s%s%s has %s", status->app->name, ps_service != NULL ? "/" : "",
+                        ps_service != NULL ? ps_service : "", health);
         }
         if (app_outage_hides_replicas(status)) {
             command_say(command, "incomplete result: host %s does not answer",
@@ -132,18 +137,29 @@ static int put_replicas(struct command *command, const struct app_list *list)
     return code;
 }
 
+static int put_chosen_replicas(struct command *command, const struct app_list *list)
+{
+    if (ps_service == NULL || list->count == 0) {
+        return put_replicas(command, list);
+    }
+    app_service_require(list->apps[0]->app, ps_service);
+    const Fly__V1__AppStatus own = app_service_status(list->apps[0], ps_service);
+    const Fly__V1__AppStatus *apps[] = {&own};
+    return put_replicas(command, &(struct app_list){.apps = apps, .count = 1});
+}
+
 COMMAND_MAIN(command_ps)
 {
     const struct command_spec spec = {
         .name = "flyrpc ps",
-        .args_doc = "APP",
+        .args_doc = "APP[/SERVICE]",
         .doc = "Lists the replicas of an app, and says how many of the desired ones are healthy.\v"
                "Exit code 75 means that a host does not answer, so its replicas are unknown.",
         .words_min = 1,
         .words_max = 1,
     };
 
-    return show_apps(&spec, argc, argv, put_replicas);
+    return show_apps(&spec, argc, argv, put_chosen_replicas);
 }
 
 static int show_main(int argc, char **argv)

@@ -1,5 +1,5 @@
 /*
- * flyrpc deploy - a folder, a git repository or an image, as an app that runs.
+ * deploy - a folder, a git repository or an image, as an app that runs.
  *
  * The command builds the release and hands it to the cluster, which rolls it out.
  */
@@ -9,8 +9,6 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
-#include "client/cli/dispatch.h"
-#include "client/deploy/deploy_follow.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
@@ -20,9 +18,6 @@
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
-#include "proto/base/clock.h"
-
-enum { ARGUMENTS_MAX = 600 };
 
 /* Where the files want the app, if the cluster has that; else anywhere. */
 static void prefer_region(struct deploy *d)
@@ -72,6 +67,17 @@ static void doubt_failover(struct command *command)
         }
     }
     rpc_reply_fini(&reply);
+}
+
+void deploy_choose_failover(struct deploy *d)
+{
+    if (d->failover_given) {
+        d->target.failover = d->failover;
+        d->target.failover_s = d->failover_s;
+    }
+    if (d->target.failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
+        doubt_failover(&d->command);
+    }
 }
 
 /* False also if the list of VMs is incomplete. */
@@ -132,26 +138,53 @@ static int read_app(struct deploy_target *t, enum deploy_purpose purpose)
     return code == EXIT_DONE ? deploy_target_read_previous(t) : code;
 }
 
-/* It works without a cluster too. */
-static void show_plan(struct deploy *d)
+bool deploy_look_up(struct deploy *d)
 {
     const bool json = d->command.json;
     struct failure failure = {0};
 
-    d->command.json = false; /* a failed look is not the result */
-    if (session_connect(&d->command.session, d->command.timeout_ms, &failure) != FLY_OK ||
-        read_app(&d->target, DEPLOY_TO_READ) != EXIT_DONE) {
+    d->command.json = false;
+    const bool found =
+        session_connect(&d->command.session, d->command.timeout_ms, &failure) == FLY_OK &&
+        read_app(&d->target, DEPLOY_TO_READ) == EXIT_DONE;
+    if (!found && d->inherit.only_plan) {
         command_say(
             &d->command,
             "cannot look up the app, so this plan omits the settings kept from earlier deploys");
+    }
+    if (!found) {
         d->target.current = NULL;
         d->target.live = NULL;
     }
     failure_fini(&failure);
     d->command.json = json;
+    return found;
+}
+
+/* Whether the app is a Compose project, and stays one. */
+static bool is_project(const struct deploy *d)
+{
+    if (app_service_is_project(d->target.live) &&
+        json_object_get(d->inherit.unset, RECORD_COMPOSE) == NULL) {
+        return true;
+    }
+    if (json_object_get(d->compose, "profile") != NULL || d->target.recreates) {
+        command_usage("--profile and --force-recreate need a Compose file: choose it with --file");
+    }
+    return false;
+}
+
+/* It works without a cluster too. */
+static int show_plan(struct deploy *d)
+{
+    (void)deploy_look_up(d);
+    if (is_project(d)) {
+        return DEPLOY_OTHER_KIND;
+    }
     inherit(d);
     deploy_inherit_variables(&d->inherit);
     deploy_plan_put(&d->plan, &d->command);
+    return EXIT_DONE;
 }
 
 static void mix_text(struct deploy_release *of, const char *text)
@@ -186,7 +219,7 @@ static void identify(struct deploy *d)
     free(options);
 }
 
-static void describe_source(struct deploy *d)
+void deploy_describe_source(struct deploy *d)
 {
     struct deploy_release *of = &d->target.of;
 
@@ -234,20 +267,14 @@ static void make_release(struct deploy *d, bool migrates)
             program->workload.check = NULL;
         }
     }
-    describe_source(d);
+    deploy_describe_source(d);
     identify(d);
     deploy_inherit_variables(&d->inherit);
     write_record(d);
     if (migrates && plan->app.release[0] != '\0') {
         deploy_processes_add_release_command(t, plan);
     }
-    if (d->failover_given) {
-        t->failover = d->failover;
-        t->failover_s = d->failover_s;
-    }
-    if (t->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
-        doubt_failover(&d->command);
-    }
+    deploy_choose_failover(d);
     t->build = deploy_packages_may(plan, &d->command) ? build : NULL;
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;
@@ -314,9 +341,6 @@ static int deploy(struct deploy *d)
     bool migrates = true;
     int code = DEPLOY_CONFLICT;
 
-    for (size_t i = 0; i < d->secret_count; i++) {
-        variables_take_secret(&d->plan.input.program.variables, d->secrets[i]);
-    }
     initial.plan = d->plan;
     initial.words = d->command.program;
     initial.word_count = d->command.program_count;
@@ -325,6 +349,9 @@ static int deploy(struct deploy *d)
         code = read_app(&d->target, DEPLOY_TO_CHANGE);
         if (code != EXIT_DONE) {
             break;
+        }
+        if (is_project(d)) {
+            return DEPLOY_OTHER_KIND;
         }
         inherit(d);
         make_release(d, migrates);
@@ -338,28 +365,15 @@ static int deploy(struct deploy *d)
     return code;
 }
 
-COMMAND_MAIN(command_deploy)
+int deploy_app(struct deploy *d)
 {
-    static struct deploy d;
-    static char *given[ARGUMENTS_MAX]; /* values of variables get covered */
-    int code = EXIT_DONE;
+    const json_t *env_files = json_object_get(d->compose, "env-file");
 
-    for (int i = 0; i < argc && i < ARGUMENTS_MAX; i++) {
-        given[i] = strdup(argv[i]);
-        FLY_CHECK(given[i] != NULL);
+    for (size_t i = 0; i < json_array_size(env_files); i++) {
+        variables_take_file(&d->plan.input.program.variables,
+                            json_string_value(json_array_get(env_files, i)));
     }
-    deploy_options_parse(&d, argc, argv);
-    d.target.since_ms = fly_clock_boot_ms();
-    if (d.follows) {
-        return command_end(&d.command,
-                           deploy_follow(&d, argc < ARGUMENTS_MAX ? argc : ARGUMENTS_MAX, given));
-    }
-    deploy_plan_make(&d.plan, &d.command);
-    deploy_target_init(&d.target, &d.command, d.plan.input.name);
-    if (d.inherit.only_plan) {
-        show_plan(&d);
-    } else {
-        code = deploy(&d);
-    }
-    return command_end(&d.command, code);
+    deploy_plan_make(&d->plan);
+    deploy_target_init(&d->target, &d->command, d->plan.input.name);
+    return d->inherit.only_plan ? show_plan(d) : deploy(d);
 }

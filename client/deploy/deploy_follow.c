@@ -42,7 +42,8 @@ static const char *needs_client(const struct deploy *d)
     if (d->inherit.only_plan) {
         return "--plan changes nothing in the cluster";
     }
-    if (d->plan.input.program.variables.count > 0) {
+    if (d->plan.input.program.variables.count > 0 ||
+        json_object_get(d->compose, "env-file") != NULL) {
         return "the cluster does not repeat --env and --env-file; use 'flyrpc env set' instead";
     }
     if (d->command.json && !d->detaches) {

@@ -30,8 +30,7 @@ static void infer_origin(const struct deploy_inherit *in, char out[static ORIGIN
     }
 }
 
-/* Refuses a conflict. With --plan it adds a note instead, and returns false. */
-static bool check_name(const struct deploy_inherit *in, const json_t *record, json_t *notes)
+bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *record, json_t *notes)
 {
     const struct deploy_plan *plan = in->plan;
     const char *name = plan->input.name;
@@ -203,7 +202,7 @@ void deploy_inherit_settings(struct deploy_inherit *in)
                                       .kept = plan->kept,
                                       .notes = in->notes};
     in->record = record_read(&r->previous->variables);
-    if (!check_name(in, in->record, in->notes)) {
+    if (!deploy_inherit_check_name(in, in->record, in->notes)) {
         r->current = NULL; /* the plan is that of a new app */
         r->live = NULL;
     }

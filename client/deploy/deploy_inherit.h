@@ -19,6 +19,10 @@ struct deploy_inherit {
     json_t *notes;
 };
 
+/* Refuses a name that is taken, or that belongs to an app with another source. With --plan it adds
+ * to the array `notes` instead, and returns false. */
+bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *record,
+                               json_t *notes);
 /* Before deploy_plan_finish: options, volumes and links. Calls command_usage if the deploy would
  * replace another app by accident. */
 void deploy_inherit_settings(struct deploy_inherit *in);

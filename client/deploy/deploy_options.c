@@ -1,5 +1,6 @@
 #include "client/deploy/deploy_options.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -30,14 +31,19 @@ enum {
     KEY_DOWNTIME,
     KEY_BUILD_ARG,
     KEY_BUILD_TARGET,
+    KEY_PROFILE,
+    KEY_RECREATE,
 };
 
+#define UNSET_OPTIONS RECORD_OPTIONS ", compose, file, env-file, profile"
+
 static const char doc[] =
-    "Deploys a directory (default: the current one), git repository or image.\v"
+    "Deploys a directory (default: the current one), Compose project, git repository or image.\v"
     "A command after -- overrides the detected start command. The old release stops once the new "
     "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
     "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env, "
-    "--env-file and --build-arg.";
+    "--env-file and --build-arg. A Compose project also keeps --env-file, whose variables it "
+    "interpolates.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",
@@ -95,8 +101,13 @@ static void take_unset(struct deploy *d, const char *value)
 
     (void)word_list_next(&value, word);
     do {
-        if (!record_keeps(word)) {
-            command_usage("--unset: '%.40s' is not one of " RECORD_OPTIONS
+        const bool for_compose = strcmp(word, "file") == 0 || strcmp(word, "env-file") == 0 ||
+                                 strcmp(word, "profile") == 0 || strcmp(word, "command") == 0;
+        if (!for_compose && d->single_program_option == NULL) {
+            d->single_program_option = "this --unset";
+        }
+        if (!record_keeps(word) && !for_compose && strcmp(word, RECORD_COMPOSE) != 0) {
+            command_usage("--unset: '%.40s' is not one of " UNSET_OPTIONS
                           "; see also --unmount and --unlink",
                           word);
         }
@@ -104,11 +115,28 @@ static void take_unset(struct deploy *d, const char *value)
     } while (word_list_next(&value, word));
 }
 
-static void take(int key, const char *value, void *user)
+static void take_for_compose(const struct deploy *d, const char *option, const char *value)
 {
-    struct deploy *d = user;
+    if (json_object_get(d->compose, option) == NULL) {
+        FLY_CHECK(json_object_set_new(d->compose, option, json_array()) == 0);
+    }
+    if (value[0] == '\0' ||
+        json_array_append_new(json_object_get(d->compose, option), json_string(value)) != 0) {
+        command_usage("--%s: the value is empty, or not UTF-8 text", option);
+    }
+}
 
-    if (key == KEY_PLAN) {
+static void take_option(struct deploy *d, int key, const char *value)
+{
+    if (key == 'f' || key == KEY_PROFILE || key == PROGRAM_ENV_FILE) {
+        take_for_compose(d,
+                         key == 'f'           ? "file"
+                         : key == KEY_PROFILE ? "profile"
+                                              : "env-file",
+                         value);
+    } else if (key == KEY_RECREATE) {
+        d->target.recreates = true;
+    } else if (key == KEY_PLAN) {
         d->inherit.only_plan = true;
     } else if (key == KEY_WORKER) {
         record_set(d->plan.options, "worker", NULL);
@@ -156,10 +184,14 @@ static const struct argp_option *options(void)
 {
     static const struct argp_option own[] = {
         {"plan", KEY_PLAN, NULL, 0, "Show what would be deployed, without deploying", 0},
+        {"file", 'f', "FILE", 0, "Deploy this Compose file; further ones override it", 0},
+        {"profile", KEY_PROFILE, "NAME", 0, "Activate a profile of the Compose file; repeatable",
+         0},
+        {"force-recreate", KEY_RECREATE, NULL, 0, "Restart unchanged Compose services too", 0},
         {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "Set a secret, which later releases keep", 0},
         {"worker", KEY_WORKER, NULL, 0, "Deploy a worker, which listens on no port", 0},
         {"unset", KEY_UNSET, "SETTING", 0,
-         "Reset a setting kept from an earlier deploy: " RECORD_OPTIONS, 0},
+         "Reset a setting kept from an earlier deploy: " UNSET_OPTIONS, 0},
         {"unmount", KEY_UNMOUNT, "VOLUME", 0, "Remove a volume from the app; its data stays", 0},
         {"unlink", KEY_UNLINK, "NAME[:PORT]", 0, "Remove a link from the app", 0},
         {"publish", KEY_PUBLISH, "PORT[:TARGET][/udp]", 0,
@@ -192,6 +224,28 @@ static const struct argp_option *options(void)
     return list;
 }
 
+static void take(int key, const char *value, void *user)
+{
+    static const char for_projects[] =
+        " plan file profile env-file force-recreate name region arch secret unset build-arg branch "
+        "follow isolated untrusted-source detach failover allow-downtime allow-single-host ";
+    static char refused[64];
+    const struct argp_option *option = options();
+    struct deploy *d = user;
+    char word[64];
+
+    while (option->key != key) {
+        option++;
+    }
+    (void)snprintf(word, sizeof word, " %s ", option->name);
+    if (strstr(for_projects, word) == NULL && d->single_program_option == NULL) {
+        (void)snprintf(refused, sizeof refused, "--%s", option->name);
+        d->single_program_option = refused;
+    }
+    d->names_app = d->names_app || strcmp(option->name, "name") == 0;
+    take_option(d, key, value);
+}
+
 static void refuse_conflicts(const struct deploy *d)
 {
     const json_t *given = d->plan.options;
@@ -220,7 +274,9 @@ static void refuse_conflicts(const struct deploy *d)
     }
     json_object_foreach(d->inherit.unset, name, value)
     {
-        if (json_object_get(given, name) != NULL && strcmp(name, "publish") != 0) {
+        const char *option = strcmp(name, RECORD_COMPOSE) == 0 ? "file" : name;
+        if ((json_object_get(given, name) != NULL && strcmp(name, "publish") != 0) ||
+            json_object_get(d->compose, option) != NULL) {
             command_usage("--unset %s: this command line also sets it", name);
         }
     }
@@ -232,7 +288,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
         .name = "flyrpc deploy",
         .args_doc = "[DIR|GIT-URL|IMAGE] [-- PROGRAM [ARGUMENT...]]",
         .doc = doc,
-        .usual = " plan name memory count port publish secret ",
+        .usual = " plan file name memory count port publish secret ",
         .words_max = 1,
         .options = options(),
         .take = take,
@@ -240,6 +296,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
         .program = true,
     };
 
+    d->compose = json_object();
     d->plan.options = json_object();
     d->plan.kept = json_array();
     d->plan.dropped = json_array();
@@ -252,6 +309,7 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
     command_begin(&d->command, &spec, argc, argv);
     if (d->command.program_count > 0) {
         record_set_command(d->plan.options, d->command.program, d->command.program_count);
+        d->single_program_option = "a command after --";
     }
     refuse_conflicts(d);
 }

@@ -9,6 +9,9 @@
 struct deploy {
     struct deploy_plan plan;
     struct deploy_inherit inherit;
+    json_t *compose;                   /* arrays by option: "file", "env-file" and "profile" */
+    const char *single_program_option; /* the first one that a Compose project cannot take */
+    bool names_app;                    /* --name was given */
     bool follows;
     bool detaches;
     bool failover_given;
@@ -22,5 +25,18 @@ struct deploy {
 
 /* Initializes `d`, which is zero, and begins its command. May call command_usage. */
 void deploy_options_parse(struct deploy *d, int argc, char **argv);
+
+/* deploy.c */
+/* Not an exit code: the app is of the other kind, a Compose project or not, and nothing changed. */
+enum { DEPLOY_OTHER_KIND = -2 };
+
+/* Deploys d->plan.source without a Compose file, or prints the plan. */
+int deploy_app(struct deploy *d);
+/* Reads the app into d->target, if a cluster answers. Failures are no result. */
+bool deploy_look_up(struct deploy *d);
+/* Starts d->target.of anew, with the source and the region. */
+void deploy_describe_source(struct deploy *d);
+/* Applies --failover. */
+void deploy_choose_failover(struct deploy *d);
 
 #endif

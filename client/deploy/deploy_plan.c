@@ -415,7 +415,7 @@ static void check_isolated(const struct deploy_plan *plan)
     }
 }
 
-void deploy_plan_make(struct deploy_plan *plan, struct command *command)
+void deploy_plan_find_source(struct deploy_plan *plan, struct command *command)
 {
     const char *word = command->word_count > 0 ? command->words[0] : ".";
 
@@ -427,6 +427,10 @@ void deploy_plan_make(struct deploy_plan *plan, struct command *command)
     } else {
         deploy_source_find(&plan->source, word, plan->branch);
     }
+}
+
+void deploy_plan_make(struct deploy_plan *plan)
+{
     deploy_plan_detect(plan);
     if (plan->isolated) {
         check_isolated(plan);

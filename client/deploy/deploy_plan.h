@@ -33,8 +33,10 @@ struct deploy_plan {
     bool any_limit; /* also with --memory shared */
 };
 
-/* Fetches the source, reads its files, and names the app. */
-void deploy_plan_make(struct deploy_plan *plan, struct command *command);
+/* Fetches the source. */
+void deploy_plan_find_source(struct deploy_plan *plan, struct command *command);
+/* Reads its files, and names the app. */
+void deploy_plan_make(struct deploy_plan *plan);
 /* Reads the files again, after the command in `options` has changed. */
 void deploy_plan_detect(struct deploy_plan *plan);
 /* Adds the volumes of [mounts] to the program's. */

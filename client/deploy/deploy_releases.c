@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -36,7 +37,9 @@ static bool contradicts(const Fly__V1__AppRelease *known, const Fly__V1__Release
 /* A host may still have a release that failed, or that a client staged and never deployed. */
 static bool is_valid(const Fly__V1__App *record, const Fly__V1__Release *of)
 {
-    if (of == NULL || strcmp(of->process, APP_RELEASE_PROCESS) == 0) {
+    const bool project = record != NULL && app_service_is_project(record->current);
+
+    if (of == NULL || (!project && strcmp(of->process, APP_RELEASE_PROCESS) == 0)) {
         return false;
     }
     if (record == NULL || record->revision == 0 || record->unmanaged) {

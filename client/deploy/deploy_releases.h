@@ -11,13 +11,18 @@
 #include "fly/v1/apps.pb-c.h"
 #include "proto/model/workload.h"
 
-enum { DEPLOY_RELEASES_MAX = 100, DEPLOY_STORED_MAX = 512 };
+enum {
+    DEPLOY_RELEASES_MAX = 100,
+    DEPLOY_STORED_MAX = 2048,
+    DEPLOY_PROCESSES_MAX = 128,
+    DEPLOY_PROCESS_NAME_SIZE = WORKLOAD_PROCESS_MAX + 1,
+};
 
 /* One process of a release. */
 struct deploy_release {
     uint32_t number;
     char digest[WORKLOAD_DIGEST_MAX + 1];
-    char process[APP_PROCESS_NAME_SIZE];    /* "": the main process */
+    char process[DEPLOY_PROCESS_NAME_SIZE]; /* "": the main process */
     char source[WORKLOAD_SOURCE_MAX + 1];   /* for people */
     char region[WORKLOAD_SOURCE_MAX + 1];   /* as it was requested */
     char address[WORKLOAD_ADDRESS_MAX + 1]; /* of its git repository, if that is public */

@@ -117,9 +117,11 @@ static void wait_for_removal(const struct deploy_target *t, const Fly__V1__Vm *b
         vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY &&
         before->state == FLY__V1__VM_STATE__VM_STATE_STARTED) {
         command_say(t->command,
-                    "replica %s did not exit within its stop timeout and was killed; `flyrpc "
-                    "deploy --stop-timeout` gives it more time",
-                    vm->id);
+                    "replica %s did not exit within its stop timeout and was killed; %s gives it "
+                    "more time",
+                    vm->id,
+                    app_service_is_project(t->live) ? "stop_grace_period"
+                                                    : "`flyrpc deploy --stop-timeout`");
     }
     while (vm != NULL && vm->url_lingers && fly_clock_boot_ms() < until_ms &&
            session_pause(PAUSE_MS)) {
@@ -174,9 +176,14 @@ static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus
 
     for (size_t i = 0; now != NULL && now->n_processes > 1 && i < now->n_processes; i++) {
         const Fly__V1__AppProcessStatus *p = now->processes[i];
-        (void)snprintf(text, sizeof text, "%.32s: %u of %u healthy", p->name, p->healthy,
-                       p->desired);
-        command_put_line("process", text);
+        const bool project = app_service_is_project(now->app->current);
+        if (project && p->desired == 0 && p->state[0] != '\0') {
+            (void)snprintf(text, sizeof text, "%.63s: %.32s", p->name, p->state);
+        } else {
+            (void)snprintf(text, sizeof text, "%.63s: %u of %u healthy", p->name, p->healthy,
+                           p->desired);
+        }
+        command_put_line(project ? "service" : "process", text);
     }
     (void)snprintf(text, sizeof text, "flyrpc ps %.63s", t->name);
     command_put_line("replicas", text);
@@ -193,7 +200,8 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
 
     for (size_t i = 0; i < now->n_replicas; i++) {
         const Fly__V1__AppReplica *replica = now->replicas[i];
-        if (replica->release == number && is_healthy(replica->vm)) {
+        if ((replica->release == number || app_service_has_replica(now->app->current, replica)) &&
+            is_healthy(replica->vm)) {
             started += was_started(t, replica->vm);
             if (replica->vm->port != 0 && (!routed || was_started(t, replica->vm))) {
                 wait_for_route(t->command, replica->vm->id, until_ms);
@@ -207,7 +215,7 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     "host %s is unreachable: its old replicas may run until the host is back",
                     t->view.status->unreachable[i]);
     }
-    if (now->desired == 0 && now->app->current != NULL) {
+    if (now->desired == 0 && now->n_replicas == 0 && now->app->current != NULL) {
         command_say(t->command, "%s has no replicas: `flyrpc scale %s 1` starts one", t->name,
                     t->name);
     }
@@ -323,7 +331,7 @@ void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus
         return;
     }
     for (size_t i = 0; i < now->n_replicas; i++) {
-        if (now->replicas[i]->release == live->number) {
+        if (app_service_has_replica(live, now->replicas[i])) {
             healthy += is_healthy(now->replicas[i]->vm);
             restarted += was_started(t, now->replicas[i]->vm);
         }

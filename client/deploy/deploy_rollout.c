@@ -1,5 +1,6 @@
 #include "client/deploy/deploy_rollout.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/deploy/deploy_report.h"
@@ -18,12 +19,17 @@ static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t, Fly__V1__A
     request.owner = t->owner;
     request.change = change;
     request.revision = t->view.app->revision;
+    if (t->service != NULL && app_service_is_project(t->live)) {
+        request.services = (char **)(uintptr_t)&t->service;
+        request.n_services = 1;
+    }
     return request;
 }
 
-/* `refused` is set if the change certainly had no effect. */
+/* `refused` is set if the change certainly had no effect. `denial`, if it is a failure, is a host's
+ * own explanation for why no host allows a service. */
 static int submit(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
-                  struct rpc_reply *reply, bool *refused)
+                  struct rpc_reply *reply, bool *refused, struct failure *denial)
 {
     struct failure failure = {0};
     int code = EXIT_DONE;
@@ -32,7 +38,10 @@ static int submit(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
         *refused = failure.refusal != NULL &&
                    failure.reason != FLY__V1__REASON__REASON_OUTCOME_UNKNOWN &&
                    failure.status != FLY_UNAVAILABLE;
-        code = app_is_busy(&failure) ? DEPLOY_CONFLICT : deploy_fail(t->command, &failure);
+        const bool denied = failure.reason == FLY__V1__REASON__REASON_HOST_ACCESS &&
+                            denial != NULL && denial->status != FLY_OK;
+        code = app_is_busy(&failure) ? DEPLOY_CONFLICT
+                                     : deploy_fail(t->command, denied ? denial : &failure);
         if (code == EXIT_TRY_AGAIN && !*refused && failure.sent && !request->dry_run) {
             command_say(t->command, "the cluster may have accepted the change: see `flyrpc ps %s`",
                         t->name);
@@ -42,11 +51,23 @@ static int submit(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
     return code;
 }
 
+/* Such a service runs again at each deploy, as with `docker compose up`. */
+static bool has_completed_service(const struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->live->n_processes; i++) {
+        if (t->live->processes[i]->completed || t->live->processes[i]->stopped) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int scale(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_START);
-    Fly__V1__AppCount counts[APP_PROCESSES_MAX];
-    Fly__V1__AppCount *list[APP_PROCESSES_MAX];
+    Fly__V1__AppCount counts[DEPLOY_PROCESSES_MAX];
+    Fly__V1__AppCount *list[DEPLOY_PROCESSES_MAX];
+    char *scaled[DEPLOY_PROCESSES_MAX];
     struct rpc_reply reply = {0};
     bool refused = false;
 
@@ -57,16 +78,22 @@ static int scale(struct deploy_target *t)
             fly__v1__app_count__init(count);
             count->process = t->live->processes[i]->name;
             count->count = t->processes[i].count;
+            scaled[request.n_counts] = count->process;
             list[request.n_counts++] = count;
             request.change = FLY__V1__APP_CHANGE__APP_CHANGE_SCALE;
         }
     }
+    if (request.n_counts > 0 && app_service_is_project(t->live)) {
+        request.services = scaled;
+        request.n_services = request.n_counts;
+    }
     /* With nothing to do, the cluster only confirms the revision, and adds no event. */
     request.dry_run = request.n_counts == 0 && request.revision != 0 && !t->view.app->unmanaged &&
-                      t->view.status->settled && t->view.status->n_unreachable == 0 &&
+                      !has_completed_service(t) && t->view.status->settled &&
+                      t->view.status->n_unreachable == 0 &&
                       (strcmp(t->view.status->state, "running") == 0 ||
                        strcmp(t->view.status->state, "sleeping") == 0);
-    int code = submit(t, &request, &reply, &refused);
+    int code = submit(t, &request, &reply, &refused, NULL);
     if (code == EXIT_DONE && request.dry_run) {
         deploy_report_done(t, t->view.status, t->live->number);
     } else if (code == EXIT_DONE) {
@@ -76,29 +103,46 @@ static int scale(struct deploy_target *t)
     return code;
 }
 
+/* Repeats the dry run while hosts deny services their access. */
+static int place_and_stage(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
+                           struct deploy_staged *staged)
+{
+    int code = EXIT_DONE;
+
+    request->dry_run = true;
+    do {
+        struct rpc_reply plan = {0};
+        bool refused = true;
+        for (size_t i = 0; i < t->process_count; i++) {
+            request->rollout->release->processes[i]->n_refused_by = t->processes[i].refusal_count;
+        }
+        request->id = 0;
+        code = submit(t, request, &plan, &refused, &staged->denial);
+        if (code == EXIT_DONE) {
+            staged->began = true;
+            code = deploy_stage(t, (const Fly__V1__ChangeAppReply *)plan.message, staged);
+        }
+        rpc_reply_fini(&plan);
+    } while (code == EXIT_DONE && staged->replans);
+    failure_fini(&staged->denial);
+    return code;
+}
+
 /* Checks the release, stores it on hosts, and starts the rollout. */
 static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
 {
     struct deploy_staged staged = {.count = 0};
-    struct rpc_reply plan = {0};
     struct rpc_reply reply = {0};
     bool refused = true;
+    int code = place_and_stage(t, request, &staged);
 
-    request->dry_run = true;
-    int code = submit(t, request, &plan, &refused);
-    if (code != EXIT_DONE) {
-        rpc_reply_fini(&plan);
-        return code;
-    }
-    code = deploy_stage(t, (const Fly__V1__ChangeAppReply *)plan.message, &staged);
-    rpc_reply_fini(&plan);
     if (code == EXIT_DONE) {
         request->dry_run = false;
         request->id = 0;
         request->staged = staged.slices;
         request->n_staged = staged.count;
         deploy_watch_defer_signals();
-        code = submit(t, request, &reply, &refused);
+        code = submit(t, request, &reply, &refused, NULL);
         rpc_reply_fini(&reply);
         request->staged = NULL;
         request->n_staged = 0;
@@ -106,10 +150,25 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
             deploy_watch_restore_signals();
         }
     }
-    if (code != EXIT_DONE && refused) {
+    if (code != EXIT_DONE && refused && staged.began) {
         deploy_stage_undo(t);
     }
     return code;
+}
+
+static void say_changed_services(const struct deploy_target *t)
+{
+    char names[RPC_TEXT_SIZE] = "";
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__AppProcess *live = deploy_target_live(t, t->processes[i].name);
+        const size_t used = strlen(names);
+        if (live == NULL || strcmp(live->digest, t->processes[i].digest) != 0) {
+            (void)snprintf(names + used, sizeof names - used, "%s%s", used > 0 ? ", " : "",
+                           t->processes[i].name);
+        }
+    }
+    command_say(t->command, "new or changed services: %s", names[0] != '\0' ? names : "none");
 }
 
 static int deploy(struct deploy_target *t)
@@ -120,6 +179,10 @@ static int deploy(struct deploy_target *t)
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     if (code == EXIT_DONE) {
         request.rollout = deploy_spec_rollout(t);
+        request.recreate = t->recreates;
+        if (app_service_is_project(request.rollout->release) && t->live != NULL) {
+            say_changed_services(t);
+        }
         code = start(t, &request);
     }
     code = code == EXIT_DONE ? deploy_watch_rollout(t, request.id) : code;
@@ -132,7 +195,9 @@ static void refuse_volume_conflicts(const struct deploy_target *t)
         const struct deploy_process *p = &t->processes[i];
         const size_t volumes =
             p->program != NULL ? p->program->workload.n_volumes : t->live->processes[i]->n_volumes;
-        if (volumes > 0 && p->count > 1) {
+        const bool is_service = p->program != NULL ? p->program->workload.service != NULL
+                                                   : app_service_is_project(t->live);
+        if (volumes > 0 && p->count > 1 && !is_service) {
             command_usage("%s%s has a volume and is limited to one replica: replicas cannot share "
                           "a volume",
                           i > 0 ? "the process " : "", i > 0 ? p->name : t->name);
@@ -145,6 +210,19 @@ static void refuse_volume_conflicts(const struct deploy_target *t)
     }
 }
 
+static bool same_dependencies(const Fly__V1__Service *a, const Fly__V1__Service *b)
+{
+    bool same = a == b || (a != NULL && b != NULL && a->n_depends_on == b->n_depends_on);
+
+    for (size_t i = 0; same && a != NULL && i < a->n_depends_on; i++) {
+        const Fly__V1__ServiceDependency *x = a->depends_on[i];
+        const Fly__V1__ServiceDependency *y = b->depends_on[i];
+        same = strcmp(x->process, y->process) == 0 && x->condition == y->condition &&
+               x->optional == y->optional && x->restart == y->restart;
+    }
+    return same;
+}
+
 /* Whether the app needs no new release. */
 static bool is_live(struct deploy_target *t)
 {
@@ -154,9 +232,11 @@ static bool is_live(struct deploy_target *t)
     deploy_spec_digests(t);
     bool same = t->live != NULL && t->current != NULL && t->live->n_processes == t->process_count;
     for (size_t i = 0; same && i < t->process_count; i++) {
-        same = strcmp(t->live->processes[i]->digest, t->processes[i].digest) == 0;
+        same = strcmp(t->live->processes[i]->digest, t->processes[i].digest) == 0 &&
+               same_dependencies(t->live->processes[i]->service,
+                                 t->processes[i].program->workload.service);
     }
-    return same;
+    return same && !t->recreates;
 }
 
 int deploy_rollout_run(struct deploy_target *t)

@@ -35,6 +35,7 @@ static int launch(struct command *command, const struct launch_input *like,
         app_volumes_has_script(&like->program.workload) ? START_SCRIPT_PREFIX IDLE : IDLE, NULL};
     Fly__V1__Volume shared[WORKLOAD_VOLUMES_MAX];
     Fly__V1__Volume *volumes[WORKLOAD_VOLUMES_MAX];
+    Fly__V1__Container container;
     struct launch_input input = *like;
     Fly__V1__Workload *workload = &input.program.workload;
 
@@ -52,10 +53,16 @@ static int launch(struct command *command, const struct launch_input *like,
     FLY_CHECK(workload->n_volumes <= WORKLOAD_VOLUMES_MAX);
     for (size_t i = 0; i < workload->n_volumes; i++) {
         shared[i] = *workload->volumes[i];
-        shared[i].shared = true;
+        shared[i].shared = !shared[i].concurrent;
         volumes[i] = &shared[i];
     }
     workload->volumes = volumes;
+    if (workload->container != NULL) { /* a shell as process 1 would not end at the stop signal */
+        container = *workload->container;
+        container.pid1 = false;
+        workload->container = &container;
+        workload->n_publish = 0;
+    }
     input.count = 1;
     if (cluster_version_below(command, SOFTWARE_RESERVATIONS)) {
         input.reserved = (struct reservation){input.cores * MILLICORES, 0};

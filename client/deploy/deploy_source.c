@@ -200,6 +200,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
     }
     if (is_repository(word, here ? &info : NULL)) {
         source->path = clone_repository(word, here, branch);
+        source->is_copy = true;
         return;
     }
     if (branch != NULL) {
@@ -240,7 +241,7 @@ static void distrust(void)
 void deploy_source_given(struct deploy_source *source, const char *word, enum deploy_kind kind)
 {
     distrust();
-    *source = (struct deploy_source){.kind = kind, .path = word};
+    *source = (struct deploy_source){.kind = kind, .path = word, .is_copy = true};
     if (kind == DEPLOY_IMAGE) {
         origin_of_image(word, source->origin);
         make_image_name(word, source->name);
@@ -280,7 +281,8 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
                       "from a machine that can clone them",
                       word);
     }
-    *source = (struct deploy_source){.kind = DEPLOY_FOLDER, .path = scratch_path("clone/code")};
+    *source = (struct deploy_source){
+        .kind = DEPLOY_FOLDER, .path = scratch_path("clone/code"), .is_copy = true};
     make_name(word, source->name);
     origin_of_repository(word, source->origin);
     program_init(&input.program);

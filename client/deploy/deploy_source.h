@@ -17,6 +17,7 @@ enum deploy_kind { DEPLOY_FOLDER, DEPLOY_IMAGE };
 struct deploy_source {
     enum deploy_kind kind;
     const char *path;         /* of the folder or the image's file, or the image's name */
+    bool is_copy;             /* the folder is a clone or an unpacked archive */
     char name[FLY_NAME_SIZE]; /* for the app, made from it */
     char origin[ORIGIN_SIZE];
     char repository[ORIGIN_SIZE]; /* of a git checkout: its remote and the path in it; else "" */

@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/container/container.h"
 
 enum {
     HASH_MEMORY = 8 << 20,
@@ -49,9 +50,32 @@ static void add_variables(crypto_generichash_state *state, struct variables sort
     }
 }
 
+/* A service restarts only for its own changes, and not for those of its dependencies. */
+static void add_service(crypto_generichash_state *state, const struct deploy_process *p)
+{
+    static Fly__V1__Volume volumes[WORKLOAD_VOLUMES_MAX];
+    Fly__V1__Volume *list[WORKLOAD_VOLUMES_MAX];
+    Fly__V1__Workload w = p->program->workload;
+    Fly__V1__Service service = *w.service;
+
+    FLY_CHECK(w.n_volumes <= WORKLOAD_VOLUMES_MAX);
+    for (size_t i = 0; i < w.n_volumes; i++) {
+        volumes[i] = *w.volumes[i];
+        volumes[i].seed = text("");
+        list[i] = &volumes[i];
+    }
+    w.volumes = list;
+    w.folder.len = 0; /* see DEPLOY_FILES_VARIABLE */
+    w.n_env = w.env_commitment.len = service.n_depends_on = 0;
+    w.service = &service;
+    w.release = NULL;
+    uint8_t *packed = deploy_allocate(fly__v1__workload__get_packed_size(&w));
+    (void)crypto_generichash_update(state, packed, fly__v1__workload__pack(&w, packed));
+}
+
 /* Variables may be passwords, and anyone who may list VMs sees the digest in their labels. A slow
  * hash makes guessing expensive. */
-static void set_digest(const struct deploy_target *t, struct deploy_process *p)
+void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p)
 {
     uint8_t hash[crypto_generichash_BYTES];
     uint8_t salt[crypto_pwhash_SALTBYTES];
@@ -63,7 +87,7 @@ static void set_digest(const struct deploy_target *t, struct deploy_process *p)
                    p->cores, (unsigned long long)p->memory_bytes, (int)t->failover, t->failover_s);
     (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
     add_text(&state, settings);
-    if (p->reserved.memory_bytes != 0) {
+    if (p->reserved.memory_bytes != 0 && p->program->workload.service == NULL) {
         p->reserved.memory_bytes = vm_size_shared_memory(&p->program->workload);
     }
     if (reservation_is_partial(VM_SIZE_RESERVATION(p))) {
@@ -71,7 +95,11 @@ static void set_digest(const struct deploy_target *t, struct deploy_process *p)
                        (unsigned long long)p->reserved.memory_bytes);
         add_text(&state, settings);
     }
-    (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
+    if (p->program->workload.service != NULL) {
+        add_service(&state, p);
+    } else {
+        (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
+    }
     add_variables(&state, p->program->variables);
     (void)crypto_generichash_final(&state, hash, sizeof hash);
     (void)crypto_generichash(salt, sizeof salt, (const uint8_t *)t->name, strlen(t->name), NULL, 0);
@@ -84,10 +112,10 @@ static void set_digest(const struct deploy_target *t, struct deploy_process *p)
 void deploy_spec_digests(struct deploy_target *t)
 {
     for (size_t i = 0; i < t->process_count; i++) {
-        set_digest(t, &t->processes[i]);
+        deploy_spec_digest(t, &t->processes[i]);
     }
     if (t->release_command.program != NULL) {
-        set_digest(t, &t->release_command);
+        deploy_spec_digest(t, &t->release_command);
     }
 }
 
@@ -173,6 +201,46 @@ static char *find_host_name(struct deploy_target *t)
     return name;
 }
 
+bool deploy_spec_is_host_bound(const Fly__V1__Workload *w)
+{
+    Fly__V1__Container paths = FLY__V1__CONTAINER__INIT;
+
+    if (w->service == NULL || w->container == NULL) {
+        return false;
+    }
+    paths.host_paths = w->container->host_paths;
+    paths.n_host_paths = w->container->n_host_paths;
+    return w->container->host_network || w->container->n_devices > 0 || paths.n_host_paths > 0;
+}
+
+/* A rollout waits for a service as long as Docker would wait to call it unhealthy. */
+static void describe_service(Fly__V1__AppProcess *out, const Fly__V1__Workload *w)
+{
+    const Fly__V1__HealthSettings *check = w->check;
+
+    out->service = w->service;
+    out->host_bound = deploy_spec_is_host_bound(w);
+    if (check != NULL) {
+        const uint64_t ms = check->start_period_ms + (uint64_t)check->interval_ms *
+                                                         (check->retries != 0 ? check->retries : 3);
+        out->start_period_ms =
+            ms < HEALTH_SETTINGS_TIME_MAX_MS ? (uint32_t)ms : HEALTH_SETTINGS_TIME_MAX_MS;
+    }
+}
+
+static void describe_volumes(Fly__V1__AppProcess *out, const Fly__V1__Workload *w)
+{
+    out->volumes = (char **)deploy_allocate(w->n_volumes * sizeof(char *));
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        size_t k = 0;
+        while (k < out->n_volumes && strcmp(out->volumes[k], w->volumes[i]->name) != 0) {
+            k++;
+        }
+        out->volumes[k] = w->volumes[i]->name; /* a service may mount one at several paths */
+        out->n_volumes += k == out->n_volumes;
+    }
+}
+
 static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct deploy_process *p)
 {
     const Fly__V1__Workload *w = &p->program->workload;
@@ -191,15 +259,17 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
     out->slice = p->slice;
-    out->volumes = (char **)deploy_allocate(w->n_volumes * sizeof(char *));
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        out->volumes[out->n_volumes++] = w->volumes[i]->name;
-    }
+    out->refused_by = p->refused_by;
+    out->n_refused_by = p->refusal_count;
+    describe_volumes(out, w);
     out->links = (char **)deploy_allocate(w->n_links * sizeof(char *));
     for (size_t i = 0; i < w->n_links; i++) {
         out->links[out->n_links++] = w->links[i]->name;
     }
     describe_checks(out, w);
+    if (w->service != NULL) {
+        describe_service(out, w);
+    }
     publishing_describe(w, out);
     if (out->probe && out->probe_host[0] == '\0') {
         out->probe_host = find_host_name(t);

@@ -4,6 +4,9 @@
 
 #include "client/deploy/deploy_target.h"
 
+/* Whether the workload is a service that uses paths, devices or the network of its host. */
+bool deploy_spec_is_host_bound(const Fly__V1__Workload *w);
+void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p);
 /* Sets the digest of each process and of the release command. */
 void deploy_spec_digests(struct deploy_target *t);
 /* Gives the release its number and time, and describes it. The result lasts until the process ends.

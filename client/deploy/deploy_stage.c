@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deploy/deploy_spec.h"
 #include "fly/v1/apps.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -84,10 +85,34 @@ static enum fly_status stage_process(struct deploy_target *t, struct deploy_proc
 /* Whether the host is to check that it can run the process. */
 static bool may_run(const struct deploy_process *p, const Fly__V1__AppHost *host, bool candidate)
 {
-    if (p->program->workload.n_volumes > 0) {
+    for (size_t i = 0; i < p->refusal_count; i++) {
+        if (p->refused_by[i] == host->slice) {
+            return false;
+        }
+    }
+    if (p->program->workload.n_volumes > 0 || deploy_spec_is_host_bound(&p->program->workload)) {
         return p->slice != 0 ? p->slice == host->slice : host->required != 0;
     }
     return candidate && p->count > 0;
+}
+
+/* True: placement will avoid the host for this service. */
+static bool take_denial(const struct staging *s, struct deploy_process *p, uint32_t slice,
+                        struct failure *failure)
+{
+    if (failure->reason != FLY__V1__REASON__REASON_HOST_ACCESS || p->slice != 0 ||
+        p->program->workload.service == NULL || p->refusal_count == DEPLOY_REFUSALS_MAX) {
+        return false;
+    }
+    p->refused_by[p->refusal_count++] = slice;
+    s->staged->replans = true;
+    if (s->staged->denial.status == FLY_OK) {
+        s->staged->denial = *failure;
+    } else {
+        failure_fini(failure);
+    }
+    *failure = (struct failure){0};
+    return true;
 }
 
 static enum fly_status stage_on(struct staging *s, const Fly__V1__AppHost *host, bool candidate,
@@ -99,6 +124,9 @@ static enum fly_status stage_on(struct staging *s, const Fly__V1__AppHost *host,
     for (size_t i = 0; i < t->process_count && status == FLY_OK; i++) {
         struct deploy_process *p = &t->processes[i];
         status = stage_process(t, p, host->slice, may_run(p, host, candidate), failure);
+        if (status != FLY_OK && take_denial(s, p, host->slice, failure)) {
+            status = stage_process(t, p, host->slice, false, failure);
+        }
     }
     if (status == FLY_OK && t->release_command.program != NULL) {
         status = stage_process(t, &t->release_command, host->slice, false, failure);
@@ -112,10 +140,13 @@ static enum fly_status stage_on(struct staging *s, const Fly__V1__AppHost *host,
 /* Only secrets leave the app's regions. With a lease they stay, or replicas could follow them. */
 static bool may_leave_region(const struct deploy_target *t)
 {
-    const struct variables *v = &t->processes[0].program->variables;
+    bool has_secrets = t->secrets_change;
 
-    return t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE &&
-           (t->secrets_change || variables_open(v).count < v->count);
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct variables *v = &t->processes[i].program->variables;
+        has_secrets = has_secrets || variables_open(v).count < v->count;
+    }
+    return t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE && has_secrets;
 }
 
 static void try_host(struct staging *s, const Fly__V1__AppHost *host, bool candidate)
@@ -150,7 +181,8 @@ static void try_other_hosts(struct staging *s, const Fly__V1__ChangeAppReply *pl
         const Fly__V1__AppHost *host = plan->hosts[i];
         const bool candidate = in_region && (host->planned || needs_candidate(s));
         if (!host->required && deploy_regions_allow(s->t->of.region, host->region) == in_region &&
-            s->staged->count < HOSTS_WANTED) {
+            (s->staged->count < HOSTS_WANTED ||
+             (candidate && s->staged->denial.status != FLY_OK))) {
             try_host(s, host, candidate);
             tried++;
         }
@@ -184,6 +216,8 @@ int deploy_stage(struct deploy_target *t, const Fly__V1__ChangeAppReply *plan,
     struct failure failure = {0};
     int code = EXIT_DONE;
 
+    staged->count = 0;
+    staged->replans = false;
     for (size_t i = 0; i < plan->n_hosts && code == EXIT_DONE; i++) {
         if (plan->hosts[i]->required && stage_on(&s, plan->hosts[i], true, &failure) != FLY_OK) {
             code = deploy_fail(t->command, &failure);

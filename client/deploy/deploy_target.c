@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/cli/arguments.h"
 #include "client/lib/app_groups.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/clock.h"
@@ -28,6 +29,27 @@ void deploy_target_init(struct deploy_target *t, struct command *command, const 
     t->previous = new_program();
     /* No limit on all calls together: a graceful stop may take many hours. */
     session_limit(&command->session, (int64_t)WORKLOAD_STOP_TIMEOUT_MAX_MS * 7, ANSWERS_BYTES);
+}
+
+void deploy_target_init_word(struct deploy_target *t, struct command *command, const char *process)
+{
+    t->service = app_service_take(command, process);
+    deploy_target_init(t, command, command_plain(command->words[0]));
+}
+
+bool deploy_target_includes(const struct deploy_target *t, const struct deploy_process *process)
+{
+    return t->service == NULL || strcmp(t->service, process->name) == 0;
+}
+
+struct deploy_process *deploy_target_chosen(struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (deploy_target_includes(t, &t->processes[i])) {
+            return &t->processes[i];
+        }
+    }
+    command_usage("the live release of %s has no process '%.63s'", t->name, t->service);
 }
 
 static int wait_for_rollout(struct deploy_target *t)
@@ -96,7 +118,7 @@ static void want_current(struct deploy_target *t)
                                     .memory_bytes = t->of.memory_bytes,
                                     .reserved = t->of.reserved};
     }
-    for (size_t i = 0; live != NULL && i < live->n_processes && i < APP_PROCESSES_MAX; i++) {
+    for (size_t i = 0; live != NULL && i < live->n_processes && i < DEPLOY_PROCESSES_MAX; i++) {
         const Fly__V1__AppProcess *p = live->processes[i];
         struct deploy_process *process = &t->processes[t->process_count++];
         *process = (struct deploy_process){.count = p->count,
@@ -193,6 +215,9 @@ int deploy_target_require(const struct deploy_target *t)
     if (deploy_target_name_taken(t, why)) {
         command_usage("%s", why);
     }
+    if (t->process_count > 0 && t->service != NULL && t->view.app != NULL) {
+        app_service_require(t->view.app, t->service);
+    }
     if (t->process_count > 0) {
         return EXIT_DONE;
     }
@@ -209,6 +234,14 @@ int deploy_target_load_process(struct deploy_target *t, struct deploy_process *p
 {
     process->program = process->files = new_program();
     return deploy_release_read(process->program, t->command, t->owner, t->name, number, digest);
+}
+
+int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
+                            const Fly__V1__AppProcess *live)
+{
+    /* The number of an unchanged service is only that of its replicas. */
+    return deploy_target_load_process(
+        t, process, live->service != NULL ? t->live->number : live->release, live->digest);
 }
 
 int deploy_target_load(struct deploy_target *t)
@@ -228,8 +261,7 @@ int deploy_target_load(struct deploy_target *t)
     variables_copy(&first->variables, &t->previous->variables);
     t->processes[0].program = t->processes[0].files = first;
     for (size_t i = 1; i < t->process_count && code == EXIT_DONE; i++) {
-        const Fly__V1__AppProcess *p = t->live->processes[i];
-        code = deploy_target_load_process(t, &t->processes[i], p->release, p->digest);
+        code = deploy_target_load_live(t, &t->processes[i], t->live->processes[i]);
     }
     return code;
 }

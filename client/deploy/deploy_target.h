@@ -6,16 +6,22 @@
 #define FLY_CLIENT_DEPLOY_TARGET_H
 
 #include "client/apps/app_calls.h"
+#include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_releases.h"
 
 enum {
     DEPLOY_START_MS = 60000, /* until a replica must be healthy, without --timeout */
     DEPLOY_DIGEST_SIZE = 17,
+    DEPLOY_REFUSALS_MAX = 64,
 };
 
+/* A service's environment variable that stands for its folder in its digest. The folder may also
+ * have data that only seeds a new volume, and whose absence must not restart the service. */
+#define DEPLOY_FILES_VARIABLE "FLYLIGHT_FILES"
+
 struct deploy_process {
-    char name[APP_PROCESS_NAME_SIZE];
+    char name[DEPLOY_PROCESS_NAME_SIZE];
     uint32_t count;
     uint32_t cores;
     uint64_t memory_bytes;
@@ -25,11 +31,15 @@ struct deploy_process {
     char digest[DEPLOY_DIGEST_SIZE];
     uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
     bool volumes_held; /* a replica has one of them mounted */
+    uint32_t refused_by[DEPLOY_REFUSALS_MAX]; /* slices whose hosts deny it the access it needs */
+    size_t refusal_count;
 };
 
 struct deploy_target {
     struct command *command;
     const char *name;
+    const char *service;    /* the only process that the command is for; NULL: all */
+    bool recreates;         /* unchanged services restart too */
     int64_t since_ms;       /* when the command began */
     bool detaches;          /* the command returns once the cluster has accepted the change */
     bool allow_single_host; /* waives the rule that two hosts store changed secrets */
@@ -45,7 +55,7 @@ struct deploy_target {
     struct program *previous;             /* its main process; empty without `current` */
 
     /* What the app should be. */
-    struct deploy_process processes[APP_PROCESSES_MAX]; /* the first is the main process */
+    struct deploy_process processes[DEPLOY_PROCESSES_MAX]; /* the first is the main process */
     size_t process_count;
     struct deploy_process release_command; /* without a program: there is none */
     struct deploy_release of;              /* its source, region and `made_of` */
@@ -86,6 +96,12 @@ enum deploy_purpose {
 /* Functions that return an int return an exit code, and have shown any failure. */
 
 void deploy_target_init(struct deploy_target *t, struct command *command, const char *name);
+/* The same for the first argument, APP or APP/SERVICE. `process` is --process, or NULL. */
+void deploy_target_init_word(struct deploy_target *t, struct command *command, const char *process);
+/* Whether the command is for this process. */
+bool deploy_target_includes(const struct deploy_target *t, const struct deploy_process *process);
+/* The process that the command is for, or the main one. Call deploy_target_require first. */
+struct deploy_process *deploy_target_chosen(struct deploy_target *t);
 /* Reads the record and the list of stored releases. Makes the live release the wanted one, without
  * its programs. */
 int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose);
@@ -93,13 +109,16 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose);
 int deploy_target_read_previous(struct deploy_target *t);
 /* Whether the name is not the caller's to deploy; `why` then says whose it is. */
 bool deploy_target_name_taken(const struct deploy_target *t, char why[static RPC_TEXT_SIZE]);
-/* Refuses an app that does not exist, or that the caller may not change. */
+/* Refuses an app that does not exist, that the caller may not change, or that lacks `service`. */
 int deploy_target_require(const struct deploy_target *t);
 /* Reads `previous`, and the program of each process. */
 int deploy_target_load(struct deploy_target *t);
 /* Reads one stored process into process->program. */
 int deploy_target_load_process(struct deploy_target *t, struct deploy_process *process,
                                uint32_t number, const char *digest);
+/* The same for a process of the live release. */
+int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
+                            const Fly__V1__AppProcess *live);
 /* A process of the live release; NULL: it has none of this name. */
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
 

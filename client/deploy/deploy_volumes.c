@@ -36,7 +36,7 @@ static int check_volume(const struct deploy_target *t, const struct deploy_proce
                              "of a process must be on one host",
                              has->name, has->machine);
     }
-    if (has->vm[0] != '\0' && !is_held_by_app(t, has)) {
+    if (has->vm[0] != '\0' && !is_held_by_app(t, has) && !(wanted->concurrent && has->concurrent)) {
         return deploy_refuse(
             t->command, FLY_RESOURCE_EXHAUSTED, FLY__V1__REASON__REASON_REGION_FULL,
             "VM %s (%s) is using volume '%s': a volume can be attached to only one VM",
@@ -91,8 +91,8 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
                 "back, or use `flyrpc slice forget` if the host is lost",
                 found->unreachable[0], wanted->name);
         } else if (t->current != NULL) {
-            command_say(t->command, "volume '%s' does not exist yet, and starts empty",
-                        wanted->name);
+            command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
+                        wanted->concurrent ? "is created" : "starts empty");
         }
     }
     rpc_reply_fini(&reply);

@@ -205,6 +205,9 @@ static json_t *make_command(const struct job *job, const char *tag)
     if (build->arch != NULL) {
         add_word(words, "--platform=linux/", build->arch, "");
     }
+    if (build->no_cache) {
+        add_word(words, "--no-cache", "", "");
+    }
     if (build->target != NULL) {
         add_word(words, "--target=", build->target, "");
     }
@@ -251,7 +254,7 @@ static enum fly_status run_builder(struct job *job)
 
 const char *dockerfile_build(const struct dockerfile_build *build, struct fly_error *error)
 {
-    char *text = read_text(build->file);
+    char *text = build->text != NULL ? strdup(build->text) : read_text(build->file);
     if (text == NULL) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "%.200s: %s", build->file,
                             strerror(errno));

@@ -3,17 +3,20 @@
 #define FLY_CLIENT_DOCKERFILE_BUILD_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "proto/base/status.h"
 
 struct dockerfile_build {
     const char *context;    /* a directory, whose ignore files apply (client/context/context.h) */
     const char *file;       /* the Dockerfile: absolute, or relative to the working directory */
+    const char *text;       /* the Dockerfile's text, for which `file` is only a name; or NULL */
     const char *ignorefile; /* replaces .dockerignore; relative to `context`; NULL: none */
     const char *target;     /* a stage; NULL: the last one */
     json_t *args;           /* strings by name; null takes the environment's value; may be NULL */
     const char *arch;       /* "arm64"; NULL: this machine's */
     const char *name;       /* for the local image tag, in lower case */
+    bool no_cache;
 };
 
 /* Returns the path of an image archive, which exists until the process ends. The builder's output

@@ -67,13 +67,27 @@ static bool is_file(const char *from, char path[static PATH_SIZE], const char **
     return from[0] == '/' || from[0] == '.' || strstr(slash != NULL ? slash : from, ".tar") != NULL;
 }
 
+static struct manifest_wish wish_for(const char *arch)
+{
+    return (struct manifest_wish){.arch = arch != NULL ? arch : image_own_arch(),
+                                  .arch_given = arch != NULL,
+                                  .preferred = arch != NULL ? NULL : arch_source,
+                                  .user = arch_user};
+}
+
+enum fly_status image_read_registry(struct image *image, const char *name, const char *arch,
+                                    struct fly_error *error)
+{
+    const struct manifest_wish wish = wish_for(arch);
+
+    *image = (struct image){.name = name};
+    return registry_read(image, name, &wish, error);
+}
+
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error)
 {
-    struct manifest_wish wish = {.arch = arch != NULL ? arch : image_own_arch(),
-                                 .arch_given = arch != NULL,
-                                 .preferred = arch != NULL ? NULL : arch_source,
-                                 .user = arch_user};
+    struct manifest_wish wish = wish_for(arch);
     const char *slash = strrchr(from, '/');
     char path[PATH_SIZE];
 

@@ -53,6 +53,9 @@ struct image {
  * ...", "has ...". Finish it in every case. */
 enum fly_status image_read(struct image *image, const char *from, const char *arch,
                            struct fly_error *error);
+/* The same for a name in a registry, even if a local file has that name. */
+enum fly_status image_read_registry(struct image *image, const char *name, const char *arch,
+                                    struct fly_error *error);
 /* From now on, image_read without `arch` calls `source` when it must choose among several images.
  * `source` returns NULL for this machine's architecture. */
 typedef const char *image_arch_source(void *user);

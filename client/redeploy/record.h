@@ -14,6 +14,8 @@
 #include "client/spec/launch_options.h"
 
 #define RECORD_VARIABLE "FLYLIGHT_DEPLOY"
+/* The option with the files and profiles of a Compose project (client/stack/project.h). */
+#define RECORD_COMPOSE "compose"
 /* The options that later deploys keep. */
 #define RECORD_OPTIONS                                                                             \
     "command, entrypoint, port, health, worker, disk, open, arch, spread, stop-timeout, "          \

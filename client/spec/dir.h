@@ -5,6 +5,8 @@
 #ifndef FLY_CLIENT_DIR_H
 #define FLY_CLIENT_DIR_H
 
+#include <fts.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -27,5 +29,19 @@ struct dir {
 /* Packs dir->path, without what is named .git. INVALID_ARGUMENT names the file that cannot be sent;
  * UNAVAILABLE: one cannot be read, or there is no room for the archive. */
 enum fly_status dir_pack(struct dir *dir, struct fly_error *error);
+
+/* One entry at the top of an archive. */
+struct dir_part {
+    const char *name;
+    const char *path;    /* of a file or directory; NULL: `content` */
+    const char *content; /* of a file; NULL: an empty directory */
+    const char *inner;   /* not NULL: the entry is a directory with only the file, by this name */
+};
+
+/* False for special files, and for symlinks that point outside the directory that is walked. */
+bool dir_can_hold(const FTSENT *entry);
+/* Like dir_pack, but leaves out what the archive cannot hold. Ignores dir's own paths. */
+enum fly_status dir_pack_parts(struct dir *dir, const struct dir_part *parts, size_t count,
+                               struct fly_error *error);
 
 #endif

@@ -16,6 +16,7 @@ struct packing {
     struct dir *dir;
     crypto_generichash_state hash;
     uint32_t entries;
+    const char *top_name; /* of the part that is being packed */
     struct fly_error *error;
 };
 
@@ -73,7 +74,7 @@ static enum fly_status put_contents(struct packing *p, const FTSENT *entry, int 
     return status;
 }
 
-static enum fly_status put_file(struct packing *p, const FTSENT *entry)
+static enum fly_status put_file(struct packing *p, const FTSENT *entry, const char *name)
 {
     int fd = open(entry->fts_accpath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     struct stat info;
@@ -87,8 +88,8 @@ static enum fly_status put_file(struct packing *p, const FTSENT *entry)
         return status;
     }
     const uint64_t size = (uint64_t)info.st_size;
-    enum fly_status status = put_entry(
-        p, (info.st_mode & S_IXUSR) != 0 ? ARCHIVE_PROGRAM : ARCHIVE_FILE, entry->fts_name, size);
+    enum fly_status status =
+        put_entry(p, (info.st_mode & S_IXUSR) != 0 ? ARCHIVE_PROGRAM : ARCHIVE_FILE, name, size);
     status = status == FLY_OK ? put_contents(p, entry, fd, size) : status;
     (void)close(fd);
     return status;
@@ -129,7 +130,8 @@ static enum fly_status put_any(void *user, const FTSENT *entry, const char *path
     case FTS_DP:
         return entry->fts_level == 0 ? FLY_OK : put_entry(p, ARCHIVE_UP, "", 0);
     case FTS_F:
-        return entry->fts_level == 0 ? refuse(p, entry, "is not a directory") : put_file(p, entry);
+        return entry->fts_level == 0 ? refuse(p, entry, "is not a directory")
+                                     : put_file(p, entry, entry->fts_name);
     case FTS_SL:
         return put_link(p, entry);
     case FTS_SLNONE: /* without an errno */
@@ -155,29 +157,97 @@ static enum fly_status put_folder(struct packing *p, const char *path, const cha
     return context_walk(&context, put_any, p, p->error);
 }
 
-enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
+static enum fly_status begin(struct packing *p)
 {
-    struct packing p = {.dir = dir, .error = error};
+    struct dir *dir = p->dir;
+    const int fd = scratch_file();
 
-    (void)crypto_generichash_init(&p.hash, NULL, 0, sizeof dir->digest);
+    (void)crypto_generichash_init(&p->hash, NULL, 0, sizeof dir->digest);
     dir->size = 0;
-    int fd = scratch_file();
     dir->archive = fd >= 0 ? fdopen(fd, "w+") : NULL;
     if (dir->archive == NULL) {
         return fly_error_set(
-            error, FLY_UNAVAILABLE,
+            p->error, FLY_UNAVAILABLE,
             "cannot write a temporary archive: %s; set $TMPDIR to a directory with free space",
             strerror(errno));
     }
-    enum fly_status status = put_folder(&p, dir->path, dir->without, dir->context);
+    return FLY_OK;
+}
+
+static enum fly_status end(struct packing *p)
+{
+    const enum fly_status status = put_entry(p, ARCHIVE_UP, "", 0);
+
+    (void)crypto_generichash_final(&p->hash, p->dir->digest, sizeof p->dir->digest);
+    if (status == FLY_OK && fflush(p->dir->archive) != 0) {
+        return fly_error_set(p->error, FLY_UNAVAILABLE, "cannot write a temporary archive: %s",
+                             strerror(errno));
+    }
+    return status;
+}
+
+enum fly_status dir_pack(struct dir *dir, struct fly_error *error)
+{
+    struct packing p = {.dir = dir, .error = error};
+    enum fly_status status = begin(&p);
+
+    status = status == FLY_OK ? put_folder(&p, dir->path, dir->without, dir->context) : status;
     if (status == FLY_OK && dir->with != NULL) {
         status = put_folder(&p, dir->with, NULL, NULL);
     }
-    status = status == FLY_OK ? put_entry(&p, ARCHIVE_UP, "", 0) : status;
-    (void)crypto_generichash_final(&p.hash, dir->digest, sizeof dir->digest);
-    if (status == FLY_OK && fflush(dir->archive) != 0) {
-        status = fly_error_set(error, FLY_UNAVAILABLE, "cannot write a temporary archive: %s",
-                               strerror(errno));
+    return status == FLY_OK ? end(&p) : status;
+}
+
+/* --- archives of several parts --- */
+
+bool dir_can_hold(const FTSENT *entry)
+{
+    char target[ARCHIVE_TARGET_MAX + 2] = "";
+
+    if (entry->fts_info != FTS_SL) {
+        return entry->fts_info != FTS_DEFAULT;
     }
-    return status;
+    const ssize_t size = readlink(entry->fts_accpath, target, sizeof target - 1);
+    return size > 0 && size <= ARCHIVE_TARGET_MAX &&
+           archive_link_ok(target, (uint32_t)entry->fts_level - 1);
+}
+
+static enum fly_status put_part_entry(void *user, const FTSENT *entry, const char *path)
+{
+    struct packing *p = user;
+
+    if (entry->fts_level > 0 || entry->fts_info == FTS_DNR || entry->fts_info == FTS_NS) {
+        return dir_can_hold(entry) ? put_any(p, entry, path) : FLY_OK;
+    }
+    return entry->fts_info == FTS_D    ? put_entry(p, ARCHIVE_FOLDER, p->top_name, 0)
+           : entry->fts_info == FTS_DP ? put_entry(p, ARCHIVE_UP, "", 0)
+                                       : put_file(p, entry, p->top_name);
+}
+
+static enum fly_status put_part(struct packing *p, const struct dir_part *part)
+{
+    const struct context context = {.root = part->path};
+    const bool wraps = part->inner != NULL || (part->path == NULL && part->content == NULL);
+    enum fly_status status = wraps ? put_entry(p, ARCHIVE_FOLDER, part->name, 0) : FLY_OK;
+
+    p->top_name = part->inner != NULL ? part->inner : part->name;
+    if (status == FLY_OK && part->path != NULL) {
+        status = context_walk(&context, put_part_entry, p, p->error);
+    } else if (status == FLY_OK && part->content != NULL) {
+        status = put_entry(p, ARCHIVE_FILE, p->top_name, strlen(part->content));
+        status = status == FLY_OK ? put(p, part->content, strlen(part->content)) : status;
+    }
+    return status == FLY_OK && wraps ? put_entry(p, ARCHIVE_UP, "", 0) : status;
+}
+
+enum fly_status dir_pack_parts(struct dir *dir, const struct dir_part *parts, size_t count,
+                               struct fly_error *error)
+{
+    struct packing p = {.dir = dir, .error = error};
+    enum fly_status status = begin(&p);
+
+    for (size_t i = 0; i < count && status == FLY_OK; i++) {
+        status = put_part(&p, &parts[i]);
+    }
+    return status == FLY_OK ? end(&p) : status;
 }

@@ -77,6 +77,8 @@ struct fly_bytes program_pack(struct program *program, struct command *command);
 struct fly_bytes program_bytes(struct program *program);
 /* Its part about the image: fills `workload`, all but the folder. Ends the process without one. */
 void program_take_image(struct program *program, struct command *command);
+/* Returns the message for program->image, which lives in the program. */
+Fly__V1__Image *program_describe_image(struct program *program);
 /* launching_run; what the host lacks of the program is sent there, and the launch goes on with its
  * key. */
 void program_launch(struct program *program, struct command *command, struct launching_spec *spec,

@@ -164,7 +164,7 @@ static void tell_volumes(const struct program *program, const struct command *co
     }
 }
 
-static Fly__V1__Image *describe(struct program *program)
+Fly__V1__Image *program_describe_image(struct program *program)
 {
     const struct image *image = &program->image;
     Fly__V1__Image *message = &program->image_message;
@@ -225,5 +225,5 @@ void program_take_image(struct program *program, struct command *command)
     take_stop_signal(program, command);
     tell_volumes(program, command);
     program->arch = image->arch;
-    program->workload.image = describe(program);
+    program->workload.image = program_describe_image(program);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_service.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/input/nametext.h"
 #include "fly/v1/edge.rpc.h"
@@ -62,26 +63,6 @@ const char *app_word_main_process(const Fly__V1__App *app)
     return release != NULL && release->n_processes > 0 ? release->processes[0]->name : "";
 }
 
-void app_word_need_process(const Fly__V1__App *app, const char *process)
-{
-    const Fly__V1__AppRelease *const releases[] = {
-        app->rollout != NULL ? app->rollout->release : NULL, app->current};
-    char names[256] = "";
-
-    for (size_t r = 0; r < FLY_ARRAY_COUNT(releases); r++) {
-        for (size_t i = 0; releases[r] != NULL && i < releases[r]->n_processes; i++) {
-            const char *name = releases[r]->processes[i]->name;
-            const size_t used = i == 0 ? 0 : strlen(names);
-            if (strcmp(name, process) == 0) {
-                return;
-            }
-            (void)snprintf(names + used, sizeof names - used, "%s%s", i == 0 ? "" : ", ", name);
-        }
-    }
-    command_usage("--process: %s has no process '%.40s'; it has %s", app->name, process,
-                  names[0] != '\0' ? names : "none");
-}
-
 static bool is_reachable(const Fly__V1__AppStatus *status, const Fly__V1__Vm *vm)
 {
     for (size_t i = 0; i < status->n_unreachable; i++) {
@@ -108,8 +89,8 @@ const Fly__V1__Vm *app_word_best_replica(const Fly__V1__AppStatus *status, const
             vm->want != FLY__V1__VM_WANT__VM_WANT_RUN || !is_reachable(status, vm)) {
             continue;
         }
-        const int rank = 2 * (vm->healthy != 0) +
-                         (current != NULL && replica->release == current->number ? 1 : 0);
+        const int rank =
+            2 * (vm->healthy != 0) + (app_service_has_replica(current, replica) ? 1 : 0);
         if (rank > best_rank) {
             best = vm;
             best_rank = rank;

@@ -13,8 +13,6 @@ bool app_word_read(struct command *command, struct app_view *view);
 
 /* The name of the main process; "" if the app does not exist. */
 const char *app_word_main_process(const Fly__V1__App *app);
-/* Exits with a usage error, which lists the app's processes, unless it has this one. */
-void app_word_need_process(const Fly__V1__App *app, const char *process);
 
 /* The running replica of `process` (NULL: the main one) that suits `exec` best: a healthy one, of
  * the current release. NULL: none is running. */

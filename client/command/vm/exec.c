@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "client/apps/app_outage.h"
+#include "client/apps/app_service.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/vm_word.h"
@@ -342,7 +343,7 @@ static int choose_replica(struct talk *t, const struct app_view *view)
         return app_fail_not_shared(&t->command, view->app);
     }
     if (t->process != NULL) {
-        app_word_need_process(view->app, t->process);
+        app_service_require(view->app, t->process);
     }
     const Fly__V1__Vm *vm = app_word_best_replica(view->status, t->process);
     const char *process = t->process != NULL ? t->process : app_word_main_process(view->app);
@@ -385,7 +386,7 @@ COMMAND_MAIN(command_exec)
     static struct talk t;
     const struct command_spec spec = {
         .name = "flyrpc exec",
-        .args_doc = "APP|VM [-- PROGRAM [ARGUMENT...]]",
+        .args_doc = "APP[/SERVICE]|VM [-- PROGRAM [ARGUMENT...]]",
         .doc =
             "Runs a program in a replica of an app, or in a VM. The default program is a shell.\v"
             "For an app, a healthy replica is preferred. The program gets the app's environment "
@@ -404,6 +405,7 @@ COMMAND_MAIN(command_exec)
     int code = EXIT_INTERRUPTED;
 
     command_begin(&t.command, &spec, argc, argv);
+    t.process = app_service_take(&t.command, t.process);
     const int chosen = choose_vm(&t);
     if (chosen != EXIT_DONE) {
         return command_end(&t.command, chosen);

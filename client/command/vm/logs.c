@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/apps/app_service.h"
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
@@ -300,7 +301,7 @@ COMMAND_MAIN(command_logs)
     struct input input = {.logs = {.put = put, .more = more}};
     const struct command_spec spec = {
         .name = "flyrpc logs",
-        .args_doc = "APP|VM",
+        .args_doc = "APP[/SERVICE]|VM",
         .doc = "Shows the output of an app's replicas, or of the program in a VM.\v"
                "Each line has a timestamp, a source (out, err, or fly for Flylight's messages) and "
                "the text. The host keeps the last 4 to 8 MB of each VM.\n\n"
@@ -320,11 +321,12 @@ COMMAND_MAIN(command_logs)
     char vm[VMID_TEXT_SIZE];
 
     command_begin(command, &spec, argc, argv);
+    input.choice.process = app_service_take(command, input.choice.process);
     check_options(&input);
     if (app_word_read(command, &view)) {
         /* earlier releases may have had other processes */
         if (input.choice.process != NULL && input.choice.release == 0) {
-            app_word_need_process(view.app, input.choice.process);
+            app_service_require(view.app, input.choice.process);
         }
         const int code = view.got->may_change ? run_for_app(&input, &view)
                                               : app_fail_not_shared(command, view.app);

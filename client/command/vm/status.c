@@ -6,6 +6,7 @@
 
 #include "client/apps/app_address.h"
 #include "client/apps/app_lifecycle.h"
+#include "client/apps/app_service.h"
 #include "client/apps/app_word.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
@@ -122,14 +123,18 @@ static int change_and_wait(struct command *command, char *id, Fly__V1__VmWant wa
 static bool change_app(struct command *command, Fly__V1__VmWant want, bool waits, int *code)
 {
     struct app_view view = {0};
+    const char *service = app_service_take(command, NULL);
 
     *code = app_word(command, &view);
+    if (*code == EXIT_DONE && service != NULL && (view.app == NULL || !app_exists(view.app))) {
+        *code = app_fail_missing(command, command->words[0]);
+    }
     bool done = *code != EXIT_DONE;
     if (!done && view.app != NULL && app_exists(view.app)) {
-        const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !view.app->stopped;
+        const bool restarts = want == FLY__V1__VM_WANT__VM_WANT_RESTART && !view.app->stopped &&
+                              service == NULL && !app_service_is_project(view.app->current);
         *code = restarts ? app_choose_restarts(command, &view)
-                         : app_set_running(command, view.app,
-                                           want != FLY__V1__VM_WANT__VM_WANT_STOP, waits);
+                         : app_set_running(command, view.app, service, want, waits);
         done = !restarts || *code != EXIT_DONE;
     }
     app_view_fini(&view);
@@ -157,7 +162,7 @@ int command_about_vm(int argc, char **argv, const struct command_about *about)
     bool waits = false;
     const struct command_spec spec = {
         .name = about->name,
-        .args_doc = asks ? "VM" : "VM|APP",
+        .args_doc = asks ? "VM" : "VM|APP[/SERVICE]",
         .doc = about->doc,
         .options = asks ? NULL : options,
         .take = asks ? NULL : command_take_flag,

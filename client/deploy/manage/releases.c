@@ -7,6 +7,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_watch.h"
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
@@ -215,6 +216,23 @@ static void keep_persistent(struct variables *earlier, const struct variables *c
     }
 }
 
+/* A service has variables of its own. One that is no longer live gets those of the main process. */
+static int load_earlier(struct deploy_target *t, struct deploy_process *p,
+                        const struct deploy_release *stored)
+{
+    struct deploy_process now = {.program = t->previous};
+    int code = deploy_target_load_process(t, p, stored->number, stored->digest);
+    const Fly__V1__Service *service = p->program->workload.service;
+    const Fly__V1__AppProcess *live =
+        service != NULL ? deploy_target_live(t, service->process) : NULL;
+
+    if (code == EXIT_DONE && live != NULL && t->current != NULL) {
+        code = deploy_target_load_live(t, &now, live);
+    }
+    keep_persistent(&p->program->variables, &now.program->variables);
+    return code;
+}
+
 static int add_process(struct deploy_target *t, const struct deploy_release *stored)
 {
     struct deploy_process *p = &t->processes[t->process_count++];
@@ -222,9 +240,7 @@ static int add_process(struct deploy_target *t, const struct deploy_release *sto
     *p = (struct deploy_process){.count = 0};
     (void)fly_copy_string(p->name, sizeof p->name, stored->process);
     keep_size(p, stored, deploy_target_live(t, p->name));
-    const int code = deploy_target_load_process(t, p, stored->number, stored->digest);
-    keep_persistent(&p->program->variables, &t->previous->variables);
-    return code;
+    return load_earlier(t, p, stored);
 }
 
 static bool has_process(const struct deploy_target *t, const char *name)
@@ -269,7 +285,7 @@ static int restore_processes(struct deploy_target *t, const struct deploy_releas
 
     for (size_t i = 0; i < t->releases.other_count && code == EXIT_DONE; i++) {
         const struct deploy_release *other = &t->releases.others[i];
-        if (deploy_release_has(to, other) && t->process_count < APP_PROCESSES_MAX) {
+        if (deploy_release_has(to, other) && t->process_count < DEPLOY_PROCESSES_MAX) {
             code = add_process(t, other);
         }
     }
@@ -277,6 +293,75 @@ static int restore_processes(struct deploy_target *t, const struct deploy_releas
     code =
         code == EXIT_DONE ? complete_processes(t, to, json_object_get(record, "processes")) : code;
     json_decref(record);
+    return code;
+}
+
+/* NULL: the release lacks the service. */
+static const struct deploy_release *find_service(struct deploy_target *t,
+                                                 const struct deploy_release *release)
+{
+    struct deploy_process first = {.count = 0};
+
+    for (size_t i = 0; i < t->releases.other_count; i++) {
+        const struct deploy_release *other = &t->releases.others[i];
+        if (deploy_release_has(release, other) && strcmp(other->process, t->service) == 0) {
+            return other;
+        }
+    }
+    /* Only its workload has the name of a main process. */
+    const bool is_first =
+        deploy_target_load_process(t, &first, release->number, release->digest) == EXIT_DONE &&
+        first.program->workload.service != NULL &&
+        strcmp(first.program->workload.service->process, t->service) == 0;
+    return is_first ? release : NULL;
+}
+
+/* The service keeps its place in the project: its dependencies, and the record of the deploy. */
+static void keep_place(struct program *earlier, const struct program *now)
+{
+    const Fly__V1__Variable *record = variables_get(&now->variables, RECORD_VARIABLE);
+
+    earlier->workload.service->depends_on = now->workload.service->depends_on;
+    earlier->workload.service->n_depends_on = now->workload.service->n_depends_on;
+    (void)variables_drop(&earlier->variables, RECORD_VARIABLE);
+    if (record != NULL) {
+        variables_replace(&earlier->variables, record);
+    }
+}
+
+/* By default it takes the newest earlier release in which the service was different. */
+static int restore_service(struct deploy_target *t, const char *word)
+{
+    if (!app_service_is_project(t->live)) {
+        command_usage("only the services of a Compose project roll back one by one");
+    }
+    const struct deploy_release *named = word != NULL ? choose(t, word) : NULL;
+    struct deploy_process *p = deploy_target_chosen(t);
+    int code = deploy_target_load(t);
+    const struct program *now = p->program;
+
+    for (size_t i = 0; i < t->releases.count && code == EXIT_DONE; i++) {
+        const struct deploy_release *release = &t->releases.list[i];
+        const bool meant = named != NULL ? release == named : release->number < t->live->number;
+        const struct deploy_release *stored = meant ? find_service(t, release) : NULL;
+        code = stored != NULL ? load_earlier(t, p, stored) : code;
+        if (stored == NULL || code != EXIT_DONE || p->program->workload.service == NULL) {
+            continue;
+        }
+        keep_place(p->program, now);
+        deploy_spec_digest(t, p);
+        if (named != NULL || strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
+            deploy_release_mix(&t->of, p->digest, sizeof p->digest);
+            (void)snprintf(t->what, sizeof t->what, "rollback of %.28s to release %u", p->name,
+                           release->number);
+            return EXIT_DONE;
+        }
+    }
+    if (code == EXIT_DONE) {
+        command_usage(named != NULL ? "that release has no service %s"
+                                    : "no stored release has another version of the service %s",
+                      p->name);
+    }
     return code;
 }
 
@@ -289,7 +374,11 @@ static int restore(struct deploy_target *t, void *user)
                              "host %s is unreachable, and no other host stores a release of %s",
                              t->releases.missing, t->name);
     }
-    const struct deploy_release *to = choose(t, command->word_count > 1 ? command->words[1] : NULL);
+    const char *word = command->word_count > 1 ? command->words[1] : NULL;
+    if (t->service != NULL) {
+        return restore_service(t, word);
+    }
+    const struct deploy_release *to = choose(t, word);
     const struct deploy_release now = t->of;
 
     if (to == t->current && t->live != NULL) {
@@ -307,7 +396,9 @@ static int restore(struct deploy_target *t, void *user)
         return code;
     }
     t->of = *to;
-    keep_attached(t);
+    if (t->processes[0].program->workload.service == NULL && !app_service_is_project(t->live)) {
+        keep_attached(t);
+    }
     if (t->previous->workload.n_volumes > 0) { /* they cannot move */
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
     }
@@ -361,7 +452,7 @@ COMMAND_MAIN(command_rollback)
         {0}};
     const struct command_spec spec = {
         .name = "flyrpc rollback",
-        .args_doc = "APP [RELEASE]",
+        .args_doc = "APP[/SERVICE] [RELEASE]",
         .doc = "Rolls an app back to an earlier release (default: that of the previous deploy).\v"
                "During a rollout, it cancels the rollout. Otherwise it creates a new release with "
                "the old files and settings. Secrets, variables from 'flyrpc env', sizes and "
@@ -377,8 +468,8 @@ COMMAND_MAIN(command_rollback)
     bool done = false;
 
     command_begin(&command, &spec, argc, argv);
-    deploy_target_init(&target, &command, command_plain(command.words[0]));
-    int code = cancel_rollout(&target, &done);
+    deploy_target_init_word(&target, &command, NULL);
+    int code = target.service == NULL ? cancel_rollout(&target, &done) : EXIT_DONE;
     if (code == EXIT_DONE && !done) {
         code = deploy_rollout_change(&target, restore, &command);
     }

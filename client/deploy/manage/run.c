@@ -14,7 +14,9 @@
 /* A refusal speaks of regions, but only the host with the volumes can run the VM. */
 static void explain_cordon(const struct deploy_target *t)
 {
-    const uint32_t slice = t->live != NULL ? t->live->processes[0]->slice : 0;
+    const Fly__V1__AppProcess *live =
+        deploy_target_live(t, t->service != NULL ? t->service : t->processes[0].name);
+    const uint32_t slice = live != NULL ? live->slice : 0;
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
@@ -54,7 +56,7 @@ static int run_as_job(const struct deploy_target *t, const struct launch_input *
     return code == EXIT_DONE ? ended : code;
 }
 
-/* Makes `input` like the main process of the app. */
+/* Makes `input` like the chosen process of the app. */
 static int read_app(struct deploy_target *t, struct launch_input *input)
 {
     int code = deploy_target_read(t, DEPLOY_TO_READ);
@@ -67,14 +69,15 @@ static int read_app(struct deploy_target *t, struct launch_input *input)
                              "only %s, the owner of %s, can use `flyrpc run`: use `flyrpc exec %s`",
                              t->owner, t->name, t->name);
     }
-    t->process_count = 1;
+    t->process_count = t->service == NULL ? 1 : t->process_count;
     code = code == EXIT_DONE ? deploy_target_load(t) : code;
     if (code == EXIT_DONE) {
-        input->program = *t->processes[0].program;
-        input->cores = t->processes[0].cores;
+        const struct deploy_process *p = deploy_target_chosen(t);
+        input->program = *p->program;
+        input->cores = p->cores;
         input->memory = "";
-        input->memory_bytes = t->processes[0].memory_bytes;
-        input->reserved = t->processes[0].reserved;
+        input->memory_bytes = p->memory_bytes;
+        input->reserved = p->reserved;
         (void)fly_copy_string(input->region, sizeof input->region, t->of.region);
         if (strlen(RUN_LABEL) + strlen(t->name) < FLY_LABELS_SIZE) {
             (void)snprintf(input->labels, sizeof input->labels, RUN_LABEL "%s", t->name);
@@ -89,7 +92,7 @@ COMMAND_MAIN(command_run)
     static struct launch_input input;
     const struct command_spec spec = {
         .name = "flyrpc run",
-        .args_doc = "APP -- PROGRAM [ARGUMENT...]",
+        .args_doc = "APP[/SERVICE] -- PROGRAM [ARGUMENT...]",
         .doc = "Runs a one-off program, such as a migration or a console, in a temporary replica "
                "of an app.\v"
                "Input, output, terminal and exit code are passed through. The replica shares the "
@@ -107,8 +110,8 @@ COMMAND_MAIN(command_run)
         command_usage("missing program: give it after --, as in flyrpc run shop -- python3 "
                       "manage.py migrate");
     }
-    input.name = command_plain(command.words[0]);
-    deploy_target_init(&target, &command, input.name);
+    deploy_target_init_word(&target, &command, NULL);
+    input.name = target.name;
     const int code = read_app(&target, &input);
     return command_end(&command, code == EXIT_DONE ? run_as_job(&target, &input) : code);
 }

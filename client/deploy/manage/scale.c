@@ -16,9 +16,9 @@ struct scale {
     struct launch_input size;
     const char *process; /* --process; "": the main process */
     struct {
-        char process[APP_PROCESS_NAME_SIZE];
+        char process[DEPLOY_PROCESS_NAME_SIZE];
         uint32_t count;
-    } counts[APP_PROCESSES_MAX];
+    } counts[DEPLOY_PROCESSES_MAX];
     size_t count_count;
 };
 
@@ -50,10 +50,11 @@ static void take_count(struct scale *s, const char *word)
                       COUNT_MAX);
     }
     if (equals != NULL && s->process[0] != '\0') {
-        command_usage("--process cannot be combined with PROCESS=REPLICAS");
+        command_usage(
+            "--process cannot be combined with PROCESS=REPLICAS, and neither can APP/SERVICE");
     }
-    if (size >= APP_PROCESS_NAME_SIZE) {
-        command_usage("a process name has at most %d characters", APP_PROCESS_NAME_SIZE - 1);
+    if (size >= DEPLOY_PROCESS_NAME_SIZE) {
+        command_usage("a process name has at most %d characters", DEPLOY_PROCESS_NAME_SIZE - 1);
     }
     memcpy(s->counts[s->count_count].process, equals != NULL ? word : s->process, size);
     s->counts[s->count_count++].count = count;
@@ -63,7 +64,7 @@ static void take_count(struct scale *s, const char *word)
 static struct deploy_process *find_process(struct deploy_target *t, const char *name)
 {
     const bool portless = t->live != NULL && !t->live->processes[0]->web;
-    char names[APP_PROCESSES_MAX * (APP_PROCESS_NAME_SIZE + 2)] = "";
+    char names[DEPLOY_PROCESSES_MAX * (DEPLOY_PROCESS_NAME_SIZE + 2)] = "";
     size_t size = 0;
 
     for (size_t i = 0; i < t->process_count; i++) {
@@ -72,6 +73,9 @@ static struct deploy_process *find_process(struct deploy_target *t, const char *
         }
         size += (size_t)snprintf(names + size, sizeof names - size, "%s%s", i > 0 ? ", " : "",
                                  t->processes[i].name);
+    }
+    if (name[0] != '\0' && app_service_is_project(t->live)) {
+        app_service_require(t->view.app, name);
     }
     if (name[0] != '\0' && strcmp(name, "web") != 0 && !(portless && strcmp(name, "worker") == 0)) {
         command_usage("%s has no process '%.40s', only %s: declare it in the Procfile or in "
@@ -103,7 +107,7 @@ static bool resize(struct deploy_process *p, const struct launch_input *size)
 static int apply(struct deploy_target *t, void *user)
 {
     const struct scale *s = user;
-    bool named[APP_PROCESSES_MAX] = {false};
+    bool named[DEPLOY_PROCESSES_MAX] = {false};
     bool resized = s->count_count == 0 && resize(find_process(t, s->process), &s->size);
 
     for (size_t i = 0; i < s->count_count; i++) {
@@ -123,6 +127,9 @@ static int apply(struct deploy_target *t, void *user)
     if (moves && !fly_copy_string(t->of.region, sizeof t->of.region, s->size.region)) {
         command_usage("--region: the list is limited to %zu bytes", sizeof t->of.region - 1);
     }
+    if (s->process[0] != '\0' && app_service_is_project(t->live)) {
+        t->service = s->process;
+    }
     (void)snprintf(t->what, sizeof t->what, "%s changed", moves ? "region" : "size");
     return resized || moves || t->live == NULL ? deploy_target_load(t) : EXIT_DONE;
 }
@@ -140,13 +147,13 @@ COMMAND_MAIN(command_scale)
     static struct scale s;
     const struct command_spec spec = {
         .name = "flyrpc scale",
-        .args_doc = "APP [[PROCESS=]REPLICAS...]",
+        .args_doc = "APP[/SERVICE] [[PROCESS=]REPLICAS...]",
         .doc = "Changes the replica count, size or region of an app.\v"
                "Settings that you omit are unchanged, and later deploys keep the new ones. A size "
                "applies to the processes that you name, or else to the main process. An app with 0 "
                "replicas keeps its name, releases and settings.",
         .words_min = 1,
-        .words_max = 1 + APP_PROCESSES_MAX,
+        .words_max = COMMAND_WORDS_MAX,
         .options = options,
         .take = take,
         .user = &s,
@@ -158,6 +165,8 @@ COMMAND_MAIN(command_scale)
     program_init(&s.size.program);
     s.process = "";
     command_begin(&command, &spec, argc, argv);
+    const char *service = app_service_take(&command, s.process[0] != '\0' ? s.process : NULL);
+    s.process = service != NULL ? service : "";
     for (int i = 1; i < command.word_count; i++) {
         take_count(&s, command.words[i]);
     }

@@ -35,18 +35,20 @@ static void take(int key, const char *value, void *user)
 static void begin(const struct command_spec *spec, int argc, char **argv)
 {
     command_begin(&command, spec, argc, argv);
-    deploy_target_init(&target, &command, command_plain(command.words[0]));
+    deploy_target_init_word(&target, &command, NULL);
 }
 
 /* --- list --- */
 
-/* Reads the main process into target.previous. */
+/* Reads the chosen process. */
 static int read_app(void)
 {
     int code = deploy_target_read(&target, DEPLOY_TO_READ);
 
     code = code == EXIT_DONE ? deploy_target_require(&target) : code;
-    target.process_count = 1;
+    if (code == EXIT_DONE && target.service == NULL && !app_service_is_project(target.live)) {
+        target.process_count = 1;
+    }
     return code == EXIT_DONE ? deploy_target_load(&target) : code;
 }
 
@@ -72,13 +74,29 @@ static int by_name(const void *a, const void *b)
     return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
 }
 
+/* The secrets of a whole Compose project are those of all its services. */
+static struct variables *listed_variables(bool secrets)
+{
+    struct variables *own = &deploy_target_chosen(&target)->program->variables;
+
+    for (size_t i = 1; secrets && target.service == NULL && i < target.process_count; i++) {
+        const struct variables *other = &target.processes[i].program->variables;
+        for (size_t k = 0; k < other->count; k++) {
+            if (other->list[k]->secret) {
+                variables_replace(own, other->list[k]);
+            }
+        }
+    }
+    return own;
+}
+
 static int list(const struct command_spec *spec, int argc, char **argv, bool secrets)
 {
     size_t count = 0;
 
     begin(spec, argc, argv);
     const int code = read_app();
-    struct variables *variables = &target.previous->variables;
+    struct variables *variables = code == EXIT_DONE ? listed_variables(secrets) : &given;
     qsort((void *)variables->list, variables->count, sizeof(Fly__V1__Variable *), by_name);
     for (size_t i = 0; code == EXIT_DONE && i < variables->count; i++) {
         const Fly__V1__Variable *one = variables->list[i];
@@ -96,10 +114,13 @@ static int list(const struct command_spec *spec, int argc, char **argv, bool sec
 
 static void refuse_secret(const struct deploy_target *t, const char *name)
 {
-    const Fly__V1__Variable *old = variables_get(&t->previous->variables, name);
-
-    if (!t->secrets_change && old != NULL && old->secret) {
-        command_usage("%.64s is a secret of %s: change it with `flyrpc secrets`", name, t->name);
+    for (size_t i = 0; i < t->process_count && !t->secrets_change; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        const Fly__V1__Variable *old = variables_get(&p->program->variables, name);
+        if (old != NULL && old->secret && deploy_target_includes(t, p)) {
+            command_usage("%.64s is a secret of %s: change it with `flyrpc secrets`", name,
+                          t->name);
+        }
     }
 }
 
@@ -111,15 +132,26 @@ static void refuse_internal(const char *name)
     }
 }
 
+/* The processes of other apps share their variables, and the next deploy would restore that. */
+static int load(struct deploy_target *t)
+{
+    if (t->service != NULL && !app_service_is_project(t->live)) {
+        command_usage("only the services of a Compose project have variables of their own");
+    }
+    return deploy_target_load(t);
+}
+
 static int apply_set(struct deploy_target *t, void *user)
 {
-    const int code = deploy_target_load(t);
+    const int code = load(t);
 
     (void)user;
     for (size_t i = 0; code == EXIT_DONE && i < given.count; i++) {
         refuse_secret(t, given.list[i]->name);
         for (size_t k = 0; k < t->process_count; k++) {
-            persistent_set(&t->processes[k].program->variables, given.list[i]);
+            if (deploy_target_includes(t, &t->processes[k])) {
+                persistent_set(&t->processes[k].program->variables, given.list[i]);
+            }
         }
     }
     return code;
@@ -127,7 +159,7 @@ static int apply_set(struct deploy_target *t, void *user)
 
 static int apply_unset(struct deploy_target *t, void *user)
 {
-    const int code = deploy_target_load(t);
+    const int code = load(t);
 
     (void)user;
     for (int i = 1; code == EXIT_DONE && i < command.word_count; i++) {
@@ -136,7 +168,9 @@ static int apply_unset(struct deploy_target *t, void *user)
         refuse_internal(name);
         refuse_secret(t, name);
         for (size_t k = 0; k < t->process_count; k++) {
-            found = persistent_unset(&t->processes[k].program->variables, name) || found;
+            if (deploy_target_includes(t, &t->processes[k])) {
+                found = persistent_unset(&t->processes[k].program->variables, name) || found;
+            }
         }
         if (!found) {
             command_usage("%s has no %s %.64s: see `flyrpc %s list %s`", t->name,
@@ -173,7 +207,7 @@ static void read_variables(bool secrets)
 /* `spec` has the command's texts. */
 static int change(struct command_spec spec, int argc, char **argv, bool secrets, bool sets)
 {
-    spec.args_doc = sets ? "APP [NAME[=VALUE]...]" : "APP NAME...";
+    spec.args_doc = sets ? "APP[/SERVICE] [NAME[=VALUE]...]" : "APP[/SERVICE] NAME...";
     spec.options = secrets ? secret_options : env_options;
     spec.take = take;
     spec.words_min = sets ? 1 : 2;
@@ -194,7 +228,7 @@ static int change(struct command_spec spec, int argc, char **argv, bool secrets,
 static int secrets_list(int argc, char **argv)
 {
     const struct command_spec spec = {.name = "flyrpc secrets list",
-                                      .args_doc = "APP",
+                                      .args_doc = "APP[/SERVICE]",
                                       .doc = "Lists the names of an app's secrets.",
                                       .words_min = 1,
                                       .words_max = 1};
@@ -227,7 +261,7 @@ static int env_list(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc env list",
-        .args_doc = "APP",
+        .args_doc = "APP[/SERVICE]",
         .doc = "Lists the environment variables of an app's main process, except its secrets.",
         .words_min = 1,
         .words_max = 1};

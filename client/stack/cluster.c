@@ -1,0 +1,114 @@
+#include "client/stack/cluster.h"
+
+#include <string.h>
+
+#include "fly/v1/apps.rpc.h"
+#include "fly/v1/edge.rpc.h"
+
+enum { HTTPS_PORT = 443, MACHINES_MAX = 4000, SMALL_HOST_BYTES = 2000000000 };
+
+static int list_volumes(struct stack *stack, const struct deploy_target *t)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    json_decref(stack->volumes);
+    stack->volumes = json_object();
+    request.subject = (char *)(uintptr_t)t->owner;
+    if (command_call(t->command, &rpc_edge_volumes, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
+        for (size_t i = 0; i < list->n_volumes; i++) {
+            (void)json_object_set_new(stack->volumes, list->volumes[i]->name, json_true());
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+/* The host of a volume that is in use may be unreachable. */
+static void take_live(struct stack *stack, const Fly__V1__AppProcess *live)
+{
+    for (size_t i = 0; i < live->n_volumes; i++) {
+        (void)json_object_set_new(stack->volumes, live->volumes[i], json_true());
+    }
+    for (size_t i = 0; i < live->n_publish; i++) {
+        stack->may_publish_https = stack->may_publish_https ||
+                                   (live->publish[i]->port == HTTPS_PORT && !live->publish[i]->udp);
+    }
+}
+
+/* Asks with a dry run of a release that has nothing but this port. */
+static bool is_https_free(const struct deploy_target *t)
+{
+    Fly__V1__PublishedPort port = FLY__V1__PUBLISHED_PORT__INIT;
+    Fly__V1__AppProcess process = FLY__V1__APP_PROCESS__INIT;
+    Fly__V1__AppRelease release = FLY__V1__APP_RELEASE__INIT;
+    Fly__V1__AppRollout rollout = FLY__V1__APP_ROLLOUT__INIT;
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    Fly__V1__PublishedPort *ports[] = {&port};
+    Fly__V1__AppProcess *processes[] = {&process};
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    port.port = port.target = HTTPS_PORT;
+    process.name = stack_format("web");
+    process.digest = stack_format("%016d", 0);
+    process.release = release.number = t->view.app->last_number + 1;
+    process.cores = 1;
+    process.memory_bytes = VM_SIZE_RESERVED;
+    process.publish = ports;
+    process.n_publish = release.n_processes = 1;
+    release.processes = processes;
+    release.region = stack_format("any");
+    rollout.release = &release;
+    request.name = (char *)(uintptr_t)t->name;
+    request.owner = (char *)(uintptr_t)t->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+    request.revision = t->view.app->revision;
+    request.dry_run = true;
+    request.rollout = &rollout;
+    const bool accepted = app_try_change(t->command, &request, &reply, &failure) == FLY_OK;
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return accepted;
+}
+
+int cluster_describe(struct stack *stack, const struct deploy_target *t)
+{
+    const int code = list_volumes(stack, t);
+
+    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
+        take_live(stack, t->live->processes[i]);
+    }
+    if (stack->wants_https && !stack->may_publish_https && t->view.app != NULL) {
+        stack->may_publish_https = is_https_free(t);
+    }
+    return code;
+}
+
+/* A VM's limit must fit its host. The smallest host sets the limit, so that every host can run the
+ * service, but a host below SMALL_HOST_BYTES is left out if there is a larger one. */
+uint64_t cluster_memory_limit(const struct deploy_target *t)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    uint64_t limit = 0;
+
+    request.limit = MACHINES_MAX;
+    if (command_try(t->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines; i++) {
+            const Fly__V1__Machine *m = list->machines[i];
+            const bool better = limit < SMALL_HOST_BYTES ? m->memory_bytes > limit
+                                                         : m->memory_bytes >= SMALL_HOST_BYTES &&
+                                                               m->memory_bytes < limit;
+            if (m->programs && better && deploy_regions_allow(t->of.region, m->region)) {
+                limit = m->memory_bytes;
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+    return limit;
+}

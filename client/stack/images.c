@@ -1,0 +1,210 @@
+#include "client/stack/images.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "client/dockerfile/build.h"
+#include "client/spec/host_arch.h"
+#include "client/stack/local_path.h"
+#include "client/stack/values.h"
+
+struct loading {
+    const struct stack *stack;
+    struct command *command;
+    const char *arch;
+    json_t *build_args;
+};
+
+static const char *ask_hosts(void *command)
+{
+    return host_arch_find(command);
+}
+
+/* "arm64" for "linux/arm64/v8". NULL: any. */
+static const char *arch_of(const struct loading *l, const struct stack_service *service)
+{
+    const char *platform = value_member(service->config, "platform");
+    const char *name = platform + (strncmp(platform, "linux/", 6) == 0 ? 6 : 0);
+
+    name = stack_format("%.*s", (int)strcspn(name, "/"), name);
+    if (name[0] == '\0' || strcmp(name, "linux") == 0) {
+        return l->arch;
+    }
+    return strcmp(name, "x86_64") == 0 ? "amd64" : strcmp(name, "aarch64") == 0 ? "arm64" : name;
+}
+
+static const char *find_context(const struct stack_service *service)
+{
+    const char *context = value_text(stack_get(SERVICE_KEY(service, "build", "context")));
+
+    return local_path_find(service->stack, context[0] != '\0' ? context : ".").real;
+}
+
+static const char *find_dockerfile(const struct stack_service *service, const char *context)
+{
+    const char *file = value_text(stack_get(SERVICE_KEY(service, "build", "dockerfile")));
+
+    file = file[0] != '\0' ? file : "Dockerfile";
+    return local_path_find(service->stack,
+                           file[0] == '/' ? file : stack_format("%s/%s", context, file))
+        .real;
+}
+
+static bool can_build(const struct stack_service *service)
+{
+    const char *context = find_context(service);
+
+    return context != NULL &&
+           (stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL ||
+            find_dockerfile(service, context) != NULL);
+}
+
+/* A project that names an image too may come without its sources. */
+static bool is_built(const struct stack_service *service)
+{
+    if (stack_get(SERVICE_KEY(service, "build")) == NULL || !service->stack->builds) {
+        return false;
+    }
+    return value_member(service->config, "image")[0] == '\0' ||
+           (can_build(service) &&
+            strcmp(value_member(service->config, "pull_policy"), "always") != 0);
+}
+
+/* A variable without a value leaves the Dockerfile's default. The caller frees the object. */
+static json_t *collect_arguments(const struct loading *l, const struct stack_service *service)
+{
+    json_t *all = json_object();
+    const char *name = NULL;
+    json_t *value = NULL;
+
+    json_object_foreach(stack_get(SERVICE_KEY(service, "build", "args")), name, value)
+    {
+        if (!json_is_null(value)) {
+            (void)json_object_set_new(all, name, json_string(value_text(value)));
+        }
+    }
+    (void)json_object_update(all, l->build_args);
+    return all;
+}
+
+static char *make_tag(const struct stack_service *service)
+{
+    char *tag = stack_format("%.40s-%.40s-image", service->stack->app, service->name);
+
+    for (char *at = tag; *at != '\0'; at++) {
+        *at = (char)(isalnum((unsigned char)*at) ? tolower((unsigned char)*at) : '-');
+    }
+    return tag;
+}
+
+static enum fly_status build(const struct loading *l, const struct stack_service *service,
+                             struct image *image, struct fly_error *error)
+{
+    const json_t *settings = stack_get(SERVICE_KEY(service, "build"));
+    const char *target = value_member(settings, "target");
+    const char *text = json_string_value(json_object_get(settings, "dockerfile_inline"));
+    const char *arch = arch_of(l, service);
+    const char *context = find_context(service);
+    const struct dockerfile_build job = {
+        .context = context,
+        .file = text != NULL ? "dockerfile_inline" : find_dockerfile(service, context),
+        .text = text,
+        .target = target[0] != '\0' ? target : NULL,
+        .args = collect_arguments(l, service),
+        .arch = arch != NULL ? arch : host_arch_find(l->command),
+        .name = make_tag(service),
+        .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
+
+    command_say(l->command, "%s: building the image", service->name);
+    const char *file = dockerfile_build(&job, error);
+    json_decref(job.args);
+    if (file == NULL) {
+        return error->status;
+    }
+    const enum fly_status status = image_read(image, file, arch, error);
+    image->name = stack_format("%s-%s", service->stack->app, service->name);
+    return status == FLY_OK ? status : fly_error_wrap(error, "the built image");
+}
+
+static enum fly_status pull(const struct loading *l, const struct stack_service *service,
+                            struct image *image, struct fly_error *error)
+{
+    const char *name = value_member(service->config, "image");
+    struct fly_error why = {0};
+
+    command_say(l->command, "%s: looking up %s", service->name, name);
+    const enum fly_status status = image_read_registry(image, name, arch_of(l, service), &why);
+    return status == FLY_OK ? status : fly_error_set(error, status, "%.100s %s", name, why.text);
+}
+
+static bool same_value(const struct stack_service *a, const struct stack_service *b,
+                       const char *key)
+{
+    const json_t *first = json_object_get(a->config, key);
+    const json_t *second = json_object_get(b->config, key);
+
+    return first == second || json_equal(first, second);
+}
+
+/* Another service may build the image that this one names. NULL: none has it yet. */
+static const struct image *find_loaded(const struct stack_service *service, bool built)
+{
+    for (size_t i = 0; i < service->stack->count; i++) {
+        const struct stack_service *other = &service->stack->services[i];
+        if (other->image != NULL && same_value(service, other, "platform") &&
+            same_value(service, other, built ? "build" : "image")) {
+            return other->image;
+        }
+    }
+    return NULL;
+}
+
+static int load(const struct loading *l, struct stack_service *service, bool built)
+{
+    struct failure failure = {.connected = true};
+    struct fly_error error = {0};
+
+    service->image = find_loaded(service, built);
+    if (service->image != NULL) {
+        return EXIT_DONE;
+    }
+    struct image *image = deploy_allocate(sizeof *image);
+    failure.status = built ? build(l, service, image, &error) : pull(l, service, image, &error);
+    if (failure.status == FLY_OK) {
+        service->image = image;
+        return EXIT_DONE;
+    }
+    (void)snprintf(failure.message, sizeof failure.message, "%.150s: %s",
+                   stack_origin(SERVICE_KEY(service, built ? "build" : "image")), error.text);
+    return command_fail_as(l->command, &failure,
+                           session_interrupted()                             ? EXIT_INTERRUPTED
+                           : built || failure.status == FLY_INVALID_ARGUMENT ? EXIT_USAGE
+                                                                             : EXIT_ERROR);
+}
+
+int images_load(const struct stack *stack, struct command *command, const char *arch,
+                json_t *build_args)
+{
+    const struct loading l = {stack, command, arch, build_args};
+    bool builds = false;
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct stack_service *service = &stack->services[i];
+        if (is_built(service) && !can_build(service)) {
+            command_usage("%s: the context or its Dockerfile does not exist",
+                          stack_origin(SERVICE_KEY(service, "build")));
+        }
+        builds = builds || is_built(service);
+    }
+    if (build_args != NULL && !builds) {
+        command_usage("--build-arg requires a service that is built");
+    }
+    image_prefer_arch(ask_hosts, command);
+    for (size_t i = 0; i < 2 * stack->count && code == EXIT_DONE; i++) {
+        struct stack_service *service = &stack->services[i % stack->count];
+        const bool built = i < stack->count; /* first, since other services may name the result */
+        code = is_built(service) == built ? load(&l, service, built) : code;
+    }
+    return code;
+}

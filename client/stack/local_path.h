@@ -1,0 +1,17 @@
+/* local_path - finds the files of this machine that a Compose project names. */
+#ifndef FLY_CLIENT_STACK_LOCAL_PATH_H
+#define FLY_CLIENT_STACK_LOCAL_PATH_H
+
+#include "client/stack/stack.h"
+
+struct local_path {
+    const char *real; /* NULL: it is missing or out of reach */
+    int problem;      /* an errno, if it is something other than missing */
+    bool is_directory;
+};
+
+/* `written` is absolute, relative to the project, or begins with ~. A path that leads out of
+ * stack->root counts as missing. */
+struct local_path local_path_find(const struct stack *stack, const char *written);
+
+#endif

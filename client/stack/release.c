@@ -1,0 +1,193 @@
+#include "client/stack/release.h"
+
+#include <string.h>
+
+#include "client/redeploy/persistent.h"
+#include "client/redeploy/record.h"
+#include "client/stack/cluster.h"
+#include "client/stack/values.h"
+#include "proto/base/check.h"
+
+/* A recorded selection also lists the services whose file stated these, by name. */
+#define STATED_MEMORY "memory"
+#define STATED_COUNT "count"
+
+static bool stated(const json_t *earlier, const char *what, const char *service)
+{
+    return json_object_get(json_object_get(earlier, what), service) != NULL;
+}
+
+void release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier)
+{
+    const uint64_t limit = cluster_memory_limit(t);
+
+    for (size_t i = 0; i < stack->count; i++) {
+        struct stack_service *service = &stack->services[i];
+        struct deploy_process *p = &service->process;
+        const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+        live = live != NULL && live->service != NULL ? live : NULL;
+        if (!service->states_memory && limit >= p->reserved.memory_bytes) {
+            p->memory_bytes = limit;
+        }
+        if (live == NULL) {
+            continue;
+        }
+        p->cores = live->cores;
+        p->reserved.millicores = VM_SIZE_RESERVED_OF(live).millicores;
+        if (!service->states_count && !stated(earlier, STATED_COUNT, p->name)) {
+            p->count = live->count;
+        }
+        if (!service->states_memory && !stated(earlier, STATED_MEMORY, p->name) &&
+            live->memory_bytes >= p->reserved.memory_bytes) {
+            p->memory_bytes = live->memory_bytes;
+            if (VM_SIZE_RESERVED_OF(live).memory_bytes == 0) { /* by `flyrpc scale --memory` */
+                p->reserved.memory_bytes = 0;
+            }
+        }
+    }
+}
+
+/* --- environment variables --- */
+
+/* Leaves in `common` the secrets and persistent variables that `other` has too. */
+static void intersect(struct variables *common, const struct variables *other)
+{
+    for (size_t i = common->count; i > 0; i--) {
+        const Fly__V1__Variable *own = common->list[i - 1];
+        const Fly__V1__Variable *same = variables_get(other, own->name);
+        if (!persistent_is_internal(own->name) &&
+            (same == NULL || strcmp(same->value, own->value) != 0)) {
+            (void)persistent_unset(common, own->name);
+        }
+    }
+}
+
+/* A service keeps its own persistent variables. A new service gets those that all services have. */
+static int keep_variables(const struct stack *stack, struct deploy_target *t)
+{
+    struct variables *common = deploy_allocate(sizeof *common);
+    bool kept[DEPLOY_PROCESSES_MAX] = {false};
+
+    persistent_keep(common, &t->previous->variables);
+    for (size_t i = 0; t->current != NULL && t->live != NULL && i < t->live->n_processes; i++) {
+        const struct stack_service *service = stack_find(stack, t->live->processes[i]->name);
+        struct deploy_process before = {.count = 0};
+        const int code = deploy_target_load_live(t, &before, t->live->processes[i]);
+        if (code != EXIT_DONE) {
+            return code;
+        }
+        intersect(common, &before.program->variables);
+        if (service != NULL) {
+            persistent_keep(&service->process.program->variables, &before.program->variables);
+            kept[service - stack->services] = true;
+        }
+    }
+    for (size_t i = 0; i < stack->count; i++) {
+        if (!kept[i]) {
+            persistent_keep(&stack->services[i].process.program->variables, common);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static void add_secrets(const struct stack *stack, struct deploy *d)
+{
+    const struct variables *given = &d->plan.input.program.variables;
+
+    for (size_t i = 0; i < given->count; i++) {
+        for (size_t k = 0; given->list[i]->secret && k < stack->count; k++) {
+            persistent_set(&stack->services[k].process.program->variables, given->list[i]);
+            d->target.secrets_change = true;
+        }
+    }
+}
+
+/* --- the release --- */
+
+/* Sets `made_of`, before the services have their secrets. */
+static void identify(const struct stack *stack, struct deploy_release *of)
+{
+    struct deploy_release code = {.number = 0};
+
+    for (size_t i = 0; i < stack->count; i++) {
+        struct deploy_release own = {.number = 0};
+        deploy_release_mark_code(own.made_of, stack_workload(&stack->services[i]));
+        deploy_release_mix(&code, own.made_of, sizeof own.made_of);
+    }
+    /* deploy_release_mix leaves the first bytes, which identify the code */
+    memcpy(of->made_of, code.made_of + sizeof code.made_of / 2, sizeof code.made_of / 2);
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct fly_bytes bytes = program_bytes(stack->services[i].process.program);
+        deploy_release_mix(of, bytes.data, bytes.size);
+    }
+}
+
+static void write_record(const struct stack *stack, const struct deploy *d, const json_t *selection)
+{
+    json_t *own = json_deep_copy(selection);
+    json_t *memory = json_object();
+    json_t *count = json_object();
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < stack->count; i++) {
+        const struct stack_service *service = &stack->services[i];
+        (void)json_array_append_new(names, json_string(service->name));
+        (void)json_object_set_new(memory, service->name,
+                                  service->states_memory ? json_true() : NULL);
+        (void)json_object_set_new(count, service->name, service->states_count ? json_true() : NULL);
+    }
+    (void)json_object_set_new(own, STATED_MEMORY, memory);
+    (void)json_object_set_new(own, STATED_COUNT, count);
+    json_t *options = json_pack("{s:o}", RECORD_COMPOSE, own);
+    record_write(&stack->services[0].process.program->variables, options, d->plan.source.origin,
+                 d->plan.source.repository, names);
+    json_decref(options);
+    json_decref(names);
+}
+
+static bool is_mounted(const struct stack *stack, const char *volume)
+{
+    for (size_t i = 0; i < stack->count; i++) {
+        const Fly__V1__Workload *w = stack_workload(&stack->services[i]);
+        for (size_t k = 0; k < w->n_volumes; k++) {
+            if (strcmp(w->volumes[k]->name, volume) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void say_removals(const struct stack *stack, const struct deploy_target *t)
+{
+    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
+        const Fly__V1__AppProcess *live = t->live->processes[i];
+        if (stack_find(stack, live->name) == NULL) {
+            command_say(t->command, "the new release removes the service %s", live->name);
+        }
+        for (size_t k = 0; k < live->n_volumes; k++) {
+            if (!is_mounted(stack, live->volumes[k])) {
+                command_say(t->command, "%s no longer mounts volume '%s'; its data stays",
+                            live->name, live->volumes[k]);
+            }
+        }
+    }
+}
+
+int release_make(const struct stack *stack, struct deploy *d, const json_t *selection)
+{
+    struct deploy_target *t = &d->target;
+
+    deploy_describe_source(d);
+    identify(stack, &t->of);
+    const int code = keep_variables(stack, t);
+    add_secrets(stack, d);
+    write_record(stack, d, selection);
+    t->process_count = stack->count;
+    for (size_t i = 0; i < stack->count; i++) {
+        t->processes[i] = stack->services[i].process;
+    }
+    deploy_choose_failover(d);
+    say_removals(stack, t);
+    return code;
+}

@@ -1,0 +1,178 @@
+/*
+ * A volume follows its seed, so a file that leaves the seed leaves the volume too. Therefore data
+ * seeds a volume only once: a checkout without the data must not delete it, and a local database
+ * must not be mixed into the deployed one.
+ */
+#include "client/stack/sources.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/context/context.h"
+#include "client/stack/values.h"
+#include "proto/base/check.h"
+#include "proto/base/id.h"
+#include "proto/model/archive.h"
+
+#define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger dump.rdb appendonlydir"
+#define PLACEHOLDERS ".gitkeep .keep .gitignore .DS_Store"
+
+enum use { FOLLOW, ONCE, OMIT };
+
+struct survey {
+    uint64_t bytes;
+    size_t entries;
+    bool has_files;
+    bool is_database;
+    const char *problem; /* why it cannot be uploaded; NULL: it can */
+    const char *skipped; /* the first entry that an archive cannot hold */
+};
+
+static enum fly_status visit(void *user, const FTSENT *entry, const char *path)
+{
+    struct survey *s = user;
+    const int info = entry->fts_info;
+
+    (void)path;
+    if (info == FTS_DNR || info == FTS_ERR || info == FTS_NS ||
+        (info == FTS_F && access(entry->fts_accpath, R_OK) != 0)) {
+        s->problem = stack_format("%.200s is not readable", entry->fts_path);
+    } else if (s->skipped == NULL && !dir_can_hold(entry)) {
+        s->skipped = stack_format("%.200s", entry->fts_path);
+    }
+    s->bytes += info == FTS_F ? (uint64_t)entry->fts_statp->st_size : 0;
+    s->entries += info != FTS_DP;
+    if (s->bytes > ARCHIVE_SIZE_MAX || s->entries > ARCHIVE_ENTRIES_MAX) {
+        s->problem = stack_format("it has more than %d MB or %d files", ARCHIVE_SIZE_MAX / 1000000,
+                                  ARCHIVE_ENTRIES_MAX);
+    }
+    s->has_files = s->has_files ||
+                   (info != FTS_D && info != FTS_DP &&
+                    (entry->fts_level == 0 || !value_is_one_of(entry->fts_name, PLACEHOLDERS)));
+    s->is_database = s->is_database ||
+                     (entry->fts_level == 1 && value_is_one_of(entry->fts_name, DATABASE_FILES));
+    return s->problem != NULL ? FLY_CANCELLED : FLY_OK;
+}
+
+static bool is_deployed(const Fly__V1__AppRelease *live, const char *volume)
+{
+    for (size_t i = 0; live != NULL && i < live->n_processes; i++) {
+        for (size_t k = 0; k < live->processes[i]->n_volumes; k++) {
+            if (strcmp(live->processes[i]->volumes[k], volume) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void report(json_t *findings, const struct stack_source *source, const char *text)
+{
+    stack_add_finding(findings, stack_format("%s: %s %s", source->origin, source->shown, text));
+}
+
+static enum use choose_use(const struct stack *stack, const struct stack_source *source,
+                           const Fly__V1__AppRelease *live)
+{
+    const struct context context = {.root = source->part.path};
+    const char *volume = source->volume;
+    const bool exists = volume != NULL && json_object_get(stack->volumes, volume) != NULL;
+    struct survey s = {.bytes = 0};
+
+    if (context.root != NULL) {
+        (void)context_walk(&context, visit, &s, NULL);
+    }
+    if (exists && (s.problem != NULL || (s.is_database && is_deployed(live, volume)))) {
+        report(stack->notes, source,
+               stack_format("is not uploaded (%s), and volume %s keeps its own files",
+                            s.problem != NULL ? s.problem : "it is a database", volume));
+        return OMIT;
+    }
+    if (s.problem != NULL) {
+        report(stack->missing, source,
+               stack_format("cannot be uploaded: %s; %s%s", s.problem,
+                            volume != NULL ? "import it first with: flyrpc volume import "
+                                           : "mount a path of the host instead",
+                            volume != NULL ? volume : ""));
+        return OMIT;
+    }
+    if (s.skipped != NULL) {
+        report(stack->notes, source,
+               stack_format("is uploaded without special files and symlinks that leave it, such "
+                            "as %s",
+                            s.skipped));
+    }
+    if (volume != NULL && s.is_database) {
+        report(stack->notes, source,
+               stack_format("is a database, and is copied to volume %s only this once: its server "
+                            "must not be running here",
+                            volume));
+        return ONCE;
+    }
+    return volume == NULL || s.has_files ? FOLLOW : exists ? OMIT : ONCE;
+}
+
+static void remove_seed(const Fly__V1__Workload *w, const char *volume)
+{
+    for (size_t i = 0; volume != NULL && i < w->n_volumes; i++) {
+        if (strcmp(w->volumes[i]->name, volume) == 0) {
+            w->volumes[i]->seed = stack_format("%s", "");
+        }
+    }
+}
+
+static void pack(const struct stack_service *service, const struct dir_part *parts, size_t count)
+{
+    struct dir *dir = &service->process.program->dir;
+    struct fly_error error = {0};
+
+    if (dir->archive != NULL) {
+        (void)fclose(dir->archive);
+    }
+    if (dir_pack_parts(dir, parts, count, &error) != FLY_OK) {
+        stack_miss(SERVICE_KEY(service, "volumes"), "%s", error.text);
+    }
+}
+
+void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live)
+{
+    struct program *program = service->process.program;
+    struct dir_part *parts = deploy_allocate(service->source_count * sizeof *parts);
+    enum use *uses = deploy_allocate(service->source_count * sizeof *uses);
+    Fly__V1__Variable identity = FLY__V1__VARIABLE__INIT;
+    size_t count = 0;
+
+    if (service->source_count == 0) {
+        return;
+    }
+    for (size_t i = 0; i < service->source_count; i++) {
+        uses[i] = choose_use(service->stack, &service->sources[i], live);
+        if (uses[i] == FOLLOW) {
+            parts[count++] = service->sources[i].part;
+        } else if (uses[i] == OMIT) {
+            remove_seed(&program->workload, service->sources[i].volume);
+        }
+    }
+    pack(service, parts, count);
+    identity.name = stack_format(DEPLOY_FILES_VARIABLE);
+    identity.value = deploy_allocate(2 * DIR_DIGEST_SIZE + 1);
+    fly_hex_encode(program->dir.digest, DIR_DIGEST_SIZE, identity.value);
+    variables_replace(&program->variables, &identity);
+
+    const size_t followed = count;
+    for (size_t i = 0; i < service->source_count; i++) {
+        if (uses[i] == ONCE) {
+            parts[count++] = service->sources[i].part;
+        }
+    }
+    if (count > followed) {
+        pack(service, parts, count);
+    }
+    if (count > 0) {
+        program->workload.folder = (ProtobufCBinaryData){DIR_DIGEST_SIZE, program->dir.digest};
+    } else if (program->dir.archive != NULL) {
+        (void)fclose(program->dir.archive);
+        program->dir.archive = NULL;
+    }
+}

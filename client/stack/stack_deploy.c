@@ -1,0 +1,265 @@
+#include "client/stack/stack_deploy.h"
+
+#include <string.h>
+
+#include "client/cli/arguments.h"
+#include "client/deploy/deploy_rollout.h"
+#include "client/redeploy/record.h"
+#include "client/stack/cluster.h"
+#include "client/stack/images.h"
+#include "client/stack/plan.h"
+#include "client/stack/project.h"
+#include "client/stack/release.h"
+#include "client/stack/sources.h"
+#include "client/stack/translate.h"
+#include "client/stack/values.h"
+#include "proto/base/check.h"
+
+struct job {
+    struct deploy *d;
+    struct stack stack;
+    json_t *selection;
+    json_t *record; /* of the previous release; NULL: there is none */
+    bool looked_up; /* the cluster has answered */
+};
+
+static json_t *recorded(const struct job *job, const char *option)
+{
+    return json_object_get(json_object_get(job->record, "options"), option);
+}
+
+/* --- the name and the files --- */
+
+static void set_name(struct deploy *d, const char *own)
+{
+    struct launch_input *input = &d->plan.input;
+    const char *name = own[0] != '\0' ? own : d->plan.source.name;
+
+    if (input->name != NULL) {
+        d->plan.named = d->plan.named || d->names_app;
+        return;
+    }
+    if (name[0] == '\0' && !d->inherit.only_plan) {
+        command_usage("the app needs a name: give one in the request, or with the key name");
+    }
+    d->plan.named = own[0] != '\0' && strcmp(own, d->plan.source.name) != 0;
+    (void)fly_copy_string(input->name_text, sizeof input->name_text,
+                          name[0] != '\0' ? name : "app");
+    input->name = input->name_text;
+}
+
+/* True: the selection has changed. */
+static bool keep_selection(struct job *job)
+{
+    static const char *const options[] = {"file", "env-file", "profile"};
+    bool changed = false;
+
+    for (size_t k = 0; k < FLY_ARRAY_COUNT(options); k++) {
+        json_t *earlier = json_object_get(recorded(job, RECORD_COMPOSE), options[k]);
+        if (earlier == NULL || json_object_get(job->selection, options[k]) != NULL ||
+            json_object_get(job->d->inherit.unset, options[k]) != NULL) {
+            continue;
+        }
+        (void)json_object_set(job->selection, options[k], earlier);
+        for (size_t i = 0; i < json_array_size(earlier); i++) {
+            (void)json_array_append_new(
+                job->d->plan.kept,
+                json_sprintf("--%s %s", options[k], value_text(json_array_get(earlier, i))));
+        }
+        changed = true;
+    }
+    return changed;
+}
+
+/* False: the name is not this project's, so a plan is that of a new app. */
+static bool check_name(struct job *job)
+{
+    struct deploy *d = job->d;
+    json_t *notes = json_array();
+
+    json_decref(job->record);
+    job->record = record_read(&d->target.previous->variables);
+    const bool own = deploy_inherit_check_name(&d->inherit, job->record, notes);
+    for (size_t i = 0; i < json_array_size(notes) && !job->looked_up; i++) {
+        command_say(&d->command, "%s", value_text(json_array_get(notes, i)));
+    }
+    json_decref(notes);
+    return own;
+}
+
+/* The name may come from the project, and the project's files from the app of that name. */
+static bool read_project(struct job *job)
+{
+    struct deploy *d = job->d;
+    struct fly_error error = {0};
+    enum fly_status status =
+        project_read(&job->stack, d, job->selection, d->plan.input.name, &error);
+    const char *own = status == FLY_OK ? project_app_name(&job->stack) : "";
+    const bool fails =
+        status != FLY_OK && d->plan.input.name == NULL && d->plan.source.name[0] == '\0';
+
+    if (fails) {
+        command_usage("%s", error.text);
+    }
+    set_name(d, own);
+    job->stack.app = d->plan.input.name;
+    deploy_target_init(&d->target, &d->command, job->stack.app);
+    job->looked_up = deploy_look_up(d) && check_name(job);
+    if (!job->looked_up) {
+        json_decref(job->record);
+        job->record = NULL;
+        d->target.live = NULL;
+    }
+    if (recorded(job, "command") != NULL && json_object_get(job->selection, "file") == NULL &&
+        json_object_get(d->inherit.unset, "command") == NULL) {
+        return false;
+    }
+    if (keep_selection(job) || (status == FLY_OK && own[0] == '\0')) {
+        if (status == FLY_OK) {
+            compose_free(&job->stack.project);
+        }
+        status = project_read(&job->stack, d, job->selection, job->stack.app, &error);
+    }
+    if (status != FLY_OK) {
+        command_usage("%s", error.text);
+    }
+    return true;
+}
+
+static void choose_region(struct deploy *d)
+{
+    struct launch_input *input = &d->plan.input;
+    struct deploy_release *of = &d->target.of;
+
+    if (input->region[0] == '\0' && d->target.live != NULL && !region_is_any(of->region)) {
+        (void)fly_copy_string(input->region, sizeof input->region, of->region);
+        (void)json_array_append_new(d->plan.kept, json_sprintf("--region %s", of->region));
+    } else if (input->region[0] == '\0') {
+        command_region_list(stack_format("any"), input->region);
+    }
+    (void)fly_copy_string(of->region, sizeof of->region, input->region);
+}
+
+/* --- planning and deploying --- */
+
+static void show_plan(struct job *job)
+{
+    struct deploy *d = job->d;
+    const bool json = d->command.json;
+
+    d->command.json = false; /* a failed look is not the result */
+    if (job->looked_up && cluster_describe(&job->stack, &d->target) == EXIT_DONE) {
+        stack_translate(&job->stack);
+        release_keep_sizes(&job->stack, &d->target, recorded(job, RECORD_COMPOSE));
+    }
+    d->command.json = json;
+    stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept);
+}
+
+static void say_all(const struct command *command, const char *prefix, const json_t *sentences)
+{
+    for (size_t i = 0; i < json_array_size(sentences); i++) {
+        command_say(command, "%s%s", prefix, value_text(json_array_get(sentences, i)));
+    }
+}
+
+static void refuse_findings(const struct job *job, const json_t *findings)
+{
+    const size_t count = json_array_size(findings);
+
+    if (count == 1) {
+        command_usage("%s", value_text(json_array_get(findings, 0)));
+    }
+    if (count > 1) {
+        say_all(&job->d->command, "", findings);
+        command_usage("%zu problems prevent the deploy; the first is %s", count,
+                      value_text(json_array_get(findings, 0)));
+    }
+}
+
+/* Reads the app, and translates the project for its present state. */
+static int translate_for_app(struct job *job)
+{
+    struct deploy_target *t = &job->d->target;
+    int code = deploy_target_read(t, DEPLOY_TO_CHANGE);
+
+    code = code == EXIT_DONE ? deploy_target_read_previous(t) : code;
+    if (code == EXIT_DONE && check_name(job)) {
+        code = cluster_describe(&job->stack, t);
+    }
+    if (code == EXIT_DONE) {
+        choose_region(job->d);
+        stack_translate(&job->stack);
+        refuse_findings(job, job->stack.unsupported);
+        refuse_findings(job, job->stack.missing);
+    }
+    return code;
+}
+
+static int deploy_once(struct job *job, bool first)
+{
+    struct deploy *d = job->d;
+    struct stack *stack = &job->stack;
+    int code = translate_for_app(job);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    for (size_t i = 0; i < stack->count; i++) {
+        sources_pack(&stack->services[i], d->target.live);
+    }
+    refuse_findings(job, stack->missing);
+    if (first) {
+        say_all(&d->command, "keeping ", d->plan.kept);
+        say_all(&d->command, "", stack->notes);
+    }
+    release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
+    code = release_make(stack, d, job->selection);
+    return code == EXIT_DONE ? deploy_rollout_run(&d->target) : code;
+}
+
+static int deploy_project(struct job *job)
+{
+    struct deploy *d = job->d;
+
+    refuse_findings(job, job->stack.unsupported);
+    int code = translate_for_app(job); /* refuses what it can before any image is built */
+    if (code == EXIT_DONE && !job->looked_up && keep_selection(job)) {
+        code = deploy_refuse(&d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
+                             "the app's settings could not be read at first: try again");
+    }
+    if (code == EXIT_DONE) {
+        code = images_load(&job->stack, &d->command, d->plan.input.arch, d->plan.build_args);
+    }
+    code = code == EXIT_DONE ? deploy_once(job, true) : code;
+    while (code == DEPLOY_CONFLICT) {
+        code = deploy_once(job, false);
+    }
+    return code;
+}
+
+int stack_deploy(struct deploy *d)
+{
+    static struct job job;
+
+    if (d->plan.source.kind != DEPLOY_FOLDER) {
+        command_usage("--file needs a directory or a git repository, not an image");
+    }
+    job.d = d;
+    job.selection = project_select(d);
+    if (!read_project(&job)) {
+        return DEPLOY_OTHER_KIND;
+    }
+    if (d->single_program_option != NULL) {
+        command_usage("%s does not apply to a Compose project: its file has the settings of each "
+                      "service",
+                      d->single_program_option);
+    }
+    stack_translate(&job.stack);
+    if (!d->inherit.only_plan) {
+        return deploy_project(&job);
+    }
+    choose_region(d);
+    show_plan(&job);
+    return EXIT_DONE;
+}

@@ -1,0 +1,340 @@
+/*
+ * translate_mounts - a service's volumes, project files, secrets and configs.
+ *
+ * A path of the project that some service may write to lives in a volume, which the project's files
+ * seed. Every mount of that path, or of a path below it, uses the volume. Other paths are mounted
+ * read-only from the release.
+ */
+#include <string.h>
+
+#include "client/stack/local_path.h"
+#include "client/stack/mount_list.h"
+#include "client/stack/translate_parts.h"
+#include "client/stack/values.h"
+#include "proto/base/check.h"
+#include "proto/model/volume/mounts.h"
+
+enum { SECRET_MODE = 0444, ID_MAX = 65535 };
+
+/* --- messages --- */
+
+static Fly__V1__Volume *add_volume(const struct stack_service *service, const char *name,
+                                   const char *target, bool read_only)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    Fly__V1__Volume *volume = deploy_allocate(sizeof *volume);
+
+    fly__v1__volume__init(volume);
+    volume->name = stack_format("%s", name);
+    volume->path = stack_format("%s", target);
+    volume->read_only = read_only;
+    volume->concurrent = volume->thin = true;
+    if (w->n_volumes <= WORKLOAD_VOLUMES_MAX) { /* one too many, which the check refuses */
+        w->volumes[w->n_volumes++] = volume;
+    }
+    return volume;
+}
+
+static Fly__V1__FileMount *add_file(const struct stack_service *service, const char *source,
+                                    const char *target)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    Fly__V1__FileMount *file = deploy_allocate(sizeof *file);
+
+    fly__v1__file_mount__init(file);
+    file->source = stack_format("%s", source);
+    file->path = stack_format("%s", target);
+    if (w->n_files <= MOUNTS_FILES_MAX) {
+        w->files[w->n_files++] = file;
+    }
+    return file;
+}
+
+static char *name_from(const char *text)
+{
+    char *name = deploy_allocate(VOLUME_NAME_SIZE);
+
+    volume_name_from(text, name);
+    return name;
+}
+
+static void add_source(struct stack_service *service, struct stack_source source)
+{
+    for (size_t i = 0; i < service->source_count; i++) {
+        if (strcmp(service->sources[i].part.name, source.part.name) == 0) {
+            return;
+        }
+    }
+    if (service->source_count < WORKLOAD_VOLUMES_MAX + MOUNTS_FILES_MAX) {
+        service->sources[service->source_count++] = source;
+    }
+}
+
+/* --- paths of the project --- */
+
+static const char *shown_path(const char *path)
+{
+    return path[0] == '~' || strcmp(path, ".") == 0 || mount_path_below(path, ".") == NULL
+               ? path
+               : stack_format("./%s", path);
+}
+
+/* A file and a directory are laid out differently in a volume, so their volumes differ. */
+static const char *volume_of(const struct stack *stack, const char *path, bool is_file)
+{
+    return name_from(stack_format("%s_%s/%s", stack->app, is_file ? "file" : "dir", path));
+}
+
+static bool volume_exists(const struct stack *stack, const char *path, bool is_file)
+{
+    return json_object_get(stack->volumes, volume_of(stack, path, is_file)) != NULL;
+}
+
+static bool is_written(const struct stack *stack, const char *path)
+{
+    for (size_t i = 0; i < stack->count; i++) {
+        for (size_t k = 0; k < json_array_size(stack->services[i].mounts); k++) {
+            const json_t *mount = json_array_get(stack->services[i].mounts, k);
+            if (strcmp(value_member(mount, "kind"), "project") == 0 &&
+                strcmp(value_member(mount, "source"), path) == 0 &&
+                !json_is_true(json_object_get(mount, "read_only"))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* NULL: the path is ".", "~" or "..". */
+static const char *parent_of(const char *path)
+{
+    const char *parent = value_clean_path(stack_format("%s/..", path));
+
+    return mount_path_below(path, parent) != NULL && strcmp(path, ".") != 0 ? parent : NULL;
+}
+
+/* The path whose volume stores `path`; NULL: none does. An existing volume comes first, so that
+ * data stays in view when mounts above or below it are added or removed. */
+static const char *find_root(const struct stack *stack, const char *path)
+{
+    const char *root = NULL;
+
+    for (const char *at = path; at != NULL; at = parent_of(at)) {
+        if (volume_exists(stack, at, false) || (at == path && volume_exists(stack, at, true))) {
+            return at;
+        }
+        root = is_written(stack, at) ? at : root;
+    }
+    return root;
+}
+
+static void mount_from_volume(struct stack_service *service, const char *path, const char *root,
+                              const char *target, bool read_only)
+{
+    const struct stack *stack = service->stack;
+    const struct local_path local = local_path_find(stack, root);
+    const bool is_file =
+        local.real != NULL ? !local.is_directory : volume_exists(stack, root, true);
+    const char *name = volume_of(stack, root, is_file);
+    Fly__V1__Volume *volume = add_volume(service, name, target, read_only);
+
+    volume->seed = volume->name;
+    volume->subpath = stack_format("%s", is_file ? "file" : mount_path_below(path, root));
+    add_source(service, (struct stack_source){
+                            .part = {.name = name,
+                                     .path = local.real,
+                                     .inner = is_file && local.real != NULL ? "file" : NULL},
+                            .origin = stack_origin(SERVICE_KEY(service, "volumes")),
+                            .shown = shown_path(root),
+                            .volume = name});
+}
+
+static bool is_mounted(const Fly__V1__Workload *w, const char *target)
+{
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (strcmp(w->volumes[i]->path, target) == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < w->n_files; i++) {
+        if (strcmp(w->files[i]->path, target) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A directory also shows the paths below it that have volumes of their own. */
+static void mount_nested(struct stack_service *service, const json_t *outer)
+{
+    const struct stack *stack = service->stack;
+
+    for (size_t i = 0; i < stack->count; i++) {
+        for (size_t k = 0; k < json_array_size(stack->services[i].mounts); k++) {
+            const json_t *mount = json_array_get(stack->services[i].mounts, k);
+            const bool local = strcmp(value_member(mount, "kind"), "project") == 0;
+            const char *root = local ? find_root(stack, value_member(mount, "source")) : NULL;
+            const char *below =
+                root != NULL ? mount_path_below(root, value_member(outer, "source")) : NULL;
+            if (below == NULL || below[0] == '\0') {
+                continue;
+            }
+            const char *target = stack_format("%s/%s", value_member(outer, "target"), below);
+            if (!is_mounted(stack_workload(service), target) && !mount_list_has(service, target)) {
+                mount_from_volume(service, root, root, target,
+                                  json_is_true(json_object_get(outer, "read_only")));
+            }
+        }
+    }
+}
+
+static void mount_project(struct stack_service *service, const json_t *mount)
+{
+    const struct stack_key key = SERVICE_KEY(service, "volumes");
+    const char *path = value_member(mount, "source");
+    const char *target = value_member(mount, "target");
+    const char *root = find_root(service->stack, path);
+    const struct local_path local = local_path_find(service->stack, path);
+    const bool stored = root != NULL && (volume_exists(service->stack, root, false) ||
+                                         volume_exists(service->stack, root, true));
+
+    if (local.real == NULL && !stored && local.problem != 0) {
+        stack_miss(key, "%.200s cannot be uploaded: %s", shown_path(path), strerror(local.problem));
+    } else if (local.real == NULL && !stored && json_is_true(json_object_get(mount, "required"))) {
+        stack_miss(key, "%.200s does not exist", shown_path(path));
+    } else if (local.real == NULL && !stored) {
+        stack_note(key, "%.200s does not exist, so it starts as an empty directory",
+                   shown_path(path));
+    }
+    if (root != NULL) {
+        mount_from_volume(service, path, root, target,
+                          json_is_true(json_object_get(mount, "read_only")));
+        return;
+    }
+    const char *name = name_from(stack_format("path/%s", path));
+    (void)add_file(service, name, target);
+    add_source(service, (struct stack_source){.part = {.name = name, .path = local.real},
+                                              .origin = stack_origin(key),
+                                              .shown = shown_path(path)});
+}
+
+static void mount_volume(const struct stack_service *service, const json_t *mount)
+{
+    const json_t *existing = service->stack->volumes;
+    const char *name = value_member(mount, "source");
+    Fly__V1__Volume *volume = add_volume(service, name, value_member(mount, "target"),
+                                         json_is_true(json_object_get(mount, "read_only")));
+
+    volume->subpath = value_member(mount, "subpath");
+    volume->fill = !json_is_true(json_object_get(mount, "nocopy"));
+    if (json_is_true(json_object_get(mount, "external")) && existing != NULL &&
+        json_object_get(existing, name) == NULL) {
+        stack_miss(SERVICE_KEY(service, "volumes"),
+                   "the external volume %s does not exist: create it with 'flyrpc volume import'",
+                   name);
+    }
+}
+
+/* --- secrets and configs --- */
+
+/* Returns whether the content is a directory. */
+static bool find_content(const struct stack *stack, const char *section, const char *key,
+                         struct dir_part *part)
+{
+    const json_t *definition = stack_get(STACK_KEY(stack, section, key));
+    const char *file = value_member(definition, "file");
+    const char *variable = value_member(definition, "environment");
+
+    if (file[0] != '\0') {
+        const struct local_path local = local_path_find(stack, file);
+        if (local.real == NULL) {
+            stack_miss(STACK_KEY(stack, section, key, "file"), "%.200s %s", file,
+                       local.problem != 0 ? "cannot be read" : "does not exist");
+        }
+        part->path = local.real;
+        return local.is_directory;
+    }
+    const json_t *value = variable[0] != '\0' ? json_object_get(stack->project.variables, variable)
+                                              : json_object_get(definition, "content");
+    if (variable[0] != '\0' && value == NULL) {
+        stack_miss(STACK_KEY(stack, section, key, "environment"),
+                   "the environment variable %.80s is not set", variable);
+    }
+    part->content = value_text(value);
+    return false;
+}
+
+static void mount_secret(struct stack_service *service, const char *section, const json_t *entry)
+{
+    const struct stack_key key = SERVICE_KEY(service, section);
+    const char *source = value_member(entry, "source");
+    const char *target = value_member(entry, "target");
+    struct stack_source local = {.part.name = name_from(stack_format("%s/%s", section, source)),
+                                 .origin = stack_origin(key),
+                                 .shown = source};
+    const bool is_directory = find_content(service->stack, section, source, &local.part);
+    int64_t uid = 0;
+    int64_t gid = 0;
+
+    target = target[0] != '\0' ? target : source;
+    const bool is_secret = strcmp(section, "secrets") == 0 && target[0] != '/';
+    Fly__V1__FileMount *file =
+        add_file(service, local.part.name,
+                 value_clean_path(stack_format("%s/%s", is_secret ? "/run/secrets" : "", target)));
+    file->mode = is_directory ? 0 : SECRET_MODE;
+    if ((json_object_get(entry, "mode") != NULL &&
+         !value_mode(json_object_get(entry, "mode"), &file->mode)) ||
+        (value_member(entry, "uid")[0] != '\0' &&
+         !value_integer(json_object_get(entry, "uid"), 0, ID_MAX, &uid)) ||
+        (value_member(entry, "gid")[0] != '\0' &&
+         !value_integer(json_object_get(entry, "gid"), 0, ID_MAX, &gid))) {
+        stack_refuse(key, "%.80s needs an octal mode, and a uid and gid up to %d", source, ID_MAX);
+    }
+    file->uid = (uint32_t)uid;
+    file->gid = (uint32_t)gid;
+    add_source(service, local);
+}
+
+/* The workload has neither its image nor its files yet. */
+static void check(const struct stack_service *service)
+{
+    static Fly__V1__Image any_image = FLY__V1__IMAGE__INIT;
+    Fly__V1__Workload complete = *stack_workload(service);
+    struct fly_error error = {0};
+
+    complete.image = &any_image;
+    complete.folder.len = DIR_DIGEST_SIZE;
+    if (mounts_check(&complete, &error) != FLY_OK) {
+        stack_refuse(SERVICE_KEY(service, "volumes"), "%s", error.text);
+    }
+}
+
+void translate_mounts(struct stack_service *service)
+{
+    static const char *const sections[] = {"secrets", "configs"};
+    Fly__V1__Workload *w = stack_workload(service);
+    const json_t *entry = NULL;
+    size_t i = 0;
+
+    w->volumes = (Fly__V1__Volume **)deploy_allocate((WORKLOAD_VOLUMES_MAX + 1) * sizeof(void *));
+    w->files = (Fly__V1__FileMount **)deploy_allocate((MOUNTS_FILES_MAX + 1) * sizeof(void *));
+    service->sources =
+        deploy_allocate((WORKLOAD_VOLUMES_MAX + MOUNTS_FILES_MAX) * sizeof *service->sources);
+    service->source_count = 0;
+    for (size_t k = 0; k < FLY_ARRAY_COUNT(sections); k++) {
+        json_array_foreach(json_object_get(service->config, sections[k]), i, entry)
+        {
+            mount_secret(service, sections[k], entry);
+        }
+    }
+    json_array_foreach(service->mounts, i, entry)
+    {
+        if (strcmp(value_member(entry, "kind"), "volume") == 0) {
+            mount_volume(service, entry);
+        } else if (strcmp(value_member(entry, "kind"), "project") == 0) {
+            mount_project(service, entry);
+            mount_nested(service, entry);
+        }
+    }
+    check(service);
+}
