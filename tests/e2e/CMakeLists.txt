@@ -57,6 +57,7 @@ if(TARGET flynode AND TARGET flyrpc)
     set_tests_properties(e2e.d_ports PROPERTIES LABELS "e2e;slow" COST 100)
     set_tests_properties(e2e.d_private_network PROPERTIES LABELS "e2e;slow" COST 100)
     set_tests_properties(e2e.d_sleep_links PROPERTIES LABELS "e2e;slow" COST 60)
+    set_tests_properties(e2e.d_services PROPERTIES LABELS "e2e;slow" COST 100)
     # the longest first: they would be waited for at the end
     foreach(name b_keeper c_halfclosed c_image_full d_alerts d_app_changes d_app_failover d_app_heals d_app_kills d_chaos
             d_chaos_members d_forget d_garbage d_kills d_limits d_lone_host

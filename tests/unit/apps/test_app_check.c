@@ -19,7 +19,8 @@ static void test_texts(void **state)
         {"an owner with a slash", &x.request.owner, "a/b", "invalid app name or owner 'a/b'"},
         {"a process name with _", &x.web.name, "web_2", NULL},
         {"a process name with a space", &x.web.name, "a b", "invalid process name 'a b'"},
-        {"a process name of 33 letters", &x.web.name, "abcdefghijklmnopqrstuvwxyzabcdefg",
+        {"a process name of 64 letters", &x.web.name,
+         "abcdefghijklmnopqrstuvwxyzabcdefghijklmnopqrstuvwxyzabcdefghijkl",
          "invalid process name"},
         {"two processes with one name", &x.worker.name, "web", "have the same name or digest"},
         {"two processes with one digest", &x.worker.digest, "aa", "have the same name or digest"},
@@ -104,7 +105,7 @@ static void test_shapes(void **state)
     x.request.rollout = NULL;
     refused("a deploy without a rollout", "a deploy needs a release");
     x.release.n_processes = 0;
-    refused("a release without processes", "1 to 32 processes");
+    refused("a release without processes", "1 to 128 processes");
     x.request.any_revision = true;
     refused("a deploy for any revision", "needs the revision");
     x.web.memory_bytes = 999999;
