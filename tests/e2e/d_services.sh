@@ -95,4 +95,3 @@ stack_power_cut
 wait_for 240 "the web service" stack_get shop / -o /dev/null
 wait_for 120 "the services" is_up
 expect_migrations 2
-finish

@@ -36,4 +36,3 @@ step "an edit of the configuration restarts only Prometheus"
 stack_deploy "$tmp/prometheus"
 wait_for 60 "the new configuration" has_edition second
 [ "$(stack_ids prometheus node-exporter)" = "$exporter" ] || fail "the exporter was replaced"
-finish

@@ -91,4 +91,3 @@ grep -q 'WordPress has been installed' "$out" || fail "the installation failed"
 expect_exit 0 at "$laptop" curl -sSf --max-time 30 http://10.74.0.3:8080/wp-login.php
 
 stack_keeps_data "$tmp/wordpress" write_word has_word edit_project
-finish
