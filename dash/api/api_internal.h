@@ -144,6 +144,8 @@ void api_deploy_archive(struct api *api, struct http_call *call, const char *res
 void api_upload_archive(struct api *api, struct http_call *call, const char *rest);
 void api_get_change(struct api *api, struct http_call *call, const char *rest);
 void api_cancel_change(struct api *api, struct http_call *call, const char *rest);
+void api_get_metrics(struct api *api, struct http_call *call, const char *rest);
+void api_get_app_metrics(struct api *api, struct http_call *call, const char *rest);
 void api_get_history(struct api *api, struct http_call *call, const char *rest);
 
 void api_list_domains(struct api *api, struct http_call *call, const char *app);

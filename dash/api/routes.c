@@ -119,6 +119,8 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/apps/{name}/start", RUNS_APPS, "startApp", api_start_app},
     {HTTP_POST, "/v1/apps/{name}/cancel", RUNS_APPS, "cancelRollout", api_cancel_rollout},
     {HTTP_POST, "/v1/apps/{name}/collaborators", RUNS_APPS, "shareApp", api_share_app},
+    {HTTP_GET, "/v1/metrics", TOKEN_SCOPE_READ, "getMetrics", api_get_metrics},
+    {HTTP_GET, "/v1/apps/{name}/metrics", TOKEN_SCOPE_READ, "getAppMetrics", api_get_app_metrics},
     {HTTP_GET, "/v1/apps/{name}/releases", TOKEN_SCOPE_READ, "listReleases", api_list_releases},
     {HTTP_POST, "/v1/apps/{name}/rollback", CHANGES_APPS, "rollbackApp", api_rollback_app},
     {HTTP_POST, "/v1/apps/{name}/scale", CHANGES_APPS, "scaleApp", api_scale_app},

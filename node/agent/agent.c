@@ -13,6 +13,7 @@
 #include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
+#include "node/agent/usage/usage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -95,6 +96,8 @@ static void answer(struct agent *a, const struct job *job)
 {
     if (job->question <= AGENT_LAYER_GET) {
         layers_answer(a, job->question, &job->upload, job->ticket);
+    } else if (job->question == AGENT_USAGE) {
+        usage_answer(a->vms.fd, &a->hooks, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_LOGS) {
         retained_logs_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_VOLUMES) {

@@ -75,9 +75,13 @@ enum agent_question {
     AGENT_FOLDER_GET,    /* `bytes`: a packed fly.v1.FolderRequest */
     AGENT_FOLDER_PUT,    /* as agent_upload */
     AGENT_TRANSFER,      /* `bytes`: a packed fly.v1.AgentTransferRequest */
+    /* `bytes`: VM ids. The answer has each VM's CPU time in µs, memory and disk. All are 64 bits.
+     */
+    AGENT_USAGE,
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_FOLDER_PUT,
+    AGENT_QUESTION_LAST = AGENT_USAGE,
+    AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,
 };

@@ -24,6 +24,7 @@
 #include "node/front/monitor/monitor.h"
 #include "node/front/queue/front_work.h"
 #include "node/front/reconcile/reconcile.h"
+#include "node/front/usage/usage.h"
 #include "node/front/vm/vm.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "node/front/watch/watch.h"
@@ -143,6 +144,7 @@ struct front *front_create(const struct front_config *config)
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
     reconciler_create(f, front_call);
     domains_create(f);
+    usage_create(f);
     f->work = front_work_create(f);
     front_issuer_load(f);
     f->deploys = deploy_jobs_create();
@@ -165,8 +167,10 @@ void front_destroy(struct front *f)
     }
     reconciler_close(f);
     domains_close(f);
+    usage_close(f);
     front_timers_flush(f);
     FLY_CHECK(front_idle(f));
+    usage_destroy(f);
     history_store_destroy(f->history);
     watch_batches_destroy(f->batches);
     front_work_destroy(f->work);

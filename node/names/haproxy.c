@@ -41,8 +41,9 @@ struct haproxy {
     atomic_ushort lan_port;
     atomic_int http_error;
     atomic_bool full;
+    struct traffic_log traffic;
 
-    pthread_mutex_t mutex;            /* for the next six */
+    pthread_mutex_t mutex;            /* guards this block */
     uint64_t served[PLAN_COPIES_MAX]; /* VMs that it asks */
     uint32_t served_count;
     struct plan_copy *wanted;
@@ -61,8 +62,7 @@ struct haproxy {
     int64_t since_ms; /* it was started */
     int64_t start_ms; /* not before */
     int64_t pause_ms;
-    int64_t count_ms; /* when refused connections are counted next */
-    uint64_t refused; /* the last count */
+    int64_t count_ms; /* when the counters are read next */
 };
 
 _Static_assert(PLAN_NAMES_MAX == BACKENDS_MIN * 4 * 4, "the backends grow to exactly the limit");
@@ -278,18 +278,18 @@ static void publish(struct haproxy *h)
     (void)pthread_mutex_unlock(&h->mutex);
 }
 
-static void warn_at_connection_limit(struct haproxy *h, int64_t now_ms)
+/* Runs at multiples of the interval by the wall clock, which are the steps of stored metrics. */
+static void read_counters(struct haproxy *h, int64_t now_ms)
 {
     if (now_ms < h->count_ms) {
         return;
     }
-    h->count_ms = now_ms + COUNT_EVERY_MS;
-    const uint64_t refused = haproxy_refused(h->dir);
-    if (refused > h->refused) {
+    h->count_ms = fly_clock_boot_ms() + COUNT_EVERY_MS - fly_clock_wall_ms() % COUNT_EVERY_MS + 5;
+    const uint64_t refused = haproxy_read_traffic(h->dir, h->plan, &h->traffic);
+    if (refused > 0) {
         fly_log_warn("names.connection_limit", F_U64("limit", haproxy_connections_max()),
-                     F_U64("refused", refused - h->refused));
+                     F_U64("refused", refused));
     }
-    h->refused = refused;
 }
 
 static bool needs_reload(const struct haproxy *h)
@@ -329,7 +329,7 @@ static int64_t step(struct haproxy *h)
     int64_t due_ms = tell(h);
     domain_proxy_tell(h->layout.domains, h->dir, h->plan);
     publish(h);
-    warn_at_connection_limit(h, now_ms);
+    read_counters(h, now_ms);
     const int64_t probe_ms = haproxy_watch_silent(&h->silent, h->plan, h->dir, fly_clock_boot_ms());
     due_ms = due_ms >= 0 && due_ms < h->count_ms ? due_ms : h->count_ms;
     return probe_ms < due_ms ? probe_ms : due_ms;
@@ -391,6 +391,11 @@ bool haproxy_serves(struct haproxy *h, uint64_t vm)
     return serves;
 }
 
+struct traffic_log *haproxy_traffic(struct haproxy *h)
+{
+    return &h->traffic;
+}
+
 uint16_t haproxy_hosts_port(const struct haproxy *h)
 {
     return atomic_load(&h->hosts_port);
@@ -437,6 +442,7 @@ static void drop(struct haproxy *h)
     haproxy_forget_silent(&h->silent);
     domain_proxy_destroy(h->layout.domains);
     free(h->wanted);
+    traffic_log_fini(&h->traffic);
     free(h->plan);
     free(h);
 }
@@ -450,6 +456,7 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
 
     FLY_CHECK(h != NULL);
     h->config = *config;
+    traffic_log_init(&h->traffic);
     h->hosts = config->names.hosts;
     h->layout.backends = BACKENDS_MIN;
     h->plan = calloc(1, sizeof *h->plan);

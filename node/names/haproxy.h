@@ -12,6 +12,7 @@
 
 #include "node/config/config.h"
 #include "node/folder/identity.h"
+#include "node/names/traffic.h"
 
 struct domain_proxy;
 struct haproxy;
@@ -61,6 +62,7 @@ int haproxy_http_error(const struct haproxy *h);
 bool haproxy_is_full(const struct haproxy *h);
 /* The part that serves the domains of apps. */
 struct domain_proxy *haproxy_domains(const struct haproxy *h);
+struct traffic_log *haproxy_traffic(struct haproxy *h);
 /* Whether it asks this VM. */
 bool haproxy_serves(struct haproxy *h, uint64_t vm);
 /* Where it passes on what other nodes ask of VMs here; 0: nowhere. */

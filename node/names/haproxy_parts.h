@@ -76,8 +76,9 @@ void haproxy_server(const struct plan_copy *copy, char out[static HAPROXY_SERVER
 pid_t haproxy_find(int dir);
 /* A frontend refuses connections beyond this number. */
 uint32_t haproxy_connections_max(void);
-/* How many connections the process has refused so far; 0 if it does not answer. */
-uint64_t haproxy_refused(int dir);
+/* Adds the requests of each name since the last call. Returns how many connections the process
+ * has refused in that time. */
+uint64_t haproxy_read_traffic(int dir, const struct plan *plan, struct traffic_log *log);
 /* Sends a command to the runtime socket. False: no answer. */
 enum { HAPROXY_ANSWER_SIZE = 8192 };
 bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE]);

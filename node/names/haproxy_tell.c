@@ -15,7 +15,6 @@
 #include "node/names/haproxy_parts.h"
 
 enum { ANSWER_S = 2, COMMAND_SIZE = 640, ANSWER_SIZE = HAPROXY_ANSWER_SIZE };
-enum { DENIED_COLUMN = 81 }; /* "dcon" in the statistics (management.txt 9.1) */
 
 static const char runtime[] = "edge.sock";
 
@@ -110,21 +109,26 @@ void haproxy_adopt_unconfirmed(int dir)
     (void)closedir(entries);
 }
 
-uint64_t haproxy_refused(int dir)
+uint64_t haproxy_read_traffic(int dir, const struct plan *plan, struct traffic_log *log)
 {
-    char answer[ANSWER_SIZE];
+    char *commands = traffic_commands(plan);
+    const int fd = dial(dir, runtime);
+    const bool sent = fd >= 0 && send(fd, commands, strlen(commands), MSG_NOSIGNAL) > 0;
+    FILE *answer = sent ? fdopen(fd, "r") : NULL;
+    char line[4096];
+    struct traffic traffic;
     uint64_t refused = 0;
-    int column = 0;
 
-    if (!ask(dir, runtime, "show stat -1 1 -1\n", answer)) { /* CSV, one line per frontend */
-        return 0;
-    }
-    for (const char *at = answer; *at != '\0'; at++) {
-        if (*at == '\n') {
-            column = 0;
-        } else if (*at == ',' && ++column == DENIED_COLUMN) {
-            refused += strtoull(at + 1, NULL, 10);
+    free(commands);
+    while (answer != NULL && fgets(line, sizeof line, answer) != NULL) {
+        if (traffic_parse(plan, line, &traffic, &refused)) {
+            traffic_log_add(log, &traffic);
         }
+    }
+    if (answer != NULL) {
+        (void)fclose(answer);
+    } else if (fd >= 0) {
+        (void)close(fd);
     }
     return refused;
 }

@@ -253,6 +253,13 @@ uint16_t ingress_hosts_port(const struct ingress *i)
     return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
 }
 
+void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user)
+{
+    if (i != NULL) {
+        traffic_log_take(haproxy_traffic(i->haproxy), each, user);
+    }
+}
+
 uint16_t ingress_lan_port(const struct ingress *i)
 {
     return i != NULL ? haproxy_lan_port(i->haproxy) : 0;

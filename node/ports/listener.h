@@ -24,6 +24,7 @@ struct listener {
     int error;                /* the errno of the last attempt to listen */
     bool paused;              /* it ran out of descriptors, and waits for the next tick */
     uint32_t turn;            /* TCP: counts clients */
+    uint32_t reported;        /* the value of `turn` at the last ports_take_connections */
     struct fly_list channels; /* UDP: streams to replicas */
     int64_t *retry_ms;        /* the time of that tick */
 };

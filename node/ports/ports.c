@@ -384,3 +384,17 @@ const char *ports_host(const struct ports *p)
 {
     return p != NULL ? p->host : "";
 }
+
+void ports_take_connections(struct ports *p,
+                            void (*each)(void *user, const char *app, const char *owner,
+                                         uint32_t count),
+                            void *user)
+{
+    for (size_t i = 0; p != NULL && i < p->count; i++) {
+        struct listener *l = p->listeners[i];
+        if (l->turn != l->reported) {
+            each(user, l->service.name, l->service.owner, l->turn - l->reported);
+            l->reported = l->turn;
+        }
+    }
+}

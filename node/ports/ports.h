@@ -56,6 +56,11 @@ bool ports_is_proxy(const struct ports *p, uint16_t port);
  * empty if the edge is not meant to serve the port. */
 bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim claim,
                   char cause[static PORTS_CAUSE_SIZE]);
+/* Reports the TCP connections of each port that had any since the last call. */
+void ports_take_connections(struct ports *p,
+                            void (*each)(void *user, const char *app, const char *owner,
+                                         uint32_t count),
+                            void *user);
 /* The address at which the stable ports are, as it stands in a URL. */
 const char *ports_host(const struct ports *p);
 

@@ -61,7 +61,7 @@ open=(Health/Check Health/Watch Join/Begin Join/Admit Edge/Authority Edge/Login 
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
     [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
-    [Edge/Logs]=run [Edge/DeleteLog]=run [AppLogs/Retained]=run [Edge/Exec]=exec
+    [Edge/Logs]=run [Edge/DeleteLog]=run [AppMetrics/Read]=read [AppLogs/Retained]=run [Edge/Exec]=exec
     [Edge/Stats]=read [Edge/Upload]=run [Edge/Images]=read [Edge/PruneImages]=admin
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
@@ -90,6 +90,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer
     [Slice/Forget]="edge peer dash" [Slice/TokenNotes]="edge peer dash" [Slice/Cordon]=edge [Slice/Trace]=edge
+    [AppMetrics/NodeRead]=edge
     [Slice/Uses]=edge [Slice/Past]=edge [Slice/Lead]=edge [AppLogs/HostRetained]=edge)
 
 step "a cluster, and another"

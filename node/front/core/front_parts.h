@@ -115,6 +115,7 @@ struct front {
     uint32_t quota_waiting;
     uint64_t settings_taken; /* version of the book's settings that the catalog has */
     struct steps *steps;
+    struct usage *usage;           /* NULL: no metrics are stored */
     struct history_store *history; /* of the slice here; NULL: there is none */
     struct rates reads;            /* of people, by peer_tenant */
     struct rates changes;

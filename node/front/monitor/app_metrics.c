@@ -1,31 +1,14 @@
 #include "node/front/monitor/app_metrics.h"
 
 #include "node/front/apps/apps.h"
+#include "node/front/core/prometheus.h"
 #include "proto/base/check.h"
-#include "proto/base/text.h"
-
-enum { LABEL_SIZE = 256 };
-
-static void put_label(FILE *out, const char *before, const char *value)
-{
-    char text[LABEL_SIZE];
-
-    fly_text_copy(value, text, sizeof text, FLY_TEXT_ALL); /* Prometheus requires valid UTF-8 */
-    (void)fprintf(out, "%s=\"", before);
-    for (const char *at = text; *at != '\0'; at++) {
-        if (*at == '\\' || *at == '"' || *at == '\n') {
-            (void)fputc('\\', out);
-        }
-        (void)fputc(*at == '\n' ? 'n' : *at, out);
-    }
-    (void)fputc('"', out);
-}
 
 static void put_app(FILE *out, const char *metric, const Fly__V1__AppStatus *status)
 {
     (void)fputs(metric, out);
-    put_label(out, "{app", status->app->name);
-    put_label(out, ",owner", status->app->owner);
+    prometheus_put_label(out, "{app", status->app->name);
+    prometheus_put_label(out, ",owner", status->app->owner);
 }
 
 static void put_desired(void *user, const Fly__V1__AppStatus *status)
@@ -43,8 +26,8 @@ static void put_healthy(void *user, const Fly__V1__AppStatus *status)
 static void put_state(void *user, const Fly__V1__AppStatus *status)
 {
     put_app(user, "flynode_app_state", status);
-    put_label(user, ",state", status->state);
-    put_label(user, ",cause", status->cause);
+    prometheus_put_label(user, ",state", status->state);
+    prometheus_put_label(user, ",cause", status->cause);
     (void)fputs("} 1\n", user);
 }
 

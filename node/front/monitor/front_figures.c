@@ -15,6 +15,7 @@
 #include "node/front/monitor/app_metrics.h"
 #include "node/front/monitor/monitor.h"
 #include "node/front/monitor/status_page.h"
+#include "node/front/usage/usage.h"
 #include "proto/base/check.h"
 
 enum { EVERY_MS = 1000 };
@@ -170,6 +171,7 @@ void front_figures_turn(struct front *f, struct owner_now now)
     }
     app_metrics_write(f, out);
     backups_write_metrics(f, out, now);
+    usage_export(f, out);
     FLY_CHECK(fclose(out) == 0);
     status_page_tell(f->page, ready, text, size);
 }

@@ -31,9 +31,12 @@ static int open_file(enum cgroup_layout layout, const char *id, const char *name
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     if (fd < 0) { /* a keeper that could not use its scope has this layout too */
-        (void)snprintf(path, sizeof path,
-                       layout == CGROUP_V1 ? TOP "/memory/fly-%s/%s" : TOP "/fly-%s/vm/%s", id,
-                       name);
+        if (layout == CGROUP_V1) {
+            (void)snprintf(path, sizeof path, TOP "/%s/fly-%s/%s",
+                           strncmp(name, "cpu", 3) == 0 ? "cpuacct" : "memory", id, name);
+        } else {
+            (void)snprintf(path, sizeof path, TOP "/fly-%s/vm/%s", id, name);
+        }
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     return fd;
@@ -78,6 +81,15 @@ uint64_t cgroup_memory_used(enum cgroup_layout layout, const char *id)
 
     read_file(layout, id, "memory.stat", stat, sizeof stat);
     return cgroup_memory_parse(layout, stat);
+}
+
+uint64_t cgroup_cpu_used_us(enum cgroup_layout layout, const char *id)
+{
+    char text[64]; /* the first line of cpu.stat is "usage_usec N" */
+
+    read_file(layout, id, layout == CGROUP_V1 ? "cpuacct.usage" : "cpu.stat", text, sizeof text);
+    const uint64_t used = strtoull(text + strcspn(text, "0123456789"), NULL, 10);
+    return layout == CGROUP_V1 ? used / 1000 : used;
 }
 
 /* The VM's process 1 is among them, and its end also ends any that are forked meanwhile. */

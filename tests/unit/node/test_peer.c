@@ -62,6 +62,8 @@ static const struct {
     {"fly.v1.Edge/DeleteLog", SOME, TOKEN_SCOPE_RUN, 0},
     {"fly.v1.AppLogs/Retained", SOME, TOKEN_SCOPE_RUN, 0},
     {"fly.v1.AppLogs/HostRetained", SOME, 0, NODE_ROLE_EDGE},
+    {"fly.v1.AppMetrics/Read", SOME, TOKEN_SCOPE_READ, 0},
+    {"fly.v1.AppMetrics/NodeRead", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Edge/Stats", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Edge/Exec", SOME, TOKEN_SCOPE_EXEC, 0},
     {"fly.v1.Edge/Cancel", SOME, TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN, 0},

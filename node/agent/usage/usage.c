@@ -1,0 +1,34 @@
+/* usage - answers AGENT_USAGE from cgroups and disk images, without waking any keeper. */
+#include "node/agent/usage/usage.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "node/keeper/oci/cgroup_memory.h"
+#include "proto/base/check.h"
+#include "proto/model/vmid.h"
+
+void usage_answer(int vms_dir, const struct agent_hooks *hooks, struct fly_bytes ids,
+                  uint64_t ticket)
+{
+    const size_t count = ids.size / 8 < AGENT_USAGE_MAX ? ids.size / 8 : AGENT_USAGE_MAX;
+    const enum cgroup_layout layout = cgroup_memory_layout();
+    struct fly_reader in = fly_reader_over(ids.data, ids.size);
+    struct fly_writer out = fly_writer_over(malloc(24 * count + 1), 24 * count);
+
+    FLY_CHECK(out.data != NULL);
+    for (size_t i = 0; i < count; i++) {
+        char id[VMID_TEXT_SIZE];
+        char path[VMID_TEXT_SIZE + 8];
+        struct stat disk;
+        vmid_format(fly_get_u64(&in), id);
+        (void)snprintf(path, sizeof path, "%s/disk", id);
+        fly_put_u64(&out, cgroup_cpu_used_us(layout, id));
+        fly_put_u64(&out, cgroup_memory_used(layout, id));
+        fly_put_u64(&out,
+                    fstatat(vms_dir, path, &disk, 0) == 0 ? 512 * (uint64_t)disk.st_blocks : 0);
+    }
+    hooks->told(hooks->user, ticket, &(struct agent_told){.bytes = {out.data, out.size}});
+    free(out.data);
+}
