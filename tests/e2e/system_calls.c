@@ -1,4 +1,5 @@
-/* system_calls - prints how the seccomp filter answers some calls, one "NAME ERRNO" on each line. */
+/* system_calls - prints how the seccomp filter answers some calls, one "NAME ERRNO" on each line.
+ */
 #include <errno.h>
 #include <sched.h>
 #include <stdio.h>
