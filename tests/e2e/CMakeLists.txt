@@ -59,13 +59,14 @@ if(TARGET flynode AND TARGET flyrpc)
     set_tests_properties(e2e.d_private_network PROPERTIES LABELS "e2e;slow" COST 100)
     set_tests_properties(e2e.d_sleep_links PROPERTIES LABELS "e2e;slow" COST 60)
     set_tests_properties(e2e.d_services PROPERTIES LABELS "e2e;slow" COST 100)
+    set_tests_properties(e2e.e_web_compose PROPERTIES LABELS "e2e;slow")
     # the longest first: they would be waited for at the end
     foreach(name b_keeper c_halfclosed c_image_full d_alerts d_app_changes d_app_failover d_app_heals d_app_kills d_chaos
             d_chaos_members d_forget d_garbage d_kills d_limits d_lone_host
             d_members d_real_software d_replicas d_rescue d_revoke d_silent d_watch)
         set_tests_properties(e2e.${name} PROPERTIES COST 50)
     endforeach()
-    foreach(name e_web e_web_apps e_web_live e_web_restart e_web_run e_web_work) # dist_rebuild makes build/web
+    foreach(name e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work) # dist_rebuild makes build/web
         set_tests_properties(e2e.${name} PROPERTIES DEPENDS lint.dist_rebuild COST 60 RESOURCE_LOCK browser)
     endforeach()
 endif()

@@ -42,7 +42,7 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
     const words = `${message.text()} ${message.location().url}`
     // 401 of the first look is how the page learns that nobody is signed in; and a VM or an app may be
     // destroyed while the page asks about it
-    const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+\/releases)\b/
+    const right = /status of 40[139]|v1.live' failed: HTTP Auth|status of 404 .*\/v1\/(vms\/\w+\/(stats|logs)|apps\/[\w-]+)\b/
     if (message.type() === 'error' && !right.test(words)) {
       one.wrong.push(words)
     }
@@ -103,7 +103,7 @@ export function check(condition, words) {
 
 /** Tab until what has the focus matches: everything must be in the way of the Tab key. */
 export async function tabTo(one, selector, most = 120) {
-  const usable = (what) => [...document.querySelectorAll(what)].some((found) => found.checkVisibility() && !found.disabled)
+  const usable = (what) => [...document.querySelectorAll(what)].some((found) => found.checkVisibility() && !found.disabled && found.ariaDisabled !== 'true')
   await until(selector, () => one.evaluate(usable, selector))
   for (let i = 0; i < most; i++) {
     if (await one.evaluate((what) => document.activeElement?.matches(what) ?? false, selector)) {

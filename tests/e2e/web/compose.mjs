@@ -1,0 +1,223 @@
+/*
+ * compose - a day's work on a phone's screen, with only the keyboard. DASH_IMAGE is an image with /nginx, DASH_NAMES the
+ * address that serves apps by name, and DASH_READER another user's token. With SHOTS, pictures go to that directory.
+ */
+import { execFileSync } from 'node:child_process'
+import { get } from 'node:http'
+import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
+
+const MARKUP = '<img src=x onerror=alert(1)><b>hi</b>'
+const SECRET = 'hunter2-secret'
+const compose = `name: shop
+services:
+  web:
+    image: ${process.env.DASH_IMAGE}
+    ports: ["8080:80"]
+    depends_on: [api]
+    environment:
+      API_PORT: "3000"
+      GREETING: "${MARKUP}"
+    volumes: ["./web.conf:/web.conf:ro"]
+    command:
+      - /bin/sh
+      - -c
+      - echo "$$GREETING"; /bin/sed "s/API_PORT/$$API_PORT/" /web.conf >/tmp/conf; exec /nginx -e stderr -c /tmp/conf
+  api:
+    image: ${process.env.DASH_IMAGE}
+    volumes: ["./api.conf:/api.conf:ro", "stock:/stock"]
+    command: [/nginx, -e, stderr, -c, /api.conf]
+volumes:
+  stock:
+`
+const conf = (server) => `daemon off; pid /tmp/pid; error_log stderr; events {} http { access_log off; server { ${server} } }\n`
+const files = {
+  'web.conf': conf('listen 80; location / { return 200 "shop"; } location /api { proxy_pass http://api:API_PORT; }'),
+  'api.conf': conf('listen 3000; return 200 "stock";'),
+}
+
+function statusOf(path) {
+  return new Promise((resolve) => {
+    const request = get(`http://${process.env.DASH_NAMES}${path}`, { headers: { host: 'shop.localhost' } }, (reply) => resolve(reply.resume().statusCode))
+    request.on('error', () => resolve(0))
+  })
+}
+
+let now = ''
+function step(words) {
+  now = words
+  console.log(words)
+}
+
+const chrome = await browser()
+try {
+  const one = await page(chrome, { width: 390, height: 844, scheme: 'dark' })
+  const answers = []
+  one.on('dialog', (dialog) => one.wrong.push(`a script ran: ${dialog.message()}`))
+  one.on('response', (response) => response.url().includes('/v1/') && answers.push(response.text().catch(() => '')))
+  const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor({ timeout: 180_000 })
+  const press = (selector) => pressAt(one, selector)
+  async function look(name) {
+    await lookAt(one, name)
+    check((await one.locator('main img, main b:text("hi")').count()) === 0, `${name} shows a user's text as markup`)
+    if (process.env.SHOTS !== undefined) {
+      await one.setViewportSize({ width: 1280, height: 900 })
+      await lookAt(one, `${name}-wide`)
+      await one.setViewportSize({ width: 390, height: 844 })
+    }
+  }
+  async function fill(selector, text) {
+    await tabTo(one, selector)
+    await one.keyboard.press('Control+a')
+    await one.keyboard.insertText(text)
+  }
+  async function settled(release) {
+    await shows('.is', `release ${release},`)
+    await one.locator('[data-doing]').waitFor({ state: 'detached', timeout: 180_000 })
+    check((await one.locator('[data-failed]').count()) === 0, 'the page says that the change failed')
+  }
+  const submit = () => press('dialog[open] [data-submit]')
+
+  step('the address of flyrpc dash --open signs the browser in')
+  const opened = execFileSync('flyrpc', ['dash', '--open'], { encoding: 'utf8' }).split('\n').find((line) => line.includes('#code='))
+  await one.goto(opened)
+  await one.locator('[data-link="live"]').waitFor()
+  check(one.url() === `${url}/`, 'the code is still in the address')
+
+  step('a pasted Compose file shows its plan, and what the cluster cannot run')
+  await press('.verdict a[href="/deploy"]')
+  await tabTo(one, '[value="git"]')
+  await one.keyboard.press('ArrowLeft')
+  await fill('#compose', compose.replace('    depends_on', '    build: .\n    depends_on'))
+  for (const [i, [path, text]] of Object.entries(files).entries()) {
+    await press('[data-add-file]')
+    await fill(`[data-path="${i}"]`, path)
+    await fill(`[data-text="${i}"]`, text)
+  }
+  await press('[data-check]')
+  await shows('[data-plan] .bad', 'services.web.build')
+  check((await one.locator('[data-name]').count()) === 0, 'an unsupported project can be deployed')
+  await fill('#compose', compose)
+  await press('[data-check]')
+  await shows('[data-service="web"]', 'starts after api')
+  check((await statusOf('/')) !== 200, 'the app runs before the user has confirmed the plan')
+  await fill('[data-secrets]', `KEY=${SECRET}`)
+  await look('compose-plan')
+  await press('ol .button.main')
+  await shows('[data-live]')
+  await until('the app', async () => (await statusOf('/api')) === 200)
+
+  step('the overview links to the app')
+  await press('.tabs a[href="/"]')
+  await shows('[data-app="shop"]', '2 of 2')
+  const address = await one.locator('[data-app="shop"] [data-url]').getAttribute('href')
+  const visitor = await chrome.newPage()
+  check((await (await visitor.goto(`${address.replace(/\/$/, '')}/api`)).text()) === 'stock', `${address} is not the app`)
+  await visitor.close()
+  await press('[data-app="shop"] a.name')
+  await shows('[role="log"]', MARKUP)
+
+  step('a bad setting breaks a part of the app')
+  await press('[data-tab="variables"]')
+  await shows('[data-variable="GREETING"]', MARKUP)
+  await shows('[data-list="secrets"]', 'KEY')
+  await look('variables')
+  await press('[data-variable="API_PORT"] [data-edit]')
+  await fill('[data-value]', '3001')
+  await look('variable-dialog')
+  await submit()
+  await shows('[data-doing]', 'Deploying release 2')
+  await settled(2)
+  await until('an error', async () => (await statusOf('/api')) === 502)
+  for (let i = 0; i < 20; i++) {
+    await statusOf('/api')
+  }
+
+  step('the chart shows the errors, and leads to their log')
+  await press('[data-tab="status"]')
+  await shows('[data-chart="errors"] [data-reading]', /^2\d responses with 5xx/)
+  check((await one.locator('[data-chart="errors"] [data-mark="deploy"]').count()) === 2, 'the deploys are not marked')
+  await press('[data-chart="errors"] [role="slider"]')
+  await shows('[data-lines]', 'matching line')
+  await shows('[role="log"]', 'connect() failed')
+  check(await one.evaluate(() => document.activeElement.matches('[role="log"]')), 'the focus is not in the log')
+  check((await one.locator('[data-since]').inputValue()) !== '', 'the log has no time range')
+  await look('errors')
+  await press('[data-clear]')
+  await one.keyboard.press('/')
+  await one.keyboard.insertText('<B>hi')
+  await shows('[data-lines]', '2 matching lines')
+  check(/v1 .* v2 /s.test(await one.locator('[role="log"]').innerText()), 'the search does not cover both releases')
+  await look('search')
+
+  step('the releases say what changed, and a rollback undoes it')
+  await press('[data-tab="releases"]')
+  await shows('[data-release="2"]', /Variable API_PORT changed in web:\s*3000.*3001/s)
+  await look('releases')
+  await press('[data-release="1"] [data-rollback]')
+  await shows('dialog[open]', /3001.*3000/s)
+  await look('rollback')
+  await submit()
+  await settled(3)
+  await until('the repaired app', async () => (await statusOf('/api')) === 200)
+
+  step('a refused change keeps what was typed')
+  await press('[data-tab="schedules"]')
+  await press('[data-list="schedules"] [data-add]')
+  await fill('dialog[open] input', 'clean')
+  await fill('dialog[open] input.mono', '61 3 * * *')
+  await fill('dialog[open] textarea', `echo '${MARKUP}'`)
+  await submit()
+  await shows('dialog[open] [role="alert"]', 'crontab')
+  await fill('dialog[open] input.mono', '0 3 * * *')
+  await submit()
+  await settled(4)
+  await shows('[data-schedule="clean"]', MARKUP)
+  await look('schedules')
+
+  step('domains, ports and volumes')
+  await press('[data-tab="network"]')
+  await press('[data-list="domains"] [data-add]')
+  await fill('[data-name]', 'shop.example.org')
+  await tabTo(one, '[data-method]')
+  await one.keyboard.press('End')
+  await submit()
+  await shows('[data-domain="shop.example.org"]', 'active')
+  await press('[data-list="ports"] [data-add]')
+  await fill('dialog[open] input', '8081')
+  await one.keyboard.press('Tab')
+  await one.keyboard.insertText('80')
+  await submit()
+  await settled(5)
+  await until('the new port', () => fetch('http://127.0.0.1:8081/api').then((reply) => reply.ok, () => false))
+  await look('network')
+  await press('[data-tab="volumes"]')
+  await shows('[data-backup]', 'backups are off')
+  await shows('[data-standby]', 'none')
+  await press('[data-take]')
+  await shows('[data-snapshot]')
+  await look('volumes')
+  await press('.tabs a[href="/"]')
+  await shows('[data-app="shop"] [data-traffic]', /\d+ requests.*2\d errors/s)
+  await look('overview')
+  check(!(await Promise.all(answers)).join().includes(SECRET), 'the server sent the value of a secret')
+  check(one.wrong.length === 0, `the page complained: ${one.wrong.join('; ')}`)
+  check(one.outside.length === 0, `requests to others: ${one.outside.join(' ')}`)
+  await one.context().close()
+
+  step('a used code signs nobody in, and controls that a token may not use say why')
+  const reader = await page(chrome, { width: 390, height: 844 })
+  await reader.goto(opened)
+  await reader.locator('[data-link-error]', { hasText: 'already used' }).waitFor()
+  await signIn(reader, process.env.DASH_READER)
+  await reader.goto(`${url}/app/shop?tab=variables`)
+  await reader.locator('[data-rights]', { hasText: 'not a collaborator' }).waitFor()
+  await reader.locator('[data-list="env"] [data-add]').press('Enter')
+  await reader.locator('[data-denied]', { hasText: 'belongs to' }).waitFor()
+  check((await reader.locator('dialog[open], [data-variable]').count()) === 0, 'another user sees or edits variables')
+  await lookAt(reader, 'read-only')
+  step('done')
+} catch (error) {
+  await failed(chrome, now, error)
+} finally {
+  await chrome.close()
+}
