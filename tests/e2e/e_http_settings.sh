@@ -33,8 +33,8 @@ mkdir "$tmp/shop"
 # shellcheck disable=SC2016
 echo 'for i in 1 2 3; do echo "Mode $MODE <b>$i</b>"; done; exec sleep 1000' >"$tmp/shop/run.sh"
 expect_exit 0 flyrpc deploy "$tmp/shop" --worker --memory 100MB --stop-timeout 1s --env MODE=first \
-    --env URL=db://u:hunter2@db --secret KEY=hunter2 -- sh run.sh
-shows config '.release == 1 and (.processes[0] | .secrets == ["KEY"] and .command == "sh run.sh" and
+    --env URL=db://u:hunter2@db --secret DB=hunter2 --secret KEY=hunter2-old -- sh run.sh
+shows config '.release == 1 and (.processes[0] | .secrets == ["DB", "KEY"] and .command == "sh run.sh" and
     .env == [{name: "MODE", value: "first", persistent: false}, {name: "URL", value: null, persistent: false}])'
 
 step "differences name a secret, and show none of its values"
@@ -78,7 +78,7 @@ change 200 env '{"set":{"URL":"bad"}}'
 change 200 rollback '{"release":6}'
 shows config '.processes[0].env | any(.value == "bad")'
 change 200 rollback '{"release":6,"restore_env":true}'
-shows config '.processes[0] | .env == [{name: "URL", value: "none", persistent: false}] and .secrets == ["KEY", "MODE"]'
+shows config '.processes[0] | .env == [{name: "URL", value: "none", persistent: false}] and .secrets == ["DB", "KEY", "MODE"]'
 
 step "the page and flyrpc find the same lines, across releases"
 shows 'logs?q=mode+FIRST' '.warnings == [] and .next == null and
