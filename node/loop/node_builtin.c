@@ -5,8 +5,11 @@
 
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/app_logs.rpc.h"
+#include "fly/v1/app_metrics.rpc.h"
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
+#include "fly/v1/backup_nodes.rpc.h"
+#include "fly/v1/backups.rpc.h"
 #include "fly/v1/council.rpc.h"
 #include "fly/v1/deploys.rpc.h"
 #include "fly/v1/domain_nodes.rpc.h"
@@ -16,6 +19,7 @@
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
+#include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "node/front/core/method.h"
@@ -63,6 +67,10 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_deploys_serve(NULL, NULL));
     describe(b, rpc_domains_serve(NULL, NULL));
     describe(b, rpc_domain_nodes_serve(NULL, NULL));
+    describe(b, rpc_app_metrics_serve(NULL, NULL));
+    describe(b, rpc_backup_nodes_serve(NULL, NULL));
+    describe(b, rpc_backups_serve(NULL, NULL));
+    describe(b, rpc_sign_in_codes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);
