@@ -25,7 +25,7 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c folder/folder.c
+fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c folder/folder.c
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
@@ -57,8 +57,10 @@ target_link_options(flyinit PRIVATE -static-pie)
 # Unpacks the layers of images: no other program reads archives of strangers.
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
-add_executable(flylayer images/layer.c images/confine.c)
-target_link_libraries(flylayer PRIVATE fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
+fly_library(fly_volume_tool GLOB images/volume/*.c images/confine.c
+    LINK fly_wire PkgConfig::ARCHIVE Threads::Threads)
+add_executable(flylayer images/layer.c)
+target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
     PkgConfig::CRYPTO)
 
 # The program of useless machines.
@@ -73,8 +75,8 @@ set_source_files_properties(guest/useless.c PROPERTIES
 add_executable(flysite guest/site.c)
 target_link_libraries(flysite PRIVATE fly_options PkgConfig::MICROHTTPD)
 
-set(script ${CMAKE_CURRENT_SOURCE_DIR}/agent/volumes.sh)
-set_source_files_properties(agent/volumes.c PROPERTIES
+set(script ${CMAKE_CURRENT_SOURCE_DIR}/agent/volume/volumes.sh)
+set_source_files_properties(agent/volume/script.c PROPERTIES
     COMPILE_DEFINITIONS FLY_VOLUMES_SCRIPT="${script}" OBJECT_DEPENDS ${script})
 
 set(data ${CMAKE_SOURCE_DIR}/data)

@@ -13,6 +13,22 @@ static bool is_held_by_app(const struct deploy_target *t, const Fly__V1__HostVol
     return volume->vm[0] != '\0' && strcmp(volume->vm_name, t->name) == 0;
 }
 
+/* A volume may have grown since a release stated its size, and that release must still deploy. */
+static bool is_new_size(const struct deploy_target *t, const Fly__V1__Volume *wanted)
+{
+    const Fly__V1__Workload *previous = t->current != NULL ? &t->previous->workload : NULL;
+
+    if (previous == NULL || t->what[0] != '\0') {
+        return previous == NULL;
+    }
+    for (size_t i = 0; i < previous->n_volumes; i++) {
+        if (strcmp(previous->volumes[i]->name, wanted->name) == 0) {
+            return previous->volumes[i]->size_bytes != wanted->size_bytes;
+        }
+    }
+    return false;
+}
+
 static int check_volume(const struct deploy_target *t, const struct deploy_process *p,
                         const Fly__V1__Volume *wanted, const Fly__V1__HostVolume *has)
 {
@@ -24,11 +40,15 @@ static int check_volume(const struct deploy_target *t, const struct deploy_proce
             "volume '%s' is on machine %s in region %s, so the app cannot run in %s", has->name,
             has->machine, has->region, t->of.region);
     }
-    if (wanted->size_bytes != 0 && has->size_bytes != 0 && wanted->size_bytes != has->size_bytes) {
-        fly_size_format(has->size_bytes, size);
-        return deploy_refuse(t->command, INVALID,
-                             "volume '%s' already exists with size %s: omit the size", has->name,
-                             size);
+    fly_size_format(has->size_bytes, size);
+    if (wanted->size_bytes != 0 && wanted->size_bytes < has->size_bytes) {
+        if (is_new_size(t, wanted)) {
+            return deploy_refuse(
+                t->command, INVALID,
+                "volume '%s' already exists with size %s, and cannot shrink: omit the size",
+                has->name, size);
+        }
+        command_say(t->command, "volume '%s' keeps its larger size of %s", has->name, size);
     }
     if (p->slice != 0 && p->slice != has->slice) {
         return deploy_refuse(t->command, INVALID,

@@ -5,8 +5,8 @@
 
 #include "client/cli/command.h"
 #include "client/lib/output/text.h"
-#include "proto/base/id.h"
 #include "proto/base/time.h"
+#include "proto/model/volume/mounts.h"
 
 static _Noreturn void refuse(const char *value)
 {
@@ -94,7 +94,7 @@ void vm_volumes_take(struct vm_volumes *volumes, const char *value)
     name[colon - value] = '\0';
     memcpy(path, colon + 1, size);
     path[size] = '\0';
-    if (!fly_name_ok(name) || path[0] != '/') {
+    if (!volume_name_ok(name) || path[0] != '/') {
         refuse(value);
     }
     while (size > 1 && path[size - 1] == '/') { /* as a shell completes it */

@@ -100,8 +100,8 @@ static void answer(struct agent *a, const struct job *job)
         usage_answer(a->vms.fd, &a->hooks, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_LOGS) {
         retained_logs_answer(a, job->upload.bytes, job->ticket);
-    } else if (job->question == AGENT_VOLUMES) {
-        volumes_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_VOLUMES || job->question == AGENT_TRANSFER) {
+        volumes_answer(a, job->question, &job->upload, job->ticket);
     } else if (job->question == AGENT_RELEASES) {
         releases_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_STAGE) {

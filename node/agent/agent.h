@@ -14,7 +14,7 @@
  *   logs/ID/        the log of a destroyed replica (retained_logs.c)
  *   folders/HEX/    what workloads name as their folder, and who may (folders.c)
  *   images/         layers of images (layers.c)
- *   volumes/        disks that outlive VMs (volumes.c)
+ *   volumes/        disks that outlive VMs (volume/volume.h)
  *   links           the socket at which keepers ask the node for a link
  * (node/keeper/private/links.h)
  *
@@ -92,7 +92,7 @@ enum { AGENT_LACKS_FOLDER = 1, AGENT_LACKS_LAYER };
 struct agent_told {
     struct fly_error error;
     uint64_t have; /* PUT: so much is here, all of it: unpacked too; GET: the size of all */
-    bool comes;    /* PUT: it is still being unpacked */
+    bool comes; /* PUT: it is still being unpacked; VOLUMES: ask again with `have` as the offset */
     /* GET; else a packed fly.v1.ImagesReply, VolumesReply or ReleasesReply, without machines yet.
      * Borrowed. */
     struct fly_bytes bytes;

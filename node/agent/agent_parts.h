@@ -43,6 +43,9 @@ struct child_run {
 /* `loop`, `ended` and watch.fd are set. argv[0] is looked for in PATH; what it says on stderr goes
  * to the file `words`. False: errno. */
 bool child_run(struct child_run *child, const char *const *argv, const char *words);
+/* The same with the descriptor `stream` as its stdin and stdout; -1: none. */
+bool child_run_stream(struct child_run *child, const char *const *argv, const char *words,
+                      int stream);
 
 /* --- vm_file.c: what keeper and agent write about a VM (pure, but for jansson's heap) --- */
 
@@ -123,9 +126,9 @@ struct layers {
     struct child_run removes;
 };
 
-/* volumes.c */
+/* volume/ */
 enum {
-    VOLUMES_MAX = 100, /* of a user on a host; so many are told at once */
+    VOLUMES_MAX = 2000, /* of a user on a host */
     VOLUMES_SNAPSHOTS_MAX = 8,
     VOLUMES_CHANGES_MAX = 4, /* at a time */
 };
@@ -133,6 +136,7 @@ struct volumes {
     struct folder dir;
     struct fly_list changes;
     uint32_t change_count;
+    struct fly_list transfers;
     struct child_run cleans;
 };
 
@@ -315,19 +319,25 @@ void releases_sweep(struct agent *a);
 /* AGENT_RELEASES: `question` is a packed fly.v1.SliceReleasesRequest. */
 void releases_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
 
-/* --- volumes.c: disks that outlive VMs --- */
+/* --- volume/: disks that outlive VMs --- */
 
 struct volume_holder {
     char id[VMID_TEXT_SIZE];
     char name[FLY_NAME_SIZE];
     uint64_t vm;
     uint32_t place; /* among the VM's volumes */
+    char process[FLY_NAME_SIZE];
+    bool concurrent;
 };
 
-/* The text of volumes.sh, for `sh -c`. */
+/* The text of volumes.sh, for `sh -c`, and its $0. */
 const char *volumes_script(void);
+void volumes_find_tool(char out[static PATH_MAX]);
 
-/* Whether a VM has the volume, running or not. */
+/* Whether a VM has the volume in a way that excludes this use of it. */
+bool volumes_rival(struct agent *a, const char *owner, const Fly__V1__Volume *volume,
+                   struct volume_holder *out);
+/* Whether a VM has the volume exclusively, running or not. */
 bool volumes_holder(struct agent *a, const char *owner, const char *name,
                     struct volume_holder *out);
 /* Whether a VM of `subject` may have the volumes of a description, if it names any.
@@ -342,15 +352,14 @@ enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error);
 
-/* --- volume_changes.c: snapshots, and what is told of volumes --- */
-
 void volumes_init(struct agent *a);
 /* Ends what an agent left that was killed. */
 void volumes_begin(struct agent *a);
 /* Changes that are under way go on. */
 void volumes_close(struct agent *a);
-/* AGENT_VOLUMES: `question` is a packed fly.v1.ChangeVolumeRequest. */
-void volumes_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
+/* AGENT_VOLUMES and AGENT_TRANSFER */
+void volumes_answer(struct agent *a, enum agent_question question, const struct agent_upload *about,
+                    uint64_t ticket);
 
 /* --- link_socket.c: where keepers ask for links --- */
 

@@ -24,7 +24,7 @@ static void on_ended(struct loop_watch *watch, uint32_t events)
 
 /* Neither this thread's signals nor this process's files and terminal are any business of the
  * program, which may go on when this process is killed. */
-static int spawn(pid_t *pid, const char *const *argv, const char *words)
+static int spawn(pid_t *pid, const char *const *argv, const char *words, int stream)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
@@ -44,7 +44,9 @@ static int spawn(pid_t *pid, const char *const *argv, const char *words)
         (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK |
                                                         POSIX_SPAWN_SETSID);
         const int steps[] = {
-            posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDWR, 0),
+            stream >= 0
+                ? posix_spawn_file_actions_adddup2(&files, stream, STDIN_FILENO)
+                : posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDWR, 0),
             posix_spawn_file_actions_adddup2(&files, STDIN_FILENO, STDOUT_FILENO),
             posix_spawn_file_actions_addopen(&files, STDERR_FILENO, words,
                                              O_WRONLY | O_CREAT | O_TRUNC, 0600),
@@ -64,7 +66,13 @@ static int spawn(pid_t *pid, const char *const *argv, const char *words)
 
 bool child_run(struct child_run *child, const char *const *argv, const char *words)
 {
-    int wrong = spawn(&child->pid, argv, words);
+    return child_run_stream(child, argv, words, -1);
+}
+
+bool child_run_stream(struct child_run *child, const char *const *argv, const char *words,
+                      int stream)
+{
+    int wrong = spawn(&child->pid, argv, words, stream);
 
     if (wrong != 0) {
         errno = wrong;

@@ -161,8 +161,9 @@ static bool get_question(struct fly_reader *r, struct message *m)
     m->upload.bytes.data = fly_get_bytes(r, m->upload.bytes.size);
     return m->question >= AGENT_LAYER_PUT && (int)m->question <= AGENT_QUESTION_LAST &&
            m->upload.size <= WORKLOAD_LAYER_MAX &&
-           m->upload.bytes.size <=
-               (m->question == AGENT_STAGE ? AGENT_BYTES_MAX : ARCHIVE_PIECE_MAX);
+           m->upload.bytes.size <= (m->question == AGENT_STAGE || m->question == AGENT_TRANSFER
+                                        ? AGENT_BYTES_MAX
+                                        : ARCHIVE_PIECE_MAX);
 }
 
 static void put_told(struct fly_writer *w, const struct message *m)

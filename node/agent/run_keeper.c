@@ -32,10 +32,11 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     char dir[PATH_SIZE];
     char words[PATH_SIZE];
     char all[PATH_SIZE];
+    char tool[PATH_MAX];
     char unit[64];
     char weight[16];
     const bool scoped = geteuid() == 0 && access("/run/systemd/system", F_OK) == 0;
-    const char *const before[] = {"sh", "-c", volumes_script(), "volume", "ready", l->name, all};
+    const char *const before[] = {"sh", "-c", volumes_script(), tool, "ready", l->name, all};
     const char *const scope[] = {"sh", "-c", in_scope, unit};
     const char *argv[WORDS_MAX] = {NULL};
     size_t count = 0;
@@ -51,6 +52,7 @@ bool run_keeper(struct local *l, const struct agent_vm *vm, bool volumes)
     argv[count++] = a->keeper;
     argv[count++] = dir;
     argv[count] = scoped ? weight : NULL;
+    volumes_find_tool(tool);
     (void)snprintf(weight, sizeof weight, "%u", shares_cpu_weight(vm->cores, vm->reservation));
     (void)snprintf(dir, sizeof dir, "%s/vms/%s", a->dir, l->name);
     (void)snprintf(words, sizeof words, "%s/start.err", dir);

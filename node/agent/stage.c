@@ -34,7 +34,7 @@ static enum fly_status check_volumes(struct agent *a, const Fly__V1__Workload *w
     struct volume_holder holder;
 
     for (size_t i = 0; i < w->n_volumes; i++) {
-        if (!w->volumes[i]->shared && volumes_holder(a, w->owner, w->volumes[i]->name, &holder) &&
+        if (volumes_rival(a, w->owner, w->volumes[i], &holder) &&
             strcmp(holder.name, w->release->app) != 0) {
             return fly_error_set(error, FLY_ALREADY_EXISTS, "%s", holder.name);
         }

@@ -3,9 +3,11 @@
 
 #include "node/agent/agent_parts.h"
 #include "node/agent/service/service_file.h"
+#include "node/agent/volume/entries.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/volume/mounts.h"
 #include "proto/model/workload.h"
 
 /* --- vm.json --- */
@@ -76,21 +78,6 @@ static json_t *encode_links(const Fly__V1__Workload *w)
     return links;
 }
 
-static json_t *encode_volumes(const char *dir, const Fly__V1__Workload *w)
-{
-    json_t *volumes = json_array();
-
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        (void)json_array_append_new(
-            volumes,
-            json_pack("{s:o, s:s, s:b, s:b}", "source",
-                      json_sprintf("%s/volumes/%s/%s/disk", dir, w->owner, w->volumes[i]->name),
-                      "path", w->volumes[i]->path, "read_only", w->volumes[i]->read_only, "shared",
-                      w->volumes[i]->shared));
-    }
-    return volumes;
-}
-
 static json_t *encode_strings(char *const *strings, size_t count)
 {
     json_t *list = json_array();
@@ -150,8 +137,8 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
     if (file->container != NULL) {
         (void)json_object_set(all, "container", file->container);
     }
-    if (w->n_volumes > 0) {
-        (void)json_object_set_new(all, "volumes", encode_volumes(dir, w));
+    if (w->n_volumes + w->n_files > 0) {
+        (void)json_object_set_new(all, "volumes", volumes_encode(dir, w));
     }
     if (w->n_links > 0) {
         (void)json_object_set_new(all, "links", encode_links(w));
@@ -177,7 +164,7 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
         const char *end = strrchr(config->useless, '/');
         (void)json_object_set_new(all, "folder",
                                   json_stringn(config->useless, (size_t)(end - config->useless)));
-    } else if (w->folder.len != 0) {
+    } else if (w->folder.len != 0 && !mounts_use_folder(w)) {
         fly_hex_encode(w->folder.data, w->folder.len, digest);
         (void)snprintf(folder, sizeof folder, "%s/folders/%s", dir, digest);
         (void)json_object_set_new(all, "folder", json_string(folder));

@@ -17,6 +17,8 @@
  *
  * Exit code 0: all of it is on the disk, and has the digest; 65: the archive is no good; 75: this
  * machine did not take it, and another time it may. The words are on stderr.
+ *
+ * `flylayer volume VERB` works on volumes instead (volume/tool.h).
  */
 #include <archive.h>
 #include <archive_entry.h>
@@ -36,6 +38,7 @@
 #include <unistd.h>
 
 #include "node/images/confine.h"
+#include "node/images/volume/tool.h"
 #include "proto/base/bytes.h"
 #include "proto/base/disk_space.h"
 #include "proto/base/id.h"
@@ -398,6 +401,9 @@ int main(int argc, char **argv)
     uint8_t digest[DIGEST_SIZE];
     const pid_t parent = argc == 3 ? parse_pid(argv[2]) : getppid();
 
+    if (argc > 1 && strcmp(argv[1], "volume") == 0) {
+        volume_tool_main(argc - 2, argv + 2);
+    }
     if (argc < 2 || argc > 3 || parent < 0 ||
         !fly_hex_decode(argv[1], strlen(argv[1]), digest, sizeof digest)) {
         give_up(EXIT_USAGE, "usage: flylayer SHA256 [PARENT] <ARCHIVE, in an empty directory");

@@ -425,6 +425,7 @@ static bool open_parts(struct keeper *k)
                               .disk = &k->disk,
                               .sampled = on_sampled};
     output_init(&k->output);
+    volume_mounts_init(&k->root.volumes, &k->loop, &k->children, &k->output, &k->life);
     k->relay = (struct relay){.loop = &k->loop, .dial = dial_in, .output = &k->output};
     relay_init(&k->relay, files - kept_for_links);
     k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};

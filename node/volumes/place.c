@@ -23,8 +23,9 @@ static const Fly__V1__HostVolume *find(const Fly__V1__VolumesReply *told, const 
     return found;
 }
 
-static enum fly_status check(const Fly__V1__Volume *wanted, const Fly__V1__HostVolume *has,
-                             const char *region, struct fly_error *error)
+static enum fly_status check(const Fly__V1__Workload *w, const Fly__V1__Volume *wanted,
+                             const Fly__V1__HostVolume *has, const char *region,
+                             struct fly_error *error)
 {
     char size[FLY_TIME_TEXT_SIZE];
 
@@ -34,11 +35,13 @@ static enum fly_status check(const Fly__V1__Volume *wanted, const Fly__V1__HostV
                              "another volume",
                              has->name, has->machine, has->region);
     }
-    if (wanted->size_bytes != 0 && has->size_bytes != 0 && wanted->size_bytes != has->size_bytes) {
+    /* a release from before the volume grew must still run; `flyrpc deploy` checks new ones */
+    if (w->release == NULL && wanted->size_bytes != 0 && wanted->size_bytes < has->size_bytes) {
         fly_size_format(has->size_bytes, size);
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "volume '%s' already exists with size %s: omit the size", has->name,
-                             size);
+        return fly_error_set(
+            error, FLY_FAILED_PRECONDITION,
+            "volume '%s' already exists with size %s, and cannot shrink: omit the size", has->name,
+            size);
     }
     return FLY_OK;
 }
@@ -56,7 +59,7 @@ enum fly_status volumes_place(const Fly__V1__Workload *w, const char *region,
                                  "host %s is unreachable and may have volume '%s'",
                                  told->unreachable[0], w->volumes[i]->name);
         }
-        if (has != NULL && check(w->volumes[i], has, region, error) != FLY_OK) {
+        if (has != NULL && check(w, w->volumes[i], has, region, error) != FLY_OK) {
             return error->status;
         }
         if (has != NULL && first != NULL && has->slice != first->slice) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/start_script.h"
+#include "proto/model/volume/mounts.h"
 
 bool app_volumes_has_script(const Fly__V1__Workload *w)
 {
@@ -15,7 +16,8 @@ enum fly_status app_volumes_check(const Fly__V1__Workload *w, struct fly_error *
 
     for (size_t i = 0; i < w->n_volumes; i++) {
         const Fly__V1__Volume *v = w->volumes[i];
-        if (((script || w->folder.len != 0) && start_script_path_is(v->path, "/app")) ||
+        if (((script || (w->folder.len != 0 && !mounts_use_folder(w))) &&
+             start_script_path_is(v->path, "/app")) ||
             (script && start_script_reserves(v->path))) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT,
                                  "volume '%s' at %.64s would hide the app's code: use a directory "

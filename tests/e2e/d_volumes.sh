@@ -62,7 +62,7 @@ launch two data:/srv true
 [ "$code" != 75 ] || launch two data:/srv true # the host was slow: the first try was in doubt
 expect_equal "$code" 2 "the exit code of a second VM"
 expect_text "$err" "VM one is using the volume"
-launch two data:/srv:70MB true
+launch two data:/srv:50MB true
 expect_text "$err" "omit the size"
 
 step "copied while its VM runs, restored when that is stopped"

@@ -7,6 +7,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/command/vm/volume_transfer.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -15,8 +16,9 @@
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/placement.h"
+#include "proto/model/workload.h"
 
-enum { KEY_MACHINE = 0x200, KEY_USER, LOOK_AGAIN_MS = 200, LOOK_MS = 1000 };
+enum { KEY_MACHINE = 0x200, KEY_USER, LOOK_AGAIN_MS = 200, LOOK_MS = 1000, CELL_SIZE = 96 };
 
 static int by_name(const void *x, const void *y)
 {
@@ -33,6 +35,7 @@ static int by_name(const void *x, const void *y)
 static json_t *shape_volume(const Fly__V1__HostVolume *v)
 {
     json_t *snapshots = json_array();
+    json_t *vms = json_array();
     char time[FLY_TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < v->n_snapshots; i++) {
@@ -41,33 +44,59 @@ static json_t *shape_volume(const Fly__V1__HostVolume *v)
             snapshots, json_pack("{s:I, s:s, s:I}", "number", (json_int_t)v->snapshots[i]->number,
                                  "made_at", time, "bytes", (json_int_t)v->snapshots[i]->bytes));
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o}", "name",
-                     shape_text(v->name), "user", shape_text(v->subject), "machine",
+    for (size_t i = 0; i < v->n_vms; i++) {
+        (void)json_array_append_new(vms, shape_text(v->vms[i]));
+    }
+    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o, s:I, s:b, s:I, s:o}",
+                     "name", shape_text(v->name), "user", shape_text(v->subject), "machine",
                      shape_text(v->machine), "region", shape_text(v->region), "size_bytes",
                      (json_int_t)v->size_bytes, "vm", shape_text(v->vm), "vm_name",
                      shape_text(v->vm_name), "snapshots", snapshots, "busy", (int)v->busy,
-                     "percent", (json_int_t)v->percent, "failed", shape_text(v->failed));
+                     "percent", (json_int_t)v->percent, "failed", shape_text(v->failed),
+                     "used_bytes", (json_int_t)v->used_bytes, "thin", (int)v->thin,
+                     "growing_to_bytes", (json_int_t)v->growing_to_bytes, "vms", vms);
+}
+
+static void format_size(const Fly__V1__HostVolume *v, char out[static CELL_SIZE])
+{
+    char size[FLY_TIME_TEXT_SIZE];
+    char wanted[FLY_TIME_TEXT_SIZE];
+
+    fly_size_format(v->size_bytes, size);
+    fly_size_format(v->growing_to_bytes, wanted);
+    if (v->growing_to_bytes != 0) {
+        (void)snprintf(out, CELL_SIZE, "%s (%s pending)", size, wanted);
+    } else {
+        (void)snprintf(out, CELL_SIZE, "%s", v->thin ? "thin" : size);
+    }
 }
 
 static void put_table(const Fly__V1__VolumesReply *reply)
 {
     static const struct table_column columns[] = {
-        {"VOLUME", false}, {"SIZE", true},  {"MACHINE", false},  {"REGION", false},
-        {"VM", false},     {"USER", false}, {"SNAPSHOTS", false}};
+        {"VOLUME", false}, {"SIZE", true}, {"USED", true},  {"MACHINE", false},
+        {"REGION", false}, {"VM", false},  {"USER", false}, {"SNAPSHOTS", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     for (size_t i = 0; i < reply->n_volumes; i++) {
         const Fly__V1__HostVolume *v = reply->volumes[i];
-        char size[FLY_TIME_TEXT_SIZE];
+        char size[CELL_SIZE];
+        char usage[PROGRESS_SIZE_TEXT] = "";
+        char vm[CELL_SIZE];
         char numbers[128] = "";
         size_t used = 0;
-        fly_size_format(v->size_bytes, size);
+        format_size(v, size);
+        if (v->used_bytes != 0) { /* older hosts do not report it */
+            progress_size_text(v->used_bytes, usage);
+        }
+        (void)snprintf(vm, sizeof vm, v->n_vms > 1 ? "%.63s +%zu" : "%.63s", v->vm_name,
+                       v->n_vms - 1);
         for (size_t k = 0; k < v->n_snapshots && used < sizeof numbers - 16; k++) {
             used += (size_t)snprintf(numbers + used, sizeof numbers - used, "%s%u",
                                      k > 0 ? " " : "", v->snapshots[k]->number);
         }
-        FLY_CHECK(table_add(table, (const char *const[]){v->name, size, v->machine, v->region,
-                                                         v->vm_name, v->subject, numbers}));
+        FLY_CHECK(table_add(table, (const char *const[]){v->name, size, usage, v->machine,
+                                                         v->region, vm, v->subject, numbers}));
     }
     table_finish(table, stdout);
 }
@@ -96,7 +125,7 @@ static int list(int argc, char **argv)
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     const struct command_spec spec = {
         .name = "flyrpc volume list",
-        .doc = "Lists your volumes with their machines, attached VMs and snapshots.\v"
+        .doc = "Lists your volumes with their usage, machines, attached VMs and snapshots.\v"
                "Create a volume with 'flyrpc launch --volume NAME:/PATH'. Needs a token with scope "
                "read; scope admin shows the volumes of all users.",
         .options = options,
@@ -127,6 +156,16 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
+static bool is_attached(const Fly__V1__HostVolume *v, const char *vm)
+{
+    bool attached = strcmp(v->vm, vm) == 0;
+
+    for (size_t i = 0; i < v->n_vms; i++) {
+        attached = attached || strcmp(v->vms[i], vm) == 0;
+    }
+    return attached;
+}
+
 void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
@@ -137,7 +176,7 @@ void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
                                              LOOK_MS, &reply, NULL) == FLY_OK) {
         const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
         for (size_t i = 0; i < told->n_volumes; i++) {
-            if (strcmp(told->volumes[i]->vm, vm->id) == 0) {
+            if (is_attached(told->volumes[i], vm->id)) {
                 (void)snprintf(line, sizeof line, "%.63s, so the VM stays on its machine",
                                told->volumes[i]->name);
                 command_put_line("volume", line);
@@ -158,7 +197,8 @@ static const struct {
 } changes[] = {
     {"flyrpc volume snapshot", "copied", "NAME",
      "Takes a snapshot of a volume and stores it on the same host.\v"
-     "The VM can keep running; writes pause until the snapshot is complete. Needs a token with "
+     "The VM can keep running; its writes pause while the host reads the data a second time. Needs "
+     "a token with "
      "scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT},
     {"flyrpc volume restore", "restored", "NAME [SNAPSHOT]",
@@ -172,6 +212,12 @@ static const struct {
      "There is no confirmation prompt. A volume that is attached to a VM cannot be removed. Needs "
      "a token with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
+    {"flyrpc volume grow", "grown", "NAME SIZE",
+     "Enlarges a volume to SIZE, such as 20GB. A volume cannot shrink.\v"
+     "Its VMs keep running if the host can resize a mounted file system. Otherwise the command "
+     "asks "
+     "you to stop them first. Needs a token with scope run.",
+     FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW},
 };
 
 struct target {
@@ -195,6 +241,16 @@ static uint32_t read_number(const struct command *command)
         command_usage("invalid snapshot number '%.40s': see `flyrpc volume list`", word);
     }
     return number;
+}
+
+static uint64_t read_size(const char *word)
+{
+    uint64_t size = 0;
+
+    if (!fly_size_parse(word, &size) || size > WORKLOAD_DISK_MAX) {
+        command_usage("'%.40s' is not a size up to 10TB, such as 20GB", word);
+    }
+    return size;
 }
 
 /* The one volume of an answer; NULL: there is none, or are several, as *code and words say. */
@@ -292,6 +348,13 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, stru
         command_say(command, "volume '%.63s': %.200s", q->name, (*v)->failed);
         return EXIT_ERROR;
     }
+    if (code == EXIT_DONE && *v != NULL && (*v)->size_bytes < q->size_bytes) {
+        command_say(
+            command,
+            "volume '%.63s' has not grown: its host was interrupted, or is older than 0.13.0",
+            q->name);
+        return EXIT_ERROR;
+    }
     return code;
 }
 
@@ -306,11 +369,12 @@ static int run(int argc, char **argv, size_t which)
     };
     struct target target = {.machine = "", .user = ""};
     const bool makes = changes[which].change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT;
+    const bool grows = changes[which].change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW;
     const struct command_spec spec = {
         .name = changes[which].name,
         .args_doc = changes[which].args_doc,
         .doc = changes[which].doc,
-        .words_min = 1,
+        .words_min = grows ? 2 : 1,
         .words_max = makes ? 1 : 2,
         .options = options,
         .take = take,
@@ -325,7 +389,8 @@ static int run(int argc, char **argv, size_t which)
     q.name = (char *)(uintptr_t)command.words[0];
     q.machine = (char *)(uintptr_t)target.machine;
     q.subject = (char *)(uintptr_t)target.user;
-    q.snapshot = read_number(&command);
+    q.snapshot = grows ? 0 : read_number(&command);
+    q.size_bytes = grows ? read_size(command.words[1]) : 0;
     q.change = changes[which].change;
     int code = change(&command, &q, &reply, &v);
     if (code == EXIT_DONE && command.json) {
@@ -337,6 +402,10 @@ static int run(int argc, char **argv, size_t which)
                            v->snapshots[v->n_snapshots - 1]->number);
         } else if (q.snapshot != 0) {
             (void)snprintf(text, sizeof text, ", snapshot %u", q.snapshot);
+        } else if (grows) {
+            char size[FLY_TIME_TEXT_SIZE];
+            fly_size_format(q.size_bytes, size);
+            (void)snprintf(text, sizeof text, " to %.20s", size);
         }
         (void)printf("%-9s  volume %s%s\n", changes[which].did, command.words[0], text);
     }
@@ -359,6 +428,11 @@ static int remove_it(int argc, char **argv)
     return run(argc, argv, 2);
 }
 
+static int grow(int argc, char **argv)
+{
+    return run(argc, argv, 3);
+}
+
 COMMAND_MAIN(command_volume)
 {
     static const struct command_entry commands[] = {
@@ -367,6 +441,11 @@ COMMAND_MAIN(command_volume)
         {"snapshot", snapshot, "Take a snapshot of a volume", "pg"},
         {"restore", restore, "Restore a volume from a snapshot", "pg"},
         {"remove", remove_it, "Permanently remove a snapshot or a volume", "pg 1"},
+        {"grow", grow, "Enlarge a volume", "pg 20GB"},
+        {"extend", grow, NULL, NULL},
+        {"export", command_volume_export, "Write a volume's files as a tar archive", "pg pg.tar"},
+        {"import", command_volume_import, "Create or replace a volume from a tar archive",
+         "pg pg.tar"},
     };
 
     return command_dispatch("flyrpc volume",

@@ -65,6 +65,25 @@ void progress_transfer(const char *what, uint64_t done, uint64_t total)
     current.shown_bytes = done;
 }
 
+void progress_stream(const char *what, uint64_t done)
+{
+    const int64_t now_ms = fly_clock_boot_ms();
+    const bool terminal = isatty(STDERR_FILENO) == 1;
+    char text[PROGRESS_SIZE_TEXT];
+
+    if (!current.begun) {
+        current = (struct operation){.begun = true, .begun_ms = now_ms};
+    }
+    if (!is_due(done, done + 1, now_ms, terminal)) {
+        return;
+    }
+    progress_size_text(done, text);
+    (void)fprintf(stderr, "%sflyrpc: %s: %s%s", terminal ? "\r" : "", what, text,
+                  terminal ? "\033[K" : "\n");
+    current.shown = true;
+    current.shown_ms = now_ms;
+}
+
 void progress_show(const char *what, uint64_t done, uint64_t total)
 {
     if (total >= LARGE_BYTES && isatty(STDERR_FILENO) == 1) {

@@ -11,6 +11,8 @@ enum { PROGRESS_SIZE_TEXT = 24 };
 
 /* "uploading the program: 12.5 MB of 50.0 MB (25%)" */
 void progress_transfer(const char *what, uint64_t done, uint64_t total);
+/* The same without a known total: "importing the volume: 12.5 MB" */
+void progress_stream(const char *what, uint64_t done);
 /* The same for local work, which appears only on a terminal. */
 void progress_show(const char *what, uint64_t done, uint64_t total);
 /* Ends the operation and its line. */

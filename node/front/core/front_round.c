@@ -3,6 +3,7 @@
  * their answers become one message.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
@@ -12,7 +13,7 @@
 
 enum {
     HOST_MS = 10000,
-    ANSWER_MAX = 1 << 20,  /* unpacked, of one host */
+    ANSWER_MAX = 1 << 20,  /* unpacked, of one page of a host */
     ANSWERS_MAX = 2 << 20, /* packed, of all: hosts that no longer fit count as unreachable */
 };
 
@@ -26,6 +27,7 @@ struct round {
     uint64_t total;
     uint8_t *packed; /* their answers; one behind the other they are one message */
     size_t size;
+    struct agent_upload about; /* for the agent's further pages; owns its bytes */
 };
 
 /* What the agent here told; NULL: it is no such answer. The caller frees *memory. */
@@ -90,6 +92,7 @@ static void on_all_replies(struct fanout *fan)
     r->done(r->front, call, all, r->user);
     protobuf_c_message_free_unpacked(all, NULL);
     free(r->packed);
+    free((void *)(uintptr_t)r->about.bytes.data);
     free(r);
 }
 
@@ -101,6 +104,13 @@ static void on_told(void *user, uint64_t ticket, const struct agent_told *told)
     (void)ticket;
     add(r, read_told(r->front, r->kind, told, &memory), r->front->config.node_name);
     free(memory);
+    if (r->kind->paged && told->error.status == FLY_OK && told->comes) {
+        r->about.offset = told->have;
+        if (fetch_ask(r->front->config.fetch, r->kind->question, &r->about, on_told, r, 0)) {
+            return;
+        }
+        add(r, NULL, r->front->config.node_name);
+    }
     fanout_release(&r->fan);
 }
 
@@ -158,6 +168,12 @@ static struct round *begin(struct front *f, struct rpc_call *call, const struct 
                         .done = front_round_answer,
                         .ticket = ticket,
                         .fan = fanout_begin(f, on_reply, on_all_replies)};
+    if (kind->paged) {
+        uint8_t *question = malloc(about->bytes.size + 1);
+        FLY_CHECK(question != NULL);
+        memcpy(question, about->bytes.data, about->bytes.size);
+        r->about.bytes = (struct fly_bytes){question, about->bytes.size};
+    }
     if (f->config.fetch != NULL) {
         if (fetch_ask(f->config.fetch, kind->question, about, on_told, r, 0)) {
             fanout_hold(&r->fan);

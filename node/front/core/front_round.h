@@ -16,6 +16,7 @@ struct round_kind {
     void (*complete)(const struct front *f, char *machine, ProtobufCMessage *reply);
     /* Of a number that all answers have together; NULL: there is none. */
     uint64_t *(*total)(ProtobufCMessage *reply);
+    bool paged; /* the agent answers in pages (`comes` in struct agent_told) */
 };
 /* `call` is NULL when its caller has gone. */
 typedef void round_done(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,

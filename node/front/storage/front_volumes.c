@@ -5,6 +5,7 @@
 
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "fly/v1/volume_transfers.rpc.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 #include "node/front/storage/storage.h"
@@ -37,7 +38,8 @@ static const struct round_kind kind = {.reply = &fly__v1__volumes_reply__descrip
                                        .method = &rpc_slice_volumes,
                                        .question = AGENT_VOLUMES,
                                        .request = make_request,
-                                       .complete = complete};
+                                       .complete = complete,
+                                       .paged = true};
 
 /* False: it cannot be a question. */
 static bool pack(const Fly__V1__ChangeVolumeRequest *q, uint8_t out[static QUESTION_MAX],
@@ -184,6 +186,10 @@ void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner,
 }
 
 const struct front_method volume_methods[] = {
+    {&rpc_volume_transfers_export, .scope = TOKEN_SCOPE_RUN, .roles = NODE_ROLE_EDGE,
+     .unmetered = true, .handle = front_transfer},
+    {&rpc_volume_transfers_import, .scope = TOKEN_SCOPE_RUN, .roles = NODE_ROLE_EDGE,
+     .unmetered = true, .handle = front_transfer},
     {&rpc_edge_volumes, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = list_volumes},
     {&rpc_edge_change_volume, .scope = TOKEN_SCOPE_RUN, .route = ROUTE_EDGE,
      .handle = change_volume},

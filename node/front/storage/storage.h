@@ -15,4 +15,7 @@ void front_volumes_of(struct front *f, struct rpc_call *call, const char *owner,
 /* Refuses the call with the error of volumes_place. */
 void front_volumes_refuse(struct rpc_call *call, const struct fly_error *why);
 
+/* Serves VolumeTransfers.Export and Import. */
+front_handler front_transfer;
+
 #endif

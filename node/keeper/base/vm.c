@@ -168,7 +168,8 @@ static enum fly_status unpack_check(struct vm *vm, struct fly_error *error)
                              "check must have lists of strings, and numbers that are not negative");
     }
     p->no_restart = no_restart != 0;
-    p->stateful = json_array_size(vm->volumes) > 0;
+    const json_t *first = json_array_get(vm->volumes, 0); /* file mounts follow the volumes */
+    p->stateful = first != NULL && json_object_get(first, "project") == NULL;
     return FLY_OK;
 }
 

@@ -180,7 +180,7 @@ static int attach(int file, char path[static PATH_SIZE])
     return error == 0 ? device : -1;
 }
 
-/* Locked, it may have become another file's predecessor (node/agent/volumes.c). */
+/* Locked, it may have become another file's predecessor (node/agent/volume/volume.h). */
 static bool is_current(int file)
 {
     struct stat info;
@@ -189,19 +189,14 @@ static bool is_current(int file)
     return fstat(file, &info) == 0 && info.st_nlink > 0;
 }
 
-static bool mount_device(const char *device, const char *target, bool thin)
+bool disk_mount_device(const char *device, const char *target, bool thin)
 {
     /* discard returns freed blocks to the host; with noatime, a read needs no space there */
     return mount(device, target, "ext4", MS_NOSUID | MS_NODEV | (thin ? MS_NOATIME : 0),
                  thin ? MOUNT_OPTIONS ",discard" : MOUNT_OPTIONS) == 0;
 }
 
-bool disk_mount_device(const char *device, const char *target)
-{
-    return mount_device(device, target, false);
-}
-
-static bool mount_file(const char *name, const char *target, bool thin)
+bool disk_mount(const char *name, const char *target, bool thin)
 {
     char path[PATH_SIZE];
     int file = open(name, O_RDWR | O_CLOEXEC);
@@ -209,7 +204,7 @@ static bool mount_file(const char *name, const char *target, bool thin)
     int device = file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0 && is_current(file)
                      ? attach(file, path)
                      : -1;
-    bool ok = device >= 0 && mount_device(path, target, thin);
+    bool ok = device >= 0 && disk_mount_device(path, target, thin);
     int error = errno;
 
     if (device >= 0) {
@@ -220,11 +215,6 @@ static bool mount_file(const char *name, const char *target, bool thin)
     }
     errno = error;
     return ok;
-}
-
-bool disk_mount(const char *name, const char *target)
-{
-    return mount_file(name, target, false);
 }
 
 /* Disks from before 0.13.0 have all their blocks, and keep them. */
@@ -253,7 +243,7 @@ static enum answer mount_disk(struct disk *disk, bool used)
     const bool thin = is_thin(name);
 
     (void)mkdir("data", 0755);
-    if (mount_file(name, "data", thin)) {
+    if (disk_mount(name, "data", thin)) {
         if (thin && !thin_open(&disk->thin)) {
             (void)say(disk, NEVER, "cannot limit the VM's disk through /sys", strerror(errno));
             (void)umount2("data", MNT_DETACH);

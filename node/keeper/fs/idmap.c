@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -58,16 +59,36 @@ int idmap_open(uint32_t ids)
     return fd;
 }
 
-bool idmap_mount(const char *source, const char *target, int ids, uint64_t attributes)
+int idmap_clone(const char *source, int ids, uint64_t attributes)
 {
     struct mount_attr how = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
                                          attributes,
                              .userns_fd = (unsigned)ids};
-    int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    bool ok =
-        tree >= 0 && mount_setattr(tree, "", AT_EMPTY_PATH, &how, sizeof how) == 0 &&
-        (target == NULL || (mkdir(target, 0755) == 0 &&
-                            move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0));
+    const int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+
+    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &how, sizeof how) == 0) {
+        return tree;
+    }
+    const int error = errno;
+    (void)close(tree);
+    errno = error;
+    return -1;
+}
+
+static bool make_mount_point(int tree, const char *target)
+{
+    struct stat info;
+
+    return fstat(tree, &info) == 0 &&
+           (S_ISDIR(info.st_mode) ? mkdir(target, 0755) : mknod(target, S_IFREG | 0644, 0)) == 0;
+}
+
+bool idmap_mount(const char *source, const char *target, int ids, uint64_t attributes)
+{
+    const int tree = idmap_clone(source, ids, attributes);
+    bool ok = tree >= 0 && (target == NULL ||
+                            (make_mount_point(tree, target) &&
+                             move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0));
     int error = errno;
 
     if (tree >= 0) {
@@ -75,4 +96,11 @@ bool idmap_mount(const char *source, const char *target, int ids, uint64_t attri
     }
     errno = error;
     return ok;
+}
+
+const char *idmap_error(int error)
+{
+    return error == EINVAL || error == ENOSYS ? "ID-mapped mounts are not supported: they require "
+                                                "Linux 5.19, and ext4, xfs or btrfs"
+                                              : strerror(error);
 }

@@ -10,8 +10,12 @@
 
 /* Returns a user namespace for the VM whose IDs begin at `ids`, or -1 with errno. */
 int idmap_open(uint32_t ids);
-/* Mounts the directory `source` at `target`, which it creates. With a NULL target, it only checks
- * that `source` supports such a mount. `attributes`: MOUNT_ATTR_*. False: errno. */
+/* Returns a detached mount of `source`, or -1 with errno. */
+int idmap_clone(const char *source, int ids, uint64_t attributes);
+/* Mounts the file or directory `source` at `target`, which it creates. With a NULL target, it only
+ * checks that `source` supports such a mount. `attributes`: MOUNT_ATTR_*. False: errno. */
 bool idmap_mount(const char *source, const char *target, int ids, uint64_t attributes);
+/* The text for an errno of these functions. */
+const char *idmap_error(int error);
 
 #endif

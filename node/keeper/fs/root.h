@@ -6,7 +6,7 @@
  * a host can share them. Mounts of the VM's own map these to its ids. overlayfs joins the layers,
  * and puts what the VM writes on its disk: it stays until the VM is destroyed.
  *
- * A volume is a folder, or a file with a file system, which volume.h mounts.
+ * A volume is a folder, or a file with a file system, which volume_mounts.h mounts.
  *
  * Everything is mounted below `bundle/mounts`, where only the keeper and its VM see it: it goes
  * with the last of them. Sources: mount_setattr(2), Documentation/filesystems/overlayfs.rst.
@@ -15,23 +15,22 @@
 #define FLY_KEEPER_ROOT_H
 
 #include "node/keeper/base/vm.h"
+#include "node/keeper/fs/volume_mounts.h"
 #include "proto/base/status.h"
 
 /* Below `bundle`. */
 #define ROOT_FOLDER "mounts/root"
-#define ROOT_VOLUME "mounts/volume-%zu" /* by its place in vm.json */
+#define ROOT_VOLUME VOLUME_MOUNT
 
-enum { ROOT_VOLUMES_MAX = 16 }; /* as WORKLOAD_VOLUMES_MAX */
-
-/* Zero at first. */
+/* Zero at first, and then volume_mounts_init. */
 struct root {
-    int locks[ROOT_VOLUMES_MAX]; /* from volume_mount */
-    size_t lock_count;
+    struct volume_mounts volumes;
+    bool exposed; /* the VM can have them */
 };
 
 /* In the keeper's folder, when `data` is there (disk.h). Call it before each start: it mounts the
  * image, the volumes and the app's directory (app_share.h), unless they are mounted. The error says
- * what is missing. ABORTED: a volume is still in use. */
+ * what is missing. ABORTED: a volume is still in use, or is being filled. */
 enum fly_status root_open(struct root *root, const struct vm *vm, struct fly_error *error);
 /* Flushes and unmounts the volumes, and then lets the next VM have them. */
 void root_close(struct root *root);

@@ -15,7 +15,7 @@
 #include "node/keeper/fs/host_space.h"
 #include "proto/base/disk_space.h"
 
-enum { PATH_SIZE = 64, NUMBER_SIZE = 24, STAT_BLOCK_BYTES = 512 };
+enum { PATH_SIZE = 64, NUMBER_SIZE = 24, STAT_BLOCK_BYTES = 512, DEFAULT_BLOCKS_MAX = 4096 };
 
 static int open_setting(const struct thin *thin, const char *name, int flags)
 {
@@ -41,7 +41,7 @@ static bool read_setting(const struct thin *thin, const char *name, uint64_t *ou
 
 static void withhold(struct thin *thin, uint64_t blocks)
 {
-    if (blocks == thin->withheld_blocks) {
+    if (blocks == thin->withheld_blocks && !thin->shared) {
         return;
     }
     const int fd = open_setting(thin, "reserved_clusters", O_WRONLY);
@@ -53,13 +53,13 @@ static void withhold(struct thin *thin, uint64_t blocks)
     }
 }
 
-static bool find_loop(uint32_t *out)
+static bool find_loop(const char *mount, uint32_t *out)
 {
     char path[PATH_SIZE];
     char target[PATH_MAX] = "";
     struct stat info;
 
-    if (stat("data", &info) != 0) {
+    if (stat(mount, &info) != 0) {
         return false;
     }
     (void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u", major(info.st_dev),
@@ -81,14 +81,23 @@ bool thin_is_supported(void)
 
 bool thin_open(struct thin *thin)
 {
-    *thin = (struct thin){.open = false};
-    thin->open = find_loop(&thin->loop) &&
+    *thin = (struct thin){.image = "disk", .mount = "data"};
+    thin->open = find_loop(thin->mount, &thin->loop) &&
                  read_setting(thin, "reserved_clusters", &thin->default_blocks) &&
                  read_setting(thin, "errors_count", &thin->errors);
     thin->withheld_blocks = thin->default_blocks;
     if (thin->open) {
         withhold(thin, 0);
     }
+    return thin->open;
+}
+
+bool thin_open_shared(struct thin *thin, const char *image, const char *mount)
+{
+    /* the setting may hold another keeper's value, so the kernel's default is a constant here */
+    *thin = (struct thin){.image = image, .shared = true, .default_blocks = DEFAULT_BLOCKS_MAX};
+    (void)snprintf(thin->mount, sizeof thin->mount, "%s", mount);
+    thin->open = find_loop(mount, &thin->loop) && read_setting(thin, "errors_count", &thin->errors);
     return thin->open;
 }
 
@@ -101,18 +110,19 @@ bool thin_has_failed(const struct thin *thin)
 
 int64_t thin_limit(struct thin *thin)
 {
+    const char *const host_path = "."; /* a volume's image may be a mount point */
     struct host_space host;
     struct statvfs fs;
     struct stat image;
 
-    if (statvfs("data", &fs) != 0 || stat("disk", &image) != 0) {
+    if (statvfs(thin->mount, &fs) != 0 || stat(thin->image, &image) != 0) {
         return DISK_SPACE_INTERVAL_MAX_MS;
     }
     const uint64_t used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
     const uint64_t stored = (uint64_t)image.st_blocks * STAT_BLOCK_BYTES;
     const uint64_t unflushed = used > stored ? used - stored : 0;
-    host_space_claim("disk", thin->loop, unflushed, 0);
-    if (!host_space_read("disk", &host)) {
+    host_space_claim(host_path, thin->loop, unflushed, 0);
+    if (!host_space_read(host_path, &host)) {
         return DISK_SPACE_INTERVAL_MAX_MS;
     }
     /* A keeper that is late has not published what its VM wrote, but that is within its share. */
@@ -128,7 +138,7 @@ int64_t thin_limit(struct thin *thin)
 
     withhold(thin, limited ? fs.f_bfree - allowed_blocks : thin->default_blocks);
     if (allowance.is_share) {
-        host_space_claim("disk", thin->loop, unflushed, allowance.bytes);
+        host_space_claim(host_path, thin->loop, unflushed, allowance.bytes);
     }
     thin->used_bytes = used;
     thin->host_full = limited && allowance.bytes < DISK_SPACE_ALLOWANCE_MIN;

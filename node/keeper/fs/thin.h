@@ -1,9 +1,9 @@
 /*
- * thin - keeps a VM's sparse disk within its allowance (proto/base/disk_space.h). Shell.
+ * thin - keeps a sparse disk or volume within its allowance (proto/base/disk_space.h). Shell.
  *
  * A write to a sparse image on a full host would be an I/O error, long after the program wrote.
  * Instead, the keeper withholds free blocks through `reserved_clusters` of the VM's ext4, so the
- * program gets ENOSPC at once. The functions use the image `disk`, which is mounted at `data`.
+ * program gets ENOSPC at once. The functions run in the keeper's directory.
  * Source: Documentation/admin-guide/ext4.rst, "/sys entries".
  */
 #ifndef FLY_KEEPER_THIN_H
@@ -13,6 +13,9 @@
 #include <stdint.h>
 
 struct thin {
+    const char *image;
+    char mount[64];
+    bool shared; /* other keepers limit it too, by the same rule */
     bool open;
     uint32_t loop;            /* number of the loop device */
     uint64_t default_blocks;  /* that ext4 withholds by itself */
@@ -25,8 +28,10 @@ struct thin {
 
 /* Whether this host can limit thin disks. If not, disks must be reserved. */
 bool thin_is_supported(void);
-/* After the mount. False: errno. */
+/* After the mount of the image `disk` at `data`. False: errno. */
 bool thin_open(struct thin *thin);
+/* The same for a volume. `image` is borrowed. */
+bool thin_open_shared(struct thin *thin, const char *image, const char *mount);
 /* The present value for `failed`. */
 bool thin_has_failed(const struct thin *thin);
 /* Renews the allowance, and returns the milliseconds until the next call. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/keeper/fs/disk.h"
+#include "node/keeper/fs/volume_image.h"
 
 enum lock_byte {
     HOLDER, /* exclusive: the keeper of the VM that holds the volume */
@@ -36,7 +37,8 @@ static bool is_cooperative(int users)
 
 /* Returns 0 or an errno; EAGAIN if the device has another image. A device keeps its image for as
  * long as it is open. */
-static int mount_if_attached(const char *device, const struct stat *image, const char *target)
+static int mount_if_attached(const char *device, const struct stat *image, const char *target,
+                             bool thin)
 {
     struct loop_info64 info = {0};
     const int fd = open(device, O_RDONLY | O_CLOEXEC);
@@ -47,13 +49,13 @@ static int mount_if_attached(const char *device, const struct stat *image, const
     }
     if (ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_device == image->st_dev &&
         info.lo_inode == image->st_ino) {
-        error = disk_mount_device(device, target) ? 0 : errno;
+        error = disk_mount_device(device, target, thin) ? 0 : errno;
     }
     (void)close(fd);
     return error;
 }
 
-static bool mount_attached(const char *image, const char *target)
+static bool mount_attached(const char *image, const char *target, bool thin)
 {
     struct stat info;
     glob_t devices;
@@ -64,7 +66,7 @@ static bool mount_attached(const char *image, const char *target)
     }
     if (glob("/dev/loop[0-9]*", GLOB_NOSORT, NULL, &devices) == 0) {
         for (size_t i = 0; i < devices.gl_pathc && error == EAGAIN; i++) {
-            error = mount_if_attached(devices.gl_pathv[i], &info, target);
+            error = mount_if_attached(devices.gl_pathv[i], &info, target, thin);
         }
         globfree(&devices);
     }
@@ -74,12 +76,13 @@ static bool mount_attached(const char *image, const char *target)
 
 static bool mount_locked(int users, const char *image, const char *target, bool shared)
 {
+    struct volume_image kind;
     char path[PATH_MAX];
 
-    if (!shared && !lock(users, HOLDER)) {
+    if ((!shared && !lock(users, HOLDER)) || !volume_image_read(AT_FDCWD, image, &kind)) {
         return false;
     }
-    if (disk_mount(image, target)) {
+    if (disk_mount(image, target, kind.thin)) {
         (void)snprintf(path, sizeof path, "%s/lost+found", target);
         (void)rmdir(path); /* programs expect a new volume to be empty */
         return lock(users, COOPERATIVE);
@@ -88,10 +91,10 @@ static bool mount_locked(int users, const char *image, const char *target, bool 
         return false;
     }
     if (is_cooperative(users)) {
-        return lock(users, COOPERATIVE) && mount_attached(image, target);
+        return lock(users, COOPERATIVE) && mount_attached(image, target, kind.thin);
     }
     errno = EAGAIN;
-    return shared && mount_attached(image, target);
+    return shared && mount_attached(image, target, kind.thin);
 }
 
 int volume_mount(const char *image, const char *target, bool shared)
@@ -107,4 +110,28 @@ int volume_mount(const char *image, const char *target, bool shared)
     (void)close(users);
     errno = error;
     return -1;
+}
+
+void volume_write_usage(int users, uint64_t used_bytes)
+{
+    uint64_t before = 0;
+
+    if (pread(users, &before, sizeof before, 0) != (ssize_t)sizeof before || before != used_bytes) {
+        (void)!pwrite(users, &used_bytes, sizeof used_bytes, 0);
+    }
+}
+
+bool volume_read_usage(int at, const char *image, uint64_t *used_bytes)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s.users", image);
+    const int users = openat(at, path, O_RDONLY | O_CLOEXEC);
+    if (users < 0) {
+        return false;
+    }
+    const bool ok = is_cooperative(users) &&
+                    pread(users, used_bytes, sizeof *used_bytes, 0) == (ssize_t)sizeof *used_bytes;
+    (void)close(users);
+    return ok;
 }

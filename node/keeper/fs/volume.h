@@ -1,17 +1,25 @@
 /*
- * volume - mounts a volume's image for the VM that holds it, or for a one-off VM beside it. Shell.
+ * volume - mounts a volume's image for the VM that holds it, or for VMs that share it. Shell.
  *
  * An image has at most one loop device, which owns the lock on the image (disk.h). Every further VM
  * mounts that device, so all of them share one file system with its page cache and file locks.
- * Keepers coordinate through byte locks on the file IMAGE.users.
+ * Keepers coordinate through byte locks on the file IMAGE.users, and publish the usage in it.
  */
 #ifndef FLY_KEEPER_VOLUME_H
 #define FLY_KEEPER_VOLUME_H
 
 #include <stdbool.h>
+#include <stdint.h>
+
+/* In a VM's directory, with an ID appended: the agent names each VM that must end first. */
+#define VOLUME_AFTER "after-"
 
 /* Returns a descriptor to keep open until the volume is unmounted, or -1 with errno. EAGAIN, EBUSY:
  * the previous holder has not ended yet, or the image is being copied. */
 int volume_mount(const char *image, const char *target, bool shared);
+/* `users` is that descriptor. The superblock of a mounted file system has no current figure. */
+void volume_write_usage(int users, uint64_t used_bytes);
+/* `image` is relative to the directory `at`. False: no keeper has it mounted. */
+bool volume_read_usage(int at, const char *image, uint64_t *used_bytes);
 
 #endif

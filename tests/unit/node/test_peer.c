@@ -142,6 +142,8 @@ static const struct {
     {"fly.v1.Slice/Machines", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {"fly.v1.Slice/Host", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_DASH},
     {"fly.v1.Slice/List", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
+    {"fly.v1.VolumeTransfers/Export", SOME, TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},
+    {"fly.v1.VolumeTransfers/Import", SOME, TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},
     {"fly.v1.Deploys/Start", SOME, TOKEN_SCOPE_RUN, 0},
     {"fly.v1.Deploys/Upload", SOME, TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},
     {"fly.v1.Deploys/Get", SOME, TOKEN_SCOPE_READ | TOKEN_SCOPE_RUN, NODE_ROLE_EDGE},

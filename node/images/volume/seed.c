@@ -1,0 +1,277 @@
+/*
+ * seed - merges a directory of the project into a volume (merge.h). Beside `data`, the volume has:
+ *
+ *   seed.manifest   the project's files at the previous merge
+ *   seed.new/       the next merge while it is prepared: its plan, its manifest, and the new file
+ *                   of the plan's entry N under the name N
+ *   seed.ready/     the same, once it is on the disk. A merge that was interrupted from here on is
+ *                   finished by the next one, so no VM starts with half of a database.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/images/volume/files.h"
+#include "node/images/volume/manifest.h"
+#include "node/images/volume/tool.h"
+
+#define MANIFEST "seed.manifest"
+#define NEW "seed.new"
+#define READY "seed.ready"
+#define CONFLICT_SUFFIX ".flylight-new"
+
+enum { PROJECT = STDIN_FILENO, NOTES_MAX = 20, STAGED_SIZE = 48, START_BYTES = 512 };
+
+struct seed {
+    int data;
+    struct manifest base;
+    struct manifest project;
+    struct manifest plan;
+    size_t notes;
+};
+
+static void note(struct seed *s, const char *path, const char *text)
+{
+    if (++s->notes <= NOTES_MAX) {
+        (void)printf("%.200s %s\n", path, text);
+    }
+}
+
+/* --- planning --- */
+
+static bool has_marker(int data, const char *path, size_t directory_size)
+{
+    char marker[PATH_MAX + NAME_MAX];
+
+    for (const char *const *name = merge_database_markers; *name != NULL; name++) {
+        (void)snprintf(marker, sizeof marker, "%.*s%s", (int)directory_size, path, *name);
+        const int fd = files_open(data, marker, O_PATH);
+        if (fd >= 0) {
+            (void)close(fd);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_in_database(int data, const char *path)
+{
+    char main_file[PATH_MAX];
+    uint8_t start[START_BYTES];
+
+    for (size_t size = 0; path[size] != '\0' && !merge_is_configuration(path); size++) {
+        if ((size == 0 || path[size - 1] == '/') && has_marker(data, path, size)) {
+            return true;
+        }
+    }
+    (void)snprintf(main_file, sizeof main_file, "%.*s", (int)merge_main_file(path), path);
+    const int fd = files_open(data, main_file, O_RDONLY | O_NONBLOCK);
+    if (fd < 0) {
+        return false;
+    }
+    const ssize_t size = pread(fd, start, sizeof start, 0);
+    (void)close(fd);
+    return size >= 0 && merge_is_database_file(main_file, start, (size_t)size);
+}
+
+static void stage_file(const char *path, uint8_t kind, const char *staged)
+{
+    const int from = files_open(PROJECT, path, O_RDONLY);
+    const int to =
+        open(staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kind == MERGE_PROGRAM ? 0755 : 0644);
+    ssize_t sent = from >= 0 && to >= 0 ? 1 : -1;
+
+    while (sent > 0) {
+        sent = sendfile(to, from, NULL, 1 << 30);
+    }
+    tool_check(sent == 0 && close(to) == 0 && close(from) == 0, path);
+}
+
+static void stage(struct seed *s, const char *path, const struct merge_version *version,
+                  enum merge_action action)
+{
+    char staged[STAGED_SIZE];
+    char target[PATH_MAX] = "";
+
+    (void)snprintf(staged, sizeof staged, NEW "/%zu", s->plan.count);
+    manifest_add(&s->plan, path, version, action);
+    if (version->kind == MERGE_LINK) {
+        tool_check(readlinkat(PROJECT, path, target, sizeof target - 1) > 0 &&
+                       symlink(target, staged) == 0,
+                   path);
+    } else if (version->kind == MERGE_FILE || version->kind == MERGE_PROGRAM) {
+        stage_file(path, version->kind, staged);
+    }
+}
+
+static void plan_path(struct seed *s, const char *path)
+{
+    const struct merge_version *base = manifest_find(&s->base, path);
+    const struct merge_version *project = manifest_find(&s->project, path);
+
+    if (!merge_has_changed(base, project)) {
+        return;
+    }
+    const bool in_database = is_in_database(s->data, path);
+    const struct merge_version volume = manifest_read_version(s->data, path, !in_database);
+    const enum merge_action action = merge_decide(base, project, &volume, in_database);
+    if (action == MERGE_PROTECTED) {
+        note(s, path, "belongs to a database, so the project's version is not used");
+    } else if (action == MERGE_CONFLICT && project->kind == MERGE_DIRECTORY) {
+        note(s, path, "is a directory in the project, but the service has a file there");
+    } else if (action != MERGE_KEEP) {
+        stage(s, path, project, action);
+    }
+}
+
+static void plan(struct seed *s)
+{
+    tool_check(mkdir(NEW, 0700) == 0, "cannot write to the volume");
+    for (size_t i = s->base.count; i-- > 0;) { /* a directory goes after its contents */
+        if (manifest_find(&s->project, s->base.entries[i].path)->kind == MERGE_ABSENT) {
+            plan_path(s, s->base.entries[i].path);
+        }
+    }
+    for (size_t i = 0; i < s->project.count; i++) {
+        plan_path(s, s->project.entries[i].path);
+    }
+    manifest_save(&s->plan, NEW "/plan");
+    manifest_save(&s->project, NEW "/manifest");
+    manifest_fini(&s->plan);
+    files_sync();
+    tool_check(rename(NEW, READY) == 0, "cannot write to the volume");
+}
+
+/* --- applying: each step may be repeated. False: errno. --- */
+
+/* A replaced file keeps the owner and the permissions that the service gave it. */
+static bool put_file(int directory, const char *name, const char *staged, uint8_t kind)
+{
+    struct stat old;
+    const bool exists = fstatat(directory, name, &old, AT_SYMLINK_NOFOLLOW) == 0;
+
+    if (exists && S_ISREG(old.st_mode) && kind != MERGE_LINK) {
+        const mode_t executable = kind == MERGE_PROGRAM ? (old.st_mode & 0444) >> 2 : 0;
+        if (chown(staged, old.st_uid, old.st_gid) != 0 ||
+            chmod(staged, (old.st_mode & 0666) | executable) != 0) {
+            return false;
+        }
+    } else if (!files_inherit_owner(directory, AT_FDCWD, staged)) {
+        return false;
+    }
+    if (exists && S_ISDIR(old.st_mode)) {
+        (void)unlinkat(directory, name, AT_REMOVEDIR);
+    }
+    return renameat(AT_FDCWD, staged, directory, name) == 0;
+}
+
+static bool apply_in(struct seed *s, const struct manifest_entry *e, int directory,
+                     const char *name, const char *staged)
+{
+    char beside[NAME_MAX + sizeof CONFLICT_SUFFIX];
+
+    if (e->action == MERGE_REMOVE) {
+        return unlinkat(directory, name, 0) == 0 || unlinkat(directory, name, AT_REMOVEDIR) == 0 ||
+               errno == ENOENT || errno == ENOTEMPTY;
+    }
+    if (e->version.kind == MERGE_DIRECTORY) {
+        (void)unlinkat(directory, name, 0);
+        return mkdirat(directory, name, 0755) == 0 ? files_inherit_owner(directory, directory, name)
+                                                   : errno == EEXIST;
+    }
+    if (faccessat(AT_FDCWD, staged, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
+        return true;
+    }
+    if (e->action == MERGE_WRITE) {
+        return put_file(directory, name, staged, e->version.kind);
+    }
+    note(s, e->path,
+         "was changed by both the service and the project: the service's version stays, and the "
+         "project's has the suffix " CONFLICT_SUFFIX);
+    (void)snprintf(beside, sizeof beside, "%s" CONFLICT_SUFFIX, name);
+    return put_file(directory, beside, staged, e->version.kind);
+}
+
+static void apply_entry(struct seed *s, size_t index)
+{
+    const struct manifest_entry *e = &s->plan.entries[index];
+    const char *slash = strrchr(e->path, '/');
+    char parent[PATH_MAX];
+    char staged[STAGED_SIZE];
+
+    (void)snprintf(parent, sizeof parent, "%.*s", slash != NULL ? (int)(slash - e->path) : 0,
+                   e->path);
+    (void)snprintf(staged, sizeof staged, READY "/%zu", index);
+    const int directory = e->action == MERGE_REMOVE
+                              ? files_open(s->data, parent, O_RDONLY | O_DIRECTORY)
+                              : files_make_directories(s->data, parent);
+    if (directory < 0 || !apply_in(s, e, directory, slash != NULL ? slash + 1 : e->path, staged)) {
+        tool_check(errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EISDIR ||
+                       errno == ENAMETOOLONG,
+                   e->path);
+        if (e->action != MERGE_REMOVE) {
+            note(s, e->path, "is not updated, because the service's files are in the way");
+        }
+    }
+    if (directory >= 0) {
+        (void)close(directory);
+    }
+}
+
+static void apply(struct seed *s)
+{
+    if (!manifest_load(&s->plan, READY "/plan")) {
+        return;
+    }
+    for (size_t i = 0; i < s->plan.count; i++) {
+        apply_entry(s, i);
+    }
+    manifest_fini(&s->plan);
+    tool_check((rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
+                   rename(READY, NEW) == 0,
+               "cannot write to the volume");
+    files_remove_tree(NEW);
+    files_sync();
+}
+
+/* An unchanged project writes nothing, so a service with a full volume still starts. */
+static bool differs(const struct seed *s)
+{
+    bool changed = s->base.count != s->project.count;
+
+    for (size_t i = 0; i < s->project.count && !changed; i++) {
+        const struct manifest_entry *e = &s->project.entries[i];
+        changed = merge_has_changed(manifest_find(&s->base, e->path), &e->version);
+    }
+    return changed;
+}
+
+void volume_seed(char **arguments)
+{
+    struct seed s = {.data = files_open_directory("data")};
+
+    files_remove_tree(NEW);
+    apply(&s);
+    const bool first = !manifest_load(&s.base, MANIFEST);
+    if (first && files_is_empty(s.data)) {
+        tool_check(fchown(s.data, (uid_t)strtoul(arguments[0], NULL, 10),
+                          (gid_t)strtoul(arguments[1], NULL, 10)) == 0,
+                   "cannot set the volume's owner");
+    }
+    manifest_scan(&s.project, PROJECT);
+    if (first || differs(&s)) {
+        plan(&s);
+        apply(&s);
+    }
+    if (s.notes > NOTES_MAX) {
+        (void)printf("%zu more files of the project are not updated\n", s.notes - NOTES_MAX);
+    }
+    manifest_fini(&s.base);
+    manifest_fini(&s.project);
+}
