@@ -12,13 +12,14 @@ volume_is() {
 }
 # launched VOLUME PROGRAM
 launched() {
-    expect_exit 0 flyrpc launch --json --timeout 60s --region SIN --memory 100MB --wait --volume "$1" -- sh -c "$2"
+    expect_exit 0 flyrpc launch --json --timeout 60s --region SIN --cores 1 --memory 100MB --wait --volume "$1" -- sh -c "$2"
     vm=$(json_get .id)
 }
 inside() { expect_exit 0 flyrpc exec "$vm" -- sh -c "$1"; }
 # describe DIRECTORY - all that an archive must keep
 describe() (
-    cd "$1" && find . -printf '%p %y %m %U %G %n %l %Ts\n' | sort && find . -type f -exec cksum {} + | sort &&
+    cd "$1" && stat -c %u:%g:%a . && find . -mindepth 1 -printf '%p %y %m %U %G %n %l %Ts\n' | sort &&
+        find . -type f -exec cksum {} + | sort &&
         python3 -c 'import os; print(os.getxattr("private/table", "user.origin"))'
 )
 # exported NAME [OPTION...] - unpacks it as $tmp/back

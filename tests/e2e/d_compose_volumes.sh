@@ -1,0 +1,110 @@
+#!/bin/bash
+# The storage of Compose projects: volumes that images fill and services share, project files at any path, and project
+# directories that keep what a service writes while they follow the project.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/compose/stack.sh"
+
+box=$tmp/box
+# says SERVICE COMMAND TEXT
+says() {
+    expect_exit 0 fly exec "box/$1" -- sh -c "$2"
+    expect_equal "$(cat "$out")" "$3" "the output of '$2' in $1"
+}
+refuses() { expect_exit 1 fly exec "box/$1" -- sh -c "{ $2; } || exit 1"; }
+# sql FILE STATEMENT - in the project
+sql() { python3 -c 'import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])' "$box/$1" "$2"; }
+
+step "three hosts and an image"
+stack_hosts_up
+image_begin tools
+image_add /usr/bin/{cksum,ln,stat,test}
+image_user app 1000
+mkdir -p "$tree/srv/site/assets"
+echo logo >"$tree/srv/site/assets/logo"
+ln "$tree/srv/site/assets/logo" "$tree/srv/site/icon"
+chown -R 1000:1000 "$tree/srv/site"
+chmod 750 "$tree/srv/site"
+image_push tools:1 --config.cmd sleep --config.cmd 100000
+
+step "a project with every kind of mount"
+mkdir -p "$box"/{data/pg/base,conf}
+for name in updated removed edited both; do echo one >"$box/data/$name"; done
+echo 15 >"$box/data/pg/PG_VERSION"
+echo one | tee "$box"/{data/pg/base/table,data/pg/postgresql.conf,conf/a,single.ini,inner.txt} >/dev/null
+echo hunter2 >"$box/password"
+sql data/store "create table t(x)"
+long=a-volume-with.a_very_long_name-that-no-limit-of-63-characters-would-allow
+cat >"$box/compose.yaml" <<YAML
+services:
+  reader:
+    image: tools:1
+    init: true
+    volumes:
+      - site.files:/elsewhere:ro
+      - ./data:/data:ro
+  writer:
+    image: tools:1
+    init: true
+    user: app
+    depends_on: [reader]
+    secrets: [{source: password, uid: "1000", mode: 0400}]
+    volumes:
+      - site.files:/srv/site
+      - {type: volume, source: site.files, target: /assets, volume: {subpath: assets}}
+      - ./inner.txt:/srv/site/assets/inner.txt:ro
+      - ./conf:/app:ro
+      - ./data:/data
+      - ./single.ini:/etc/single.ini
+  many:
+    image: tools:1
+    init: true
+    user: nobody
+    secrets: [{source: password, uid: "1000", mode: 0400}]
+    volumes:
+      - {type: volume, source: $long, target: /srv/site, volume: {nocopy: true}}
+$(for i in {1..17}; do echo "      - /anonymous/$i"; done)
+secrets:
+  password: {file: ./password}
+volumes:
+  site.files:
+  $long:
+YAML
+stack_deploy "$box"
+
+step "the image fills a volume that another service has mounted already"
+says reader 'ls -A /elsewhere; stat -c "%u %a" /elsewhere; stat -c "%u %h" /elsewhere/icon' $'assets\nicon\n1000 750\n1000 2'
+says writer 'echo new >/assets/new; cat /srv/site/assets/new /srv/site/assets/inner.txt /app/a' $'new\none\none'
+says reader 'cat /elsewhere/assets/new' new
+refuses reader 'touch /elsewhere/x'
+refuses writer 'touch /app/x'
+says many 'ls -A /srv/site; grep -c " /anonymous/" /proc/mounts' 17
+
+step "only its owner reads a secret"
+says writer 'cat /run/secrets/password; stat -c "%u %a" /run/secrets/password' $'hunter2\n1000 400'
+refuses many 'cat /run/secrets/password'
+for file in "$tmp"/*/*/folders/*/ "$tmp"/*/folders/*/; do
+    [ ! -d "$file" ] || ! setpriv --reuid 65534 --regid 65534 --clear-groups ls "$file" 2>/dev/null ||
+        fail "any user of the host can read $file"
+done
+
+step "a deploy brings the project's changes, and keeps the service's"
+says writer 'cd /data; for f in created edited both; do echo service >$f; done; echo wal >store-wal' ""
+expect_exit 0 fly exec box/writer -- cksum /data/store
+store=$(cat "$out")
+echo two | tee "$box"/{data/{updated,both,added},data/pg/{base/table,postgresql.conf},conf/a,single.ini} >/dev/null
+rm "$box/data/removed"
+sql data/store "insert into t values (1)"
+stack_deploy "$box"
+says reader 'cd /data; cat updated added created edited both both.flylight-new' $'two\ntwo\nservice\nservice\nservice\ntwo'
+says writer 'cat /app/a /etc/single.ini; test ! -e /data/removed && echo service >/etc/single.ini' $'two\ntwo'
+says writer 'cksum /data/store; cat /data/pg/base/table /data/pg/postgresql.conf' "$store"$'\none\ntwo'
+says writer 'stat -c %u /data/added /data/updated' $'1000\n1000'
+expect_exit 0 fly logs box
+expect_text "$out" "both was changed by both the service and the project"
+expect_text "$out" "store belongs to a database"
+
+step "a rollback returns to the old files, and a link in the volume leads no file elsewhere"
+says writer 'mv /data/pg /data/moved && ln -s moved /data/pg' ""
+expect_exit 0 fly rollback box
+says writer 'cd /data; cat updated removed created /etc/single.ini moved/postgresql.conf' $'one\none\nservice\nservice\ntwo'
+says reader 'cat /elsewhere/assets/new' new
