@@ -17,7 +17,7 @@ enum { DIGEST_SIZE = 32 };
 struct reading {
     struct saving *s;
     Fly__V1__SavedApp *saved;
-    const Fly__V1__ReleasesReply *stored; /* of all apps, on all hosts */
+    const Fly__V1__ReleasesReply *stored; /* the app's releases on all hosts */
     uint8_t own[crypto_box_PUBLICKEYBYTES];
     uint8_t secret[crypto_box_SECRETKEYBYTES];
 };
@@ -129,8 +129,16 @@ static bool read_workloads(struct reading *r)
 {
     const Fly__V1__App *app = r->saved->record;
     Fly__V1__ReleasesReply own = FLY__V1__RELEASES_REPLY__INIT;
+    Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
     size_t current = 0;
 
+    request.app = app->name;
+    request.subject = app->owner;
+    request.software = SOFTWARE_APPS;
+    r->stored = backup_call(r->s->job, &rpc_edge_releases, &request.base);
+    if (r->stored == NULL) {
+        return false;
+    }
     for (size_t i = 0; i < r->stored->n_releases; i++) {
         if (belongs_to(app, r->stored->releases[i])) {
             BACKUP_APPEND(r->s->job, &own, releases, r->stored->releases[i]);
@@ -192,6 +200,16 @@ static bool read_from(struct reading *r, Fly__V1__ReadReleaseFileRequest *q,
            backup_fail(job, FLY_DATA_LOSS, "a host's copy of the app's files is damaged");
 }
 
+static bool stores_app(const struct reading *r, const Fly__V1__Machine *host)
+{
+    for (size_t i = 0; i < r->stored->n_releases; i++) {
+        if (strcmp(r->stored->releases[i]->machine, host->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Nothing is written from a host that lacks the file. A directory that a host received before
  * 0.13.0 has one of two orders, so a directory is checked before it is written. */
 static bool write_file(struct reading *r, Fly__V1__SavedFile *file, int fd)
@@ -209,7 +227,7 @@ static bool write_file(struct reading *r, Fly__V1__SavedFile *file, int fd)
     for (size_t i = 0; i < hosts->n_machines && !session_interrupted(); i++) {
         q.slice = (uint32_t)strtoul(hosts->machines[i]->slice, NULL, 16);
         folder.packages_last = false;
-        if (strcmp(hosts->machines[i]->state, "unreachable") == 0) {
+        if (!stores_app(r, hosts->machines[i])) {
             continue;
         }
         bool good = file->layer || read_from(r, &q, file, -1);
@@ -285,11 +303,10 @@ static Fly__V1__SavedApp *find_previous(const struct saving *s, const Fly__V1__A
     return NULL;
 }
 
-static bool save_app(struct saving *s, Fly__V1__App *app, const Fly__V1__ReleasesReply *stored)
+static bool save_app(struct saving *s, Fly__V1__App *app)
 {
     struct backup_job *job = s->job;
-    struct reading r = {
-        .s = s, .saved = backup_message(job, &fly__v1__saved_app__descriptor), .stored = stored};
+    struct reading r = {.s = s, .saved = backup_message(job, &fly__v1__saved_app__descriptor)};
     Fly__V1__SavedApp *old = find_previous(s, app);
     bool refused = false;
 
@@ -313,15 +330,11 @@ static bool save_app(struct saving *s, Fly__V1__App *app, const Fly__V1__Release
 
 bool save_apps(struct saving *s)
 {
-    Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
-
-    request.software = SOFTWARE_APPS;
-    const Fly__V1__ReleasesReply *stored = backup_call(s->job, &rpc_edge_releases, &request.base);
-    for (size_t i = 0; stored != NULL && i < s->apps->n_apps; i++) {
+    for (size_t i = 0; i < s->apps->n_apps; i++) {
         Fly__V1__App *app = s->apps->apps[i]->app;
-        if (app->current != NULL && !save_app(s, app, stored)) {
+        if (app->current != NULL && !save_app(s, app)) {
             return false;
         }
     }
-    return stored != NULL;
+    return true;
 }
