@@ -24,16 +24,6 @@ struct reading {
 
 /* --- workloads --- */
 
-static bool is_current(const Fly__V1__App *app, const Fly__V1__Release *of)
-{
-    for (size_t i = 0; of->number == app->current->number && i < app->current->n_processes; i++) {
-        if (strcmp(app->current->processes[i]->digest, of->digest) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Hosts also store releases that failed, or that were never deployed. */
 static bool belongs_to(const Fly__V1__App *app, const Fly__V1__HostRelease *host)
 {
@@ -44,7 +34,7 @@ static bool belongs_to(const Fly__V1__App *app, const Fly__V1__HostRelease *host
     for (size_t i = 0; valid && i < app->n_discarded; i++) {
         valid = app->discarded[i] != of->number;
     }
-    return valid && (is_current(app, of) || of->time_ms > app->destroyed_ms);
+    return valid && of->time_ms > app->destroyed_ms;
 }
 
 /* Puts the variables back, as a client that deploys the workload sends them. NULL: unreadable. */
@@ -105,7 +95,7 @@ static bool read_workload(struct reading *r, const Fly__V1__Release *of)
     }
     if (w == NULL) {
         return reply != NULL &&
-               backup_fail(job, FLY_UNAVAILABLE, "no host returned release %u", of->number);
+               backup_fail(job, FLY_UNAVAILABLE, "no reachable host has release %u", of->number);
     }
     BACKUP_APPEND(job, r->saved, workloads, backup_pack(job, &w->base));
     add_file(r, w->folder, false);
@@ -130,7 +120,6 @@ static bool read_workloads(struct reading *r)
     const Fly__V1__App *app = r->saved->record;
     Fly__V1__ReleasesReply own = FLY__V1__RELEASES_REPLY__INIT;
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
-    size_t current = 0;
 
     request.app = app->name;
     request.subject = app->owner;
@@ -144,6 +133,14 @@ static bool read_workloads(struct reading *r)
             BACKUP_APPEND(r->s->job, &own, releases, r->stored->releases[i]);
         }
     }
+    for (size_t i = 0; i < app->current->n_processes; i++) { /* a host cuts a long list short */
+        Fly__V1__HostRelease *one = backup_message(r->s->job, &fly__v1__host_release__descriptor);
+        one->release = backup_message(r->s->job, &fly__v1__release__descriptor);
+        one->release->app = app->name;
+        one->release->number = app->current->number;
+        one->release->digest = app->current->processes[i]->digest;
+        BACKUP_APPEND(r->s->job, &own, releases, one);
+    }
     if (own.n_releases > 0) {
         qsort(own.releases, own.n_releases, sizeof(void *), by_release);
     }
@@ -154,11 +151,8 @@ static bool read_workloads(struct reading *r)
         if (!read_workload(r, own.releases[i]->release)) {
             return false;
         }
-        current += is_current(app, own.releases[i]->release);
     }
-    return current == app->current->n_processes ||
-           backup_fail(r->s->job, FLY_UNAVAILABLE, "no reachable host has release %u",
-                       app->current->number);
+    return true;
 }
 
 /* --- files --- */
