@@ -409,6 +409,11 @@ int64_t beacon_deadline(const struct beacon *b)
     return b->say_ms < b->look_ms ? b->say_ms : b->look_ms;
 }
 
+void beacon_set_group(struct beacon *b, const struct seal_ring *group, const char *cluster)
+{
+    seal_ring_derive(&b->config.ring, group, SEAL_BEACON, cluster);
+}
+
 void beacon_set_address(struct beacon *b, const struct gossip_address *address)
 {
     b->config.notice.address = *address;

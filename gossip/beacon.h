@@ -50,6 +50,7 @@ void beacon_ready(struct beacon *b, int64_t now_ms);
 bool beacon_heard(struct beacon *b, struct notice *out);
 void beacon_tick(struct beacon *b, int64_t now_ms);
 int64_t beacon_deadline(const struct beacon *b);
+void beacon_set_group(struct beacon *b, const struct seal_ring *group, const char *cluster);
 void beacon_set_address(struct beacon *b, const struct gossip_address *address);
 /* Whether the node knows no other living member; true speaks sooner. */
 void beacon_set_alone(struct beacon *b, bool alone, int64_t now_ms);

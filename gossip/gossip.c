@@ -100,6 +100,8 @@ struct gossip *gossip_init(void *memory, const struct gossip_config *config, str
     g->boot = config->boot;
     keyring_secret(&g->keys, g->x_secret);
     seal_ring_derive(&g->ring, &config->group, SEAL_GOSSIP, config->cluster);
+    g->refuses = config->refuses;
+    g->refuses_user = config->refuses_user;
     fly_rng_seed(&g->rng, config->seed);
     g->now = now;
     g->started_ms = now.ms;
@@ -270,6 +272,19 @@ bool gossip_forget(struct gossip *g, const struct node_id *id, struct gossip_now
 
     swim_pass_time(g, now);
     return slot != SWIM_NONE && swim_member_forget(g, slot);
+}
+
+void gossip_set_trust(struct gossip *g, const struct seal_ring *group, struct gossip_now now)
+{
+    swim_pass_time(g, now);
+    seal_ring_derive(&g->ring, group, SEAL_GOSSIP, g->cluster);
+    for (uint32_t i = g->count; i > 0; i--) {
+        const uint32_t slot = g->order[i - 1];
+        if (slot != SWIM_SELF && swim_member_refused(g, &g->members[slot].seen.credential.id)) {
+            swim_member_state(g, slot, GOSSIP_DEAD);
+            (void)swim_member_forget(g, slot);
+        }
+    }
 }
 
 void gossip_hint_down(struct gossip *g, const struct node_id *id, struct gossip_now now)

@@ -53,6 +53,15 @@ struct gossip_slice {
 
 enum { GOSSIP_SYNC_STEP_MS = 100, GOSSIP_SYNC_MAX_MS = 63 * GOSSIP_SYNC_STEP_MS };
 
+enum { KEYS_HELD_TOKEN = 1 << 0, KEYS_HELD_CA = 1 << 1 };
+
+/* Digests of a member's keys. Members whose digests differ call Keys.Sync. */
+struct gossip_keys {
+    uint32_t trust;   /* of the trust state in use; 0: the member's version has none */
+    uint32_t secrets; /* of what only key holders have; 0 on other nodes */
+    uint8_t held;     /* KEYS_HELD_* */
+};
+
 /* What a member says of itself beside its credential. Changes rarely: no loads, no counters. */
 struct gossip_meta {
     struct gossip_address address; /* where it is reached; all its ports are on this ip */
@@ -88,6 +97,7 @@ struct gossip_meta {
     bool hands_over;    /* it is about to stop: others are to lead what it leads */
     bool member_learns; /* or is not known to have its vote yet */
     bool log_at_home;   /* though it says that it shares: that is told before the log moves */
+    struct gossip_keys keys;
 };
 
 enum gossip_state {
@@ -160,6 +170,9 @@ struct gossip_config {
     struct seal_ring group; /* the group's keys; purpose keys are derived here */
     struct gossip_timing timing;
     uint64_t seed;
+    /* Whether a node is refused although its credential is valid. NULL: no node is. */
+    bool (*refuses)(void *user, const struct node_id *id);
+    void *refuses_user;
 };
 
 struct gossip_now {
@@ -225,6 +238,8 @@ void gossip_set_credential(struct gossip *g, const struct credential *credential
 /* A dead member, or one that left, is dropped at once, as reap_ms would do. False: none of these.
  */
 bool gossip_forget(struct gossip *g, const struct node_id *id, struct gossip_now now);
+/* Takes new group keys, and drops the members that `refuses` now names. */
+void gossip_set_trust(struct gossip *g, const struct seal_ring *group, struct gossip_now now);
 /* A peer's stream broke: probe it now instead of in its turn. */
 void gossip_hint_down(struct gossip *g, const struct node_id *id, struct gossip_now now);
 /* The host there refused one of our packets (ECONNREFUSED from an ICMP port unreachable): probe

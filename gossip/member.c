@@ -152,6 +152,11 @@ static void drop(struct gossip *g, uint32_t slot)
     swim_member_changed(g, slot); /* the slot is free again when GONE was taken */
 }
 
+bool swim_member_refused(const struct gossip *g, const struct node_id *id)
+{
+    return g->refuses != NULL && g->refuses(g->refuses_user, id);
+}
+
 bool swim_member_forget(struct gossip *g, uint32_t slot)
 {
     if (slot == SWIM_SELF || swim_member_is_up(&g->members[slot])) {
@@ -204,6 +209,9 @@ uint32_t swim_member_add(struct gossip *g, const struct credential *credential)
 
 bool swim_member_buried(const struct gossip *g, const struct packet_claim *claim)
 {
+    if (swim_member_refused(g, &claim->id)) {
+        return true;
+    }
     for (uint32_t i = 0; i < g->tombstone_count; i++) {
         const struct swim_tombstone *t = &g->tombstones[i];
         if (t->until_ms > g->now.ms && node_id_equal(&t->id, &claim->id) &&

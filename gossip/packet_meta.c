@@ -19,6 +19,7 @@ enum {
     META_HANDS_OVER = 1 << 1,
     META_LOG_AT_HOME = 1 << 2,
     META_MEMBER_LEARNS = 1 << 3,
+    META_KEYS_SIZE = 9,
 };
 
 static bool text_ok(const char *text, size_t max)
@@ -55,6 +56,9 @@ static bool has_seat(const struct gossip_meta *m)
  * that it knows, so whatever is told has all before it. */
 void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
 {
+    const bool has_keys = m->keys.trust != 0;
+    const bool is_long = has_seat(m) || has_keys;
+
     fly_put_bytes(w, m->address.ip, sizeof m->address.ip);
     fly_put_u16(w, m->address.port);
     fly_put_u16(w, m->rpc_port);
@@ -69,21 +73,21 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
         fly_put_u64(w, m->slices[i].epoch);
     }
     fly_put_string8(w, m->note);
-    if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || has_seat(m)) {
+    if (m->http_port != 0 || m->runs || m->nng_port != 0 || m->shares || is_long) {
         fly_put_u16(w, m->http_port);
         fly_put_u8(w, (uint8_t)((m->https && m->http_port != 0 ? META_HTTPS : 0) |
                                 (m->runs ? META_RUNS : 0) | (m->shares ? META_SHARES : 0)));
     }
-    if (m->nng_port != 0 || (m->runs && has_env_key(m)) || has_seat(m)) {
+    if (m->nng_port != 0 || (m->runs && has_env_key(m)) || is_long) {
         fly_put_u16(w, m->nng_port);
     }
-    if ((m->runs && has_env_key(m)) || has_seat(m)) {
+    if ((m->runs && has_env_key(m)) || is_long) {
         fly_put_bytes(w, m->env_key, sizeof m->env_key);
     }
-    if ((m->runs && has_env_key(m) && m->names_port != 0) || has_seat(m)) {
+    if ((m->runs && has_env_key(m) && m->names_port != 0) || is_long) {
         fly_put_u16(w, m->names_port);
     }
-    if (has_seat(m)) {
+    if (is_long) {
         fly_put_u8(w, (uint8_t)((m->may_sit ? META_MAY_SIT : 0) |
                                 (m->logs_together ? META_LOGS_TOGETHER : 0) |
                                 m->sync_ms / GOSSIP_SYNC_STEP_MS << META_SYNC_SHIFT));
@@ -92,8 +96,13 @@ void packet_meta_put(struct fly_writer *w, const struct gossip_meta *m)
     const int passing =
         (m->member_fails ? META_MEMBER_FAILS : 0) | (m->hands_over ? META_HANDS_OVER : 0) |
         (m->log_at_home ? META_LOG_AT_HOME : 0) | (m->member_learns ? META_MEMBER_LEARNS : 0);
-    if (has_seat(m) && passing != 0) {
-        fly_put_u8(w, (uint8_t)passing);
+    if (has_keys || (has_seat(m) && passing != 0)) {
+        fly_put_u8(w, has_seat(m) ? (uint8_t)passing : 0);
+    }
+    if (has_keys) {
+        fly_put_u32(w, m->keys.trust);
+        fly_put_u32(w, m->keys.secrets);
+        fly_put_u8(w, m->keys.held);
     }
 }
 
@@ -151,11 +160,18 @@ bool packet_meta_get(struct fly_reader *r, struct gossip_meta *m)
         m->logs_together = (bits & META_LOGS_TOGETHER) != 0;
         m->sync_ms = (uint16_t)((bits >> META_SYNC_SHIFT) * GOSSIP_SYNC_STEP_MS);
         m->seat = fly_get_u32(r);
-        bits = has_seat(m) && fly_reader_left(r) > 0 ? fly_get_u8(r) : 0;
+        bits = fly_reader_left(r) > 0 ? fly_get_u8(r) : 0;
+        bits = has_seat(m) ? bits : 0;
         m->member_fails = (bits & META_MEMBER_FAILS) != 0;
         m->hands_over = (bits & META_HANDS_OVER) != 0;
         m->log_at_home = (bits & META_LOG_AT_HOME) != 0;
         m->member_learns = (bits & META_MEMBER_LEARNS) != 0;
+    }
+    if (fly_reader_left(r) >= META_KEYS_SIZE) {
+        const uint32_t trust = fly_get_u32(r);
+        const uint32_t secrets = fly_get_u32(r);
+        const uint8_t held = fly_get_u8(r);
+        m->keys = trust != 0 ? (struct gossip_keys){trust, secrets, held} : (struct gossip_keys){0};
     }
     return packet_meta_ok(m);
 }

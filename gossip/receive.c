@@ -166,6 +166,10 @@ static void receive_plain(struct gossip *g, struct swim_arrival *a)
     bool has_mac = (a->header.flags & PACKET_MAC) != 0;
 
     a->sender = swim_member_find(g, &a->header.from);
+    if (a->sender == SWIM_NONE && swim_member_refused(g, &a->header.from)) {
+        g->counters.refused_credential++;
+        return;
+    }
     if (!for_us) {
         if (a->header.type == PACKET_ACK && a->sender != SWIM_NONE) {
             swim_probe_relay(g, a);

@@ -194,6 +194,8 @@ struct gossip {
     struct node_keys keys;
     uint8_t x_secret[KEYRING_SIZE];
     struct seal_ring ring;
+    bool (*refuses)(void *user, const struct node_id *id);
+    void *refuses_user;
     struct fly_rng rng;
     struct gossip_now now;
     int64_t started_ms;
@@ -306,6 +308,7 @@ uint32_t swim_member_others(const struct gossip *g);
 uint32_t swim_member_at_address(const struct gossip *g, const struct gossip_address *address);
 void swim_member_reap(struct gossip *g);
 /* False: it is up, or this node. */
+bool swim_member_refused(const struct gossip *g, const struct node_id *id);
 bool swim_member_forget(struct gossip *g, uint32_t slot);
 /* The pair's key, made at the first use; NULL: the member's key is no good. */
 const uint8_t *swim_member_pair(struct gossip *g, uint32_t slot);

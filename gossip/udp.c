@@ -33,8 +33,9 @@ struct gossip_thread {
     struct udp_socket socket;
     int wake; /* eventfd */
     pthread_t thread;
-    struct udp_there there; /* the thread's own */
-    struct beacon *beacon;  /* the thread's own; NULL: not wanted */
+    struct udp_there there;    /* the thread's own */
+    struct beacon *beacon;     /* the thread's own; NULL: not wanted */
+    atomic_bool group_changed; /* the beacon has older keys than config.gossip.group */
 
     pthread_mutex_t lock; /* everything below; held for one call of the core at a time */
     struct gossip *core;
@@ -339,6 +340,15 @@ static int wait_ms(struct gossip_thread *t)
     return (int)(due_ms - now_ms < most_ms ? due_ms - now_ms : most_ms);
 }
 
+static void rekey_beacon(struct gossip_thread *t)
+{
+    if (atomic_exchange(&t->group_changed, false) && t->beacon != NULL) {
+        lock(t);
+        beacon_set_group(t->beacon, &t->config.gossip.group, t->config.gossip.cluster);
+        unlock(t);
+    }
+}
+
 static void *thread_main(void *argument)
 {
     struct gossip_thread *t = argument;
@@ -353,6 +363,7 @@ static void *thread_main(void *argument)
         }
     }
     while (turn(t)) {
+        rekey_beacon(t);
         if (poll(fds, FLY_ARRAY_COUNT(fds), wait_ms(t)) <= 0) {
             continue;
         }
@@ -504,6 +515,16 @@ void gossip_thread_set_credential(struct gossip_thread *t, const struct credenti
     lock(t);
     gossip_set_credential(t->core, credential, read_clocks());
     unlock(t);
+    wake(t);
+}
+
+void gossip_thread_set_trust(struct gossip_thread *t, const struct seal_ring *group)
+{
+    lock(t);
+    gossip_set_trust(t->core, group, read_clocks());
+    t->config.gossip.group = *group;
+    unlock(t);
+    atomic_store(&t->group_changed, true);
     wake(t);
 }
 

@@ -58,6 +58,7 @@ uint16_t gossip_thread_port(const struct gossip_thread *t);
  * node wants: the watchdog may hold it at 0. address.port stays the bound one, whatever it says. */
 void gossip_thread_set_meta(struct gossip_thread *t, const struct gossip_meta *meta);
 void gossip_thread_set_credential(struct gossip_thread *t, const struct credential *credential);
+void gossip_thread_set_trust(struct gossip_thread *t, const struct seal_ring *group);
 bool gossip_thread_forget(struct gossip_thread *t, const struct node_id *id);
 void gossip_thread_hint_down(struct gossip_thread *t, const struct node_id *id);
 /* A copy of all members, self among them, at most max; returns how many there are. Any thread;

@@ -8,6 +8,7 @@ fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wi
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
 fly_library(fly_apps GLOB apps/*.c apps/*/*.c LINK fly_wire)
 fly_library(fly_domains GLOB domains/*.c LINK fly_wire)
+fly_library(fly_trust GLOB trust/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
 fly_library(fly_names GLOB names/names.c names/plan.c LINK fly_wire)
 set(lan_core lan/mdns.c lan/mdns_packet.c lan/mdns_receive.c lan/mdns_send.c lan/floating.c)
@@ -30,10 +31,10 @@ fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/s
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
     GLOB *.c backup/*.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
-        history/*.c join/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
+        history/*.c join/*.c keys/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
         links/*.c loop/*.c exec/*.c names/*.c ports/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c
-    LINK fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
+    LINK fly_trust fly_floating fly_apps fly_domains fly_slice fly_catalog fly_council fly_edge fly_images fly_names fly_agent fly_etcd fly_journal fly_rpc fly_feed fly_nng fly_door
         fly_grpc fly_gossip_io fly_dash PkgConfig::UV PkgConfig::JANSSON PkgConfig::SSL ${CSV_LIBRARY})
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.c)

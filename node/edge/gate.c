@@ -20,17 +20,24 @@ static struct fly_bytes implicit_of(const struct gate *gate)
     return (struct fly_bytes){(const uint8_t *)gate->config.cluster, GATE_CLUSTER_SIZE - 1};
 }
 
+void gate_set_issuers(struct gate *gate, const struct token_public_key *issuers, uint32_t count)
+{
+    FLY_CHECK(count >= 1 && count <= GATE_ISSUERS_MAX);
+    gate->config.issuer_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        gate->config.issuers[i] = issuers[i];
+        gate->kids[i] = token_key_id_of(&issuers[i]);
+    }
+}
+
 void gate_init(struct gate *gate, const struct gate_config *config)
 {
-    FLY_CHECK(config->issuer_count >= 1 && config->issuer_count <= GATE_ISSUERS_MAX);
     FLY_CHECK(strnlen(config->cluster, GATE_CLUSTER_SIZE) == GATE_CLUSTER_SIZE - 1);
     FLY_CHECK(config->verify_per_s == 0 ||
               (config->verify_per_s <= 1000000 && config->verify_burst >= 1));
     memset(gate, 0, sizeof *gate);
     gate->config = *config;
-    for (uint32_t i = 0; i < config->issuer_count; i++) {
-        gate->kids[i] = token_key_id_of(&config->issuers[i]);
-    }
+    gate_set_issuers(gate, config->issuers, config->issuer_count);
     gate->budget.at_ms = INT64_MIN;
 }
 
@@ -100,15 +107,32 @@ static enum fly_status refuse_invalid(struct gate *gate, const char *why,
     return refuse(refusal, FLY_UNAUTHENTICATED, GATE_TOKEN_INVALID, "%s", why);
 }
 
+/* NULL: the key was retired. */
+static const char *kid_of(const struct gate *gate, const struct gate_peer *peer)
+{
+    for (uint32_t i = 0; i < gate->config.issuer_count; i++) {
+        if (peer->issuer == 0 || peer->issuer == fly_load_u64(gate->config.issuers[i].bytes)) {
+            return gate->kids[i].text;
+        }
+    }
+    return NULL;
+}
+
 enum fly_status gate_revoked(struct gate *gate, const struct gate_peer *peer,
                              struct gate_refusal *refusal)
 {
     char when[FLY_TIME_TEXT_SIZE];
-    int64_t revoked_ms = gate->config.book != NULL
-                             ? token_book_revoked(gate->config.book, peer->id, peer->subject,
-                                                  gate->kids[peer->issuer].text, peer->issued_ms)
-                             : 0;
+    const char *kid = kid_of(gate, peer);
 
+    if (kid == NULL) {
+        gate->stats.refused_revoked++;
+        return refuse(refusal, FLY_UNAUTHENTICATED, GATE_TOKEN_INVALID,
+                      "token: the issuer key was retired");
+    }
+    int64_t revoked_ms =
+        gate->config.book != NULL
+            ? token_book_revoked(gate->config.book, peer->id, peer->subject, kid, peer->issued_ms)
+            : 0;
     if (revoked_ms == 0) {
         return FLY_OK;
     }
@@ -237,8 +261,8 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     const struct token_claims claims = chain.claims;
     const struct token_public_key *issuer = find_issuer(gate, &chain.links[0]);
     if (issuer == NULL) {
-        return refuse_invalid(gate, "token: the issuer key does not belong to this cluster",
-                              refusal);
+        return refuse_invalid(
+            gate, "token: the issuer key does not belong to this cluster, or was retired", refusal);
     }
     if (claims.expires_ms - claims.issued_ms > GATE_LIFETIME_MAX_MS) {
         return refuse_invalid(gate, "token: lifetime is longer than a year", refusal);
@@ -266,7 +290,7 @@ static enum fly_status admit_unknown(struct gate *gate, uint64_t address, int64_
     out->scopes = claims.scopes;
     out->issued_ms = claims.issued_ms;
     out->expires_ms = claims.expires_ms;
-    out->issuer = (uint8_t)(issuer - gate->config.issuers);
+    out->issuer = fly_load_u64(issuer->bytes);
     out->narrowed = chain.count > 1;
     memcpy(out->region, chain.region, sizeof out->region);
     put_good(gate, hash, valid_from_ms, out);

@@ -8,8 +8,7 @@
  *
  * Steps before the signature only refuse. Both caches are found by a keyed BLAKE2b of the text, so
  * nobody can aim at a slot, and keep no token; junk cannot push a good token out. A token that is
- * cached costs about 1 µs, and never waits for the budget. Good entries live until they expire. A
- * changed issuer list needs a new gate.
+ * cached costs about 1 µs, and never waits for the budget. Good entries live until they expire.
  *
  * One address has a quarter of the budget: who sends junk from there leaves room for new tokens
  * from elsewhere.
@@ -30,7 +29,7 @@
 #include "proto/base/status.h"
 
 enum {
-    GATE_ISSUERS_MAX = 4,
+    GATE_ISSUERS_MAX = 64,
     GATE_CLUSTER_SIZE = 33, /* 32 hex digits and the NUL */
     GATE_CACHE_WAYS = 4,
     GATE_GOOD_SETS = 256,       /* 1,024 tokens */
@@ -65,7 +64,7 @@ struct gate_peer {
     uint32_t scopes;        /* set of enum token_scope */
     int64_t issued_ms;
     int64_t expires_ms;
-    uint8_t issuer;                 /* which of the gate's keys signed it */
+    uint64_t issuer;                /* the first bytes of the key that signed it; 0: no token */
     bool narrowed;                  /* by a holder: it makes no other tokens */
     char region[TOKEN_REGION_SIZE]; /* its VMs are only there; "": anywhere */
 };
@@ -118,6 +117,9 @@ struct gate {
 
 /* FLY_CHECKs the counts and the form of the cluster id. */
 void gate_init(struct gate *gate, const struct gate_config *config);
+
+/* Replaces the accepted keys. Tokens of a key that is left out count as revoked. */
+void gate_set_issuers(struct gate *gate, const struct token_public_key *issuers, uint32_t count);
 
 /* Fills *out with who the token speaks for at `now_ms` of the wall clock.
  * UNAUTHENTICATED: missing, invalid or expired. RESOURCE_EXHAUSTED: too many unknown tokens are

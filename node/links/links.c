@@ -322,10 +322,23 @@ static void link_at_once(struct link *k)
     k->retry_ms = 0;
 }
 
+/* A revoked node leaves the directory while it is alive. A node that returns has a new URL here. */
+static void cut_unknown(struct links *l, const struct directory *d)
+{
+    for (uint32_t i = 0; i < l->count; i++) {
+        struct link *k = l->slots[i];
+        if (k->url[0] != '\0' && directory_member(d, &k->id) == NULL) {
+            link_drop(k);
+            *k = (struct link){.id = k->id, .retry_ms = INT64_MAX};
+        }
+    }
+}
+
 void links_update(struct links *l, const struct directory *d)
 {
     bool back = anybody_back(l, d);
 
+    cut_unknown(l, d);
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         struct link *k = link_find(l, &m->credential.id);

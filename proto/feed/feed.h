@@ -58,6 +58,8 @@ uint16_t feed_publisher_port(const struct feed_publisher *p);
 /* Seals and publishes one message; copies it. Never waits. One thread at a time. (nng 1.5.2 loses
  * the memory of a message that is being sent when its connection breaks: #1713.) */
 void feed_publish(struct feed_publisher *p, struct fly_bytes message);
+/* On the thread that publishes. */
+void feed_publisher_set_ring(struct feed_publisher *p, const struct seal_ring *ring);
 void feed_publisher_counters(struct feed_publisher *p, struct feed_counters *out);
 void feed_publisher_destroy(struct feed_publisher *p);
 
@@ -82,6 +84,7 @@ enum fly_status feed_subscriber_follow(struct feed_subscriber *s, const char *ur
 /* Its connection is closed, and its messages are dropped from now on (one that is being handed up
  * may still arrive). */
 void feed_subscriber_unfollow(struct feed_subscriber *s, uint64_t source);
+void feed_subscriber_set_ring(struct feed_subscriber *s, const struct seal_ring *ring);
 void feed_subscriber_counters(struct feed_subscriber *s, struct feed_counters *out);
 /* Nothing is handed up any more when it returns. Not from `received`. */
 void feed_subscriber_destroy(struct feed_subscriber *s);

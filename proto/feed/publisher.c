@@ -156,6 +156,11 @@ void feed_publish(struct feed_publisher *p, struct fly_bytes message)
     feed_count(&p->counts.bytes, size);
 }
 
+void feed_publisher_set_ring(struct feed_publisher *p, const struct seal_ring *ring)
+{
+    p->ring = *ring;
+}
+
 void feed_publisher_counters(struct feed_publisher *p, struct feed_counters *out)
 {
     feed_counts_read(&p->counts, out);

@@ -164,7 +164,12 @@ static bool take_message(struct feed_subscriber *s, struct tap *tap, const uint8
 {
     size_t plain_size = 0;
 
-    if (size < SEAL_OVERHEAD || !seal_open(&s->ring, sealed, size, s->plain, &plain_size)) {
+    lock(s);
+    struct seal_ring ring = s->ring;
+    unlock(s);
+    const bool opened = seal_open(&ring, sealed, size, s->plain, &plain_size);
+    seal_ring_wipe(&ring);
+    if (!opened) {
         feed_count(&s->counts.refused, 1);
         return false;
     }
@@ -474,6 +479,13 @@ void feed_subscriber_unfollow(struct feed_subscriber *s, uint64_t source)
     unfollow(s, source, NULL);
     unlock(s);
     wake(s);
+}
+
+void feed_subscriber_set_ring(struct feed_subscriber *s, const struct seal_ring *ring)
+{
+    lock(s);
+    s->ring = *ring;
+    unlock(s);
 }
 
 void feed_subscriber_counters(struct feed_subscriber *s, struct feed_counters *out)

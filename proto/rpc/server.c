@@ -181,6 +181,23 @@ void rpc_server_close(struct rpc_server *server)
     (void)pthread_mutex_unlock(&server->lock);
 }
 
+void rpc_server_disconnect(struct rpc_server *server, bool (*matches)(void *user, const void *peer),
+                           void *user)
+{
+    (void)pthread_mutex_lock(&server->lock);
+    for (struct fly_list *node = server->connections.next; node != &server->connections;
+         node = node->next) {
+        struct server_conn *conn = FLY_CONTAINER(node, struct server_conn, node);
+        rpc_link_lock(&conn->link);
+        const bool match = !conn->closed && conn->peer != NULL && matches(user, conn->peer);
+        rpc_link_unlock(&conn->link);
+        if (match) {
+            transport_close(conn->link.transport);
+        }
+    }
+    (void)pthread_mutex_unlock(&server->lock);
+}
+
 bool rpc_server_idle(struct rpc_server *server)
 {
     (void)pthread_mutex_lock(&server->lock);

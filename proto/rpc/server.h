@@ -158,6 +158,10 @@ bool rpc_server_idle(struct rpc_server *server);
 /* Closes, waits until idle — so the application's calls must be finished, by now or by another
  * thread — and frees. Blocks; never on a thread of the library. NULL is fine. */
 void rpc_server_destroy(struct rpc_server *server);
+/* Closes the connections whose peer (rpc_hello_accept) matches. `matches` runs under the server's
+ * locks. */
+void rpc_server_disconnect(struct rpc_server *server, bool (*matches)(void *user, const void *peer),
+                           void *user);
 struct rpc_server_counters rpc_server_counters(struct rpc_server *server);
 /* Counts and latencies of every method; lives as long as the server. */
 struct rpc_metrics *rpc_server_metrics(struct rpc_server *server);
