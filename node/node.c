@@ -8,6 +8,7 @@
 #include "node/host/ticket.h"
 #include "node/links/own_address.h"
 #include "node/loop/node_parts.h"
+#include "node/loop/node_restart.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -163,6 +164,7 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_gossip(n, error);
     }
+    node_keys_start(n);
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_admission(n, error);
     }
@@ -198,6 +200,10 @@ static int run_node(struct node *n)
     node_run_loop(n);
     node_free(n);
     fly_log_info("node.stopped", F_I64("exit_code", n->exit_code));
+    if (n->keys.restart && n->exit_code == 0) {
+        node_restart();
+        return 1;
+    }
     return n->exit_code;
 }
 
@@ -235,6 +241,10 @@ int node_run_dev(const struct node_config *config, const struct config_http *htt
         (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
                             "%s: this node joined a cluster: start it with `flynode run`",
                             config->state);
+        identity_close(&n->identity);
+        return refused(n, &error);
+    }
+    if (node_keys_open(n, &error) != FLY_OK) {
         identity_close(&n->identity);
         return refused(n, &error);
     }
@@ -351,12 +361,16 @@ int node_run(const struct node_config *config, struct config_run *run)
     }
     if (take_kept_addresses(&n->identity.settings, config, run, &error) != FLY_OK ||
         who_we_are(n, config, run, &error) != FLY_OK ||
-        own_address_wait(run, ADDRESS_MS, &error) != FLY_OK) {
+        own_address_wait(run, ADDRESS_MS, &error) != FLY_OK ||
+        node_keys_open(n, &error) != FLY_OK ||
+        who_we_are(n, config, run, &error) != FLY_OK) { /* a promotion adds roles */
+        node_keys_close(n);
         identity_close(&n->identity);
         return refused(n, &error);
     }
     take_kept_host(n, config, run);
     if (node_load_inventory(n, &error) != FLY_OK) {
+        node_keys_close(n);
         identity_close(&n->identity);
         return refused(n, &error);
     }

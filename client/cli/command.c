@@ -10,6 +10,7 @@
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/config/context.h"
+#include "client/lib/config/context_edges.h"
 #include "client/lib/config/context_renew.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
@@ -50,6 +51,7 @@ int command_end(struct command *command, int code)
     /* first what the person waits for, then what only we care about */
     code = fly_program_end(code);
     if (command->session.hello != NULL) {
+        context_edges_learn(&command->settings, &command->session);
         context_renew(&command->settings, command->session.ca_pem);
     }
     session_fini(&command->session);

@@ -225,7 +225,8 @@ enum fly_status identity_load(struct identity_files *files, struct fly_error *er
         }
     }
     sodium_memzero(text, sizeof text);
-    return status;
+    return status == FLY_OK && (files->present & FILE_RECORD) != 0 ? identity_recover(files, error)
+                                                                   : status;
 }
 
 /* --- what belongs together --- */

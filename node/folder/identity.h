@@ -8,9 +8,8 @@
  *   DIR/tls.key        P-256                          DIR/tls.crt      its certificate and issuer's
  *   DIR/tls-ca.pem     the TLS CA                     DIR/gossip.key   the group's keys
  *   DIR/generation     of the last start              DIR/node.json    name, region, addresses
- *   where user tokens are made:      issuer.key
- *   where nodes are admitted:        admission.key, admission, tls-issuer.key, tls-issuer.crt
- *   where admitting nodes are made:  ca.key, tls-ca.key (only at the founder; may be moved away)
+ *   on a key holder, its own:        admission.key, admission, tls-issuer.key, tls-issuer.crt
+ *   on a key holder, the cluster's:  issuer.key, ca.key, tls-ca.key (node/keys/store.h)
  *
  * A folder is founded (identity_found, or a first identity_open) or joins (identity_join_*). An
  * interrupted founding or joining leaves no cluster.json, so nothing that runs; done again it takes
@@ -96,6 +95,10 @@ enum fly_status identity_open(const char *dir, int64_t now_ms, struct identity *
 /* Founds a cluster: ALREADY_EXISTS when the folder has one. Empty name: the host's. */
 enum fly_status identity_found(const char *dir, const struct node_settings *settings,
                                int64_t now_ms, struct identity *out, struct fly_error *error);
+/* The same for an earlier cluster, whose keys and TLS CA are already in the folder. */
+enum fly_status identity_found_as(const char *dir, const struct node_settings *settings,
+                                  const struct cluster_record *record, int64_t now_ms,
+                                  struct identity *out, struct fly_error *error);
 /* Gives the lock up and wipes the keys. */
 void identity_close(struct identity *identity);
 

@@ -47,7 +47,7 @@ static enum fly_status write_group(const struct identity *id, struct fly_error *
     return status;
 }
 
-static enum fly_status write_admission(const struct identity *id, struct fly_error *error)
+enum fly_status identity_write_admission(const struct identity *id, struct fly_error *error)
 {
     char text[CLUSTER_FILE_MAX];
 
@@ -211,7 +211,7 @@ static enum fly_status admit_self(struct identity *id, int64_t now_ms, struct fl
             identity_grant_admission(id, id->admission.keys.public_key, &issuer, now_ms,
                                      &id->admission.record, id->admission.tls.certificate, error);
     }
-    return status == FLY_OK ? write_admission(id, error) : status;
+    return status == FLY_OK ? identity_write_admission(id, error) : status;
 }
 
 enum fly_status identity_renew(struct identity *identity, int64_t now_ms, struct fly_error *error)
@@ -271,7 +271,7 @@ enum fly_status identity_make(struct identity_files *files, int64_t now_ms, stru
     id->has_admission = true;
     id->has_ca = true;
     memcpy(id->record.ca, id->ca.keys.public_key, sizeof id->record.ca);
-    status = make_tls_ca(id, now_ms, error);
+    status = id->record.has_ca ? FLY_OK : make_tls_ca(id, now_ms, error);
     id->record.has_ca = true;
     if (status == FLY_OK) {
         status = admit_self(id, now_ms, error);
@@ -307,9 +307,20 @@ static enum fly_status open_new(const char *dir, struct identity_files *files,
 enum fly_status identity_found(const char *dir, const struct node_settings *settings,
                                int64_t now_ms, struct identity *out, struct fly_error *error)
 {
+    return identity_found_as(dir, settings, NULL, now_ms, out, error);
+}
+
+enum fly_status identity_found_as(const char *dir, const struct node_settings *settings,
+                                  const struct cluster_record *record, int64_t now_ms,
+                                  struct identity *out, struct fly_error *error)
+{
     struct identity_files files = {.identity = out};
     enum fly_status status = open_new(dir, &files, error);
 
+    if (status == FLY_OK && record != NULL) {
+        out->record = *record;
+        files.present |= FILE_RECORD;
+    }
     if (status == FLY_OK) {
         out->settings = *settings;
         if (out->settings.name[0] == '\0') {
@@ -375,7 +386,8 @@ enum fly_status identity_join_save(struct identity *identity, int64_t now_ms,
                                    now_ms, error);
     }
     if (status == FLY_OK) {
-        status = admits ? write_admission(identity, error) : drop_admission(identity, error);
+        status =
+            admits ? identity_write_admission(identity, error) : drop_admission(identity, error);
     }
     if (status == FLY_OK) {
         status = write_group(identity, error);

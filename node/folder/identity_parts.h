@@ -50,9 +50,14 @@ enum fly_status identity_load(struct identity_files *files, struct fly_error *er
  * with a CA. Sets has_issuer, has_admission, has_ca. Looks at no clock. */
 enum fly_status identity_check(const struct identity_files *files, struct fly_error *error);
 
+/* Cleans up after a crash in identity_save_issuer or identity_save_promotion. There is a record. */
+enum fly_status identity_recover(struct identity_files *files, struct fly_error *error);
+
 /* Makes what a founder's folder lacks, the record last. */
 enum fly_status identity_make(struct identity_files *files, int64_t now_ms,
                               struct fly_error *error);
+/* What the CA signed for this node's admission key and TLS issuer. */
+enum fly_status identity_write_admission(const struct identity *id, struct fly_error *error);
 /* It and the certificate. The credential last: with an old one beside a new certificate both are
  * made again. */
 enum fly_status identity_write_credential(const struct identity *identity, struct fly_error *error);

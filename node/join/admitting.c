@@ -1,7 +1,5 @@
 #include "node/join/admitting.h"
 
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +8,7 @@
 #include "fly/v1/admin.pb-c.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/join.rpc.h"
+#include "node/keys/worker.h"
 #include "node/links/answer.h"
 #include "node/links/directory.h"
 #include "proto/base/check.h"
@@ -31,15 +30,9 @@ struct admitting {
     struct join_server *server;
     struct gossip_member *members; /* MEMBERS_MAX: what gossip knows, of the call under way */
     uint32_t member_count;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t changed;
-    struct rpc_call *waiting[ADMITTING_WAITING_MAX];
-    uint32_t first;
-    uint32_t count;
+    struct worker *worker;
     int64_t refusal_log_ms; /* no line about a refused one before; the thread's */
     uint64_t refusals_unlogged;
-    bool ending;
 };
 
 /* --- what the join server asks --- */
@@ -62,7 +55,7 @@ static bool tag_known(void *user, uint32_t tag)
             return true;
         }
     }
-    return tag == a->config.identity->record.root_tag;
+    return tag == key_store_identity(a->config.store)->record.root_tag;
 }
 
 static bool name_taken(void *user, const char *name, const struct node_id *id)
@@ -95,7 +88,54 @@ static uint8_t seeds(void *user, char out[SETTINGS_SEEDS_MAX][SETTINGS_ADDRESS_S
     return count;
 }
 
-/* --- calls, on the thread --- */
+static enum fly_status check(void *user, const struct node_id *id, const char *name, bool renews,
+                             uint32_t *granted, struct fly_error *error)
+{
+    const struct admitting *a = user;
+    const struct trust *t = key_store_trust(a->config.store);
+    const struct trust_node *node = trust_find(t, id);
+
+    *granted = node != NULL && node->promoted_ms != 0 ? JOIN_HOLDER_ROLES : 0;
+    return renews || trust_is_revoked(t, id) ? key_store_check(a->config.store, id, name, error)
+                                             : FLY_OK;
+}
+
+/* Gives up the store's lock meanwhile, because other key holders may be calling this node. */
+static enum fly_status replicate(const struct admitting *a, struct fly_error *error)
+{
+    key_store_unlock(a->config.store);
+    const enum fly_status status = key_sync_replicate(a->config.sync, error);
+    key_store_lock(a->config.store);
+    return status;
+}
+
+/* Two key holders that give out the same use share a third one, so at least one of the two sees
+ * both nodes afterwards, and refuses. */
+static enum fly_status confirm(void *user, const struct admission_request *request,
+                               struct fly_error *error)
+{
+    struct admitting *a = user;
+    struct key_store *store = a->config.store;
+    const struct admission_tags tags = {.known = tag_known, .user = a};
+    uint32_t tag = 0;
+    enum fly_status status = replicate(a, error);
+
+    if (status == FLY_OK && admission_book_admit(a->book, request, &tags, fly_clock_wall_ms(), &tag,
+                                                 error) != ADMISSION_OK) {
+        status = error->status;
+    }
+    if (status != FLY_OK || trust_accepts(key_store_trust(store), &request->node)) {
+        return status;
+    }
+    if (!trust_list(key_store_draft(store), &request->node)) {
+        return fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "the cluster's list of nodes is full");
+    }
+    status = key_store_commit(store, error);
+    status = status == FLY_OK ? replicate(a, error) : status;
+    return status == FLY_OK ? key_store_check(store, &request->node, "", error) : status;
+}
+
+/* --- calls, on the thread and under the store's lock --- */
 
 static struct join_now now(void)
 {
@@ -188,6 +228,25 @@ static bool roles_of(const Fly__V1__CreateJoinTokenRequest *q, uint32_t *roles)
     return true;
 }
 
+/* This node, then other key holders that will know the token. */
+static uint8_t token_addresses(struct admitting *a,
+                               struct join_address out[static JOIN_TOKEN_ADDRESSES_MAX])
+{
+    uint8_t count = 0;
+
+    out[count++] = a->config.address;
+    look(a);
+    for (uint32_t i = 0; i < a->member_count && count < JOIN_TOKEN_ADDRESSES_MAX; i++) {
+        const struct gossip_member *m = &a->members[i];
+        if (!m->self && m->state == GOSSIP_ALIVE && m->meta.keys.trust != 0 &&
+            (m->credential.roles & NODE_ROLE_ADMIT) != 0) {
+            out[count] = (struct join_address){.port = m->meta.rpc_port, .tls = m->meta.tls};
+            memcpy(out[count++].ip, m->meta.address.ip, sizeof out->ip);
+        }
+    }
+    return count;
+}
+
 static void create_token(struct admitting *a, struct rpc_call *call)
 {
     const Fly__V1__CreateJoinTokenRequest *q =
@@ -208,10 +267,13 @@ static void create_token(struct admitting *a, struct rpc_call *call)
         status = fly_error_set(&error, FLY_INVALID_ARGUMENT,
                                "a join token can be valid for at most 30 days");
     } else {
-        status = join_token_issue(a->config.identity, a->book, roles, (int64_t)life_s * 1000,
-                                  q->uses == 0 ? 1 : q->uses, &a->config.address, 1, now().wall_ms,
-                                  &token, &error);
+        struct join_address addresses[JOIN_TOKEN_ADDRESSES_MAX];
+        const uint8_t count = token_addresses(a, addresses);
+        status = join_token_issue(key_store_identity(a->config.store), a->book, roles,
+                                  (int64_t)life_s * 1000, q->uses == 0 ? 1 : q->uses, addresses,
+                                  count, now().wall_ms, &token, &error);
     }
+    status = status == FLY_OK ? replicate(a, &error) : status;
     if (status != FLY_OK) {
         refuse(call, &error);
         return;
@@ -280,10 +342,13 @@ static void revoke_token(struct admitting *a, struct rpc_call *call)
     Fly__V1__RevokeJoinTokenReply reply = FLY__V1__REVOKE_JOIN_TOKEN_REPLY__INIT;
     struct fly_error error;
 
-    if (admission_book_revoke(a->book, q->id, now().wall_ms, &error) == FLY_OK) {
-        rpc_call_reply(call, &reply.base);
-    } else {
+    if (admission_book_revoke(a->book, q->id, now().wall_ms, &error) != FLY_OK) {
         refuse(call, &error);
+    } else if (replicate(a, &error) != FLY_OK) {
+        (void)fly_error_wrap(&error, "other key holders may still accept the token");
+        rpc_call_fail(call, error.status, error.text, (struct fly_bytes){.size = 0});
+    } else {
+        rpc_call_reply(call, &reply.base);
     }
 }
 
@@ -298,112 +363,53 @@ static const struct {
     {&rpc_admin_revoke_join_token, revoke_token},
 };
 
-static void run_call(struct admitting *a, struct rpc_call *call)
-{
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(served); i++) {
-        if (served[i].method == rpc_call_method(call)) {
-            served[i].run(a, call);
-            return; /* the call is gone */
-        }
-    }
-}
-
-/* --- the thread --- */
-
-static void *run(void *user)
+static void run_call(void *user, struct rpc_call *call, const void *job)
 {
     struct admitting *a = user;
+    const struct rpc_method *method = rpc_call_method(call);
 
-    (void)pthread_mutex_lock(&a->mutex);
-    for (;;) {
-        while (a->count == 0 && !a->ending) {
-            (void)pthread_cond_wait(&a->changed, &a->mutex);
+    (void)job;
+    key_store_lock(a->config.store);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(served); i++) {
+        if (served[i].method == method) {
+            served[i].run(a, call);
         }
-        if (a->count == 0) {
-            break;
-        }
-        struct rpc_call *call = a->waiting[a->first];
-        a->first = (a->first + 1) % ADMITTING_WAITING_MAX;
-        a->count--;
-        bool ending = a->ending;
-        (void)pthread_mutex_unlock(&a->mutex);
-        if (ending) {
-            rpc_call_turn_away(call, FLY_UNAVAILABLE, "the node is stopping",
-                               (struct fly_bytes){.size = 0});
-        } else {
-            run_call(a, call);
-        }
-        (void)pthread_mutex_lock(&a->mutex);
     }
-    (void)pthread_mutex_unlock(&a->mutex);
-    return NULL;
+    key_store_unlock(a->config.store);
 }
 
 void admitting_call(struct admitting *a, struct rpc_call *call)
 {
-    (void)pthread_mutex_lock(&a->mutex);
-    bool room = a->count < ADMITTING_WAITING_MAX && !a->ending;
-    if (room) {
-        a->waiting[(a->first + a->count) % ADMITTING_WAITING_MAX] = call;
-        a->count++;
-        (void)pthread_cond_signal(&a->changed);
-    }
-    (void)pthread_mutex_unlock(&a->mutex);
-    if (!room) {
-        rpc_call_turn_away(call, FLY_RESOURCE_EXHAUSTED, "too many nodes are joining: try again",
-                           (struct fly_bytes){.size = 0});
-    }
+    worker_call(a->worker, call, NULL);
 }
 
-enum fly_status admitting_create(struct admitting **out, const struct admitting_config *config,
-                                 struct fly_error *error)
+struct admitting *admitting_create(const struct admitting_config *config)
 {
-    struct admission_book *book = NULL;
-    sigset_t all;
-    sigset_t old;
-
-    if (!config->identity->has_admission) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION,
-                             "this node does not admit other nodes");
-    }
-    enum fly_status status = admission_book_open(&config->identity->folder, &book, error);
-    if (status != FLY_OK) {
-        return status;
-    }
     struct admitting *a = calloc(1, sizeof *a);
+
     FLY_CHECK(a != NULL);
     a->config = *config;
-    a->book = book;
+    a->book = key_store_book(config->store);
     (void)fly_copy_string(a->gossip_address, sizeof a->gossip_address, config->gossip_address);
     a->members = calloc(MEMBERS_MAX, sizeof *a->members);
-    FLY_CHECK(a->members != NULL);
-    const struct join_hooks hooks = {
-        .user = a, .tag_known = tag_known, .name_taken = name_taken, .seeds = seeds};
-    a->server = join_server_create(config->identity, a->book, &hooks);
-    FLY_CHECK(pthread_mutex_init(&a->mutex, NULL) == 0);
-    FLY_CHECK(pthread_cond_init(&a->changed, NULL) == 0);
-    (void)sigfillset(&all); /* signals are the loop's */
-    FLY_CHECK(pthread_sigmask(SIG_BLOCK, &all, &old) == 0);
-    FLY_CHECK(pthread_create(&a->thread, NULL, run, a) == 0);
-    FLY_CHECK(pthread_sigmask(SIG_SETMASK, &old, NULL) == 0);
-    *out = a;
-    return FLY_OK;
+    FLY_CHECK(a->book != NULL && a->members != NULL);
+    const struct join_hooks hooks = {.user = a,
+                                     .tag_known = tag_known,
+                                     .name_taken = name_taken,
+                                     .seeds = seeds,
+                                     .check = check,
+                                     .confirm = confirm};
+    a->server = join_server_create(key_store_identity(config->store), a->book, &hooks);
+    a->worker = worker_create(run_call, a, "too many nodes are joining: try again");
+    return a;
 }
 
 void admitting_destroy(struct admitting *a)
 {
-    if (a == NULL) {
-        return;
+    if (a != NULL) {
+        worker_destroy(a->worker);
+        join_server_destroy(a->server);
+        free(a->members);
+        free(a);
     }
-    (void)pthread_mutex_lock(&a->mutex);
-    a->ending = true;
-    (void)pthread_cond_signal(&a->changed);
-    (void)pthread_mutex_unlock(&a->mutex);
-    (void)pthread_join(a->thread, NULL);
-    join_server_destroy(a->server);
-    admission_book_close(a->book);
-    (void)pthread_cond_destroy(&a->changed);
-    (void)pthread_mutex_destroy(&a->mutex);
-    free(a->members);
-    free(a);
 }

@@ -11,6 +11,7 @@
 
 #include "node/join/founding.h"
 #include "node/join/founding_parts.h"
+#include "node/keys/import.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/help.h"
@@ -20,14 +21,22 @@
 enum { USES_DEFAULT = 16 };
 
 static const int64_t life_default_ms = 3600000;
-static const char roles_default[] = "peer,edge";
+static const char roles_default[] = "peer,edge,dash,admit";
 
-enum { OPTION_RPC = OPTION_OWN, OPTION_ADVERTISE, OPTION_ROLES, OPTION_USES, OPTION_TTL };
+enum {
+    OPTION_RPC = OPTION_OWN,
+    OPTION_ADVERTISE,
+    OPTION_ROLES,
+    OPTION_USES,
+    OPTION_TTL,
+    OPTION_KEYS
+};
 
 struct init_args {
     struct founding_args node;
     const char *rpc;
     const char *advertise;
+    const char *keys; /* NULL: generate new ones */
     uint32_t join_roles;
     uint32_t uses;
     int64_t life_ms;
@@ -45,10 +54,12 @@ static const struct argp_option options[] = {
      "address at which other machines reach this node [127.0.0.1: only this machine]", 0},
     {"rpc", OPTION_RPC, "ADDR:PORT", 0, "RPC listen address [the advertised address, 7401]", 0},
     {"roles-for-join", OPTION_ROLES, "LIST", 0,
-     "roles that the first join token grants: peer, edge, dash, admit [peer,edge]", 0},
+     "roles that the first join token grants: peer, edge, dash, admit [all]", 0},
     {"uses", OPTION_USES, "N", 0, "number of nodes that can use the first join token [16]", 0},
     {"ttl", OPTION_TTL, "TIME", 0, "how long the first join token is valid, such as 30m, 7d [1h]",
      0},
+    {"keys", OPTION_KEYS, "DIR", 0,
+     "reuse the keys of a lost cluster, so that its users' tokens stay valid", 0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
     {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
     {"no-start", OPTION_NO_START, NULL, 0, "do not start the installed service", 0},
@@ -148,6 +159,9 @@ static error_t parse(int key, char *value, struct argp_state *state)
     case OPTION_ADVERTISE:
         args->advertise = value;
         return 0;
+    case OPTION_KEYS:
+        args->keys = value;
+        return 0;
     case OPTION_ROLES:
     case OPTION_USES:
     case OPTION_TTL:
@@ -166,6 +180,27 @@ static error_t parse(int key, char *value, struct argp_state *state)
 }
 
 /* --- the work --- */
+
+/* The keys are read first, because root then acts as the service's user. */
+static enum fly_status found(struct init_args *args, int64_t now_ms, struct identity *out,
+                             struct fly_error *error)
+{
+    const struct founding_args *node = &args->node;
+    struct key_import *import = NULL;
+    enum fly_status status =
+        args->keys != NULL ? key_import_read(&import, args->keys, error) : FLY_OK;
+
+    if (status == FLY_OK) {
+        status = founding_begin(node->state, node->no_start, &args->service, error);
+    }
+    if (status == FLY_OK) {
+        status = import != NULL
+                     ? key_import_found(import, node->state, &node->settings, now_ms, out, error)
+                     : identity_found(node->state, &node->settings, now_ms, out, error);
+    }
+    key_import_free(import);
+    return status;
+}
 
 static enum fly_status make_token(const struct identity *identity, const struct init_args *args,
                                   int64_t now_ms, char text[static JOIN_TOKEN_TEXT_MAX],
@@ -255,9 +290,10 @@ int init_run(int argc, char **argv)
         .options = options,
         .parser = parse,
         .doc = "Creates a cluster: writes the cluster and node keys to a new state directory, and "
-               "prints a join token for other nodes.\vNo running node is required. ca.key and "
-               "tls-ca.key are only needed to grant the admit role, and can be stored elsewhere. "
-               "Anyone with issuer.key can create user tokens.",
+               "prints a join token for other nodes.\vNo running node is required. Nodes that join "
+               "with "
+               "the role admit receive the cluster's keys, so that any node can be lost. Anyone "
+               "with those keys can create user tokens.",
     };
     static struct identity identity;
     struct init_args args = {.uses = USES_DEFAULT, .life_ms = life_default_ms};
@@ -273,11 +309,7 @@ int init_run(int argc, char **argv)
                          (struct fly_help){.example = "--host --region SIN --advertise 10.0.0.1",
                                            .usual = " host region advertise name state "},
                          argc, argv, &args);
-    enum fly_status status =
-        founding_begin(args.node.state, args.node.no_start, &args.service, &error);
-    if (status == FLY_OK) {
-        status = identity_found(args.node.state, &args.node.settings, now_ms, &identity, &error);
-    }
+    enum fly_status status = found(&args, now_ms, &identity, &error);
     if (status != FLY_OK) {
         return founding_fail(status, &error);
     }

@@ -26,7 +26,8 @@
 #include "fly/v1/join.pb-c.h"
 #include "node/config/config.h"
 #include "node/folder/identity.h"
-#include "node/join/admission.h"
+#include "node/keys/admission.h"
+#include "node/keys/contacts.h"
 
 enum {
     JOIN_NONCE_SIZE = 32,
@@ -38,6 +39,7 @@ enum {
     JOIN_WELCOME_MAX = 24576, /* a packed JoinWelcome */
     JOIN_SEAL_OVERHEAD = 48,
     JOIN_URL_SIZE = 80,
+    JOIN_HOLDER_ROLES = NODE_ROLE_ADMIT | NODE_ROLE_DASH, /* what a promotion adds */
 };
 
 struct join_now {
@@ -53,6 +55,8 @@ struct join_now {
 
 /* False: any address, or port 0. TLS unless it is loopback. */
 bool join_address_from(const struct config_address *from, struct join_address *out);
+/* ADDR, ADDR:PORT or a URL. */
+bool join_address_parse(const char *text, struct join_address *out);
 /* "tls+tcp://10.0.0.5:7401" */
 void join_address_url(const struct join_address *a, char out[static JOIN_URL_SIZE]);
 
@@ -79,6 +83,13 @@ struct join_hooks {
     bool (*name_taken)(void *user, const char *name, const struct node_id *id);
     /* Gossip addresses for the joiner to begin with, this node's own among them; how many. */
     uint8_t (*seeds)(void *user, char out[SETTINGS_SEEDS_MAX][SETTINGS_ADDRESS_SIZE]);
+    /* The others may be NULL. Whether the node may have a credential, and which roles an admin has
+     * granted it. `renews`: it has no token. */
+    enum fly_status (*check)(void *user, const struct node_id *id, const char *name, bool renews,
+                             uint32_t *granted, struct fly_error *error);
+    /* The book has counted a use. The node is admitted only if this succeeds. */
+    enum fly_status (*confirm)(void *user, const struct admission_request *request,
+                               struct fly_error *error);
 };
 
 /* Answers; `message` points into its struct and lives with it. */
@@ -125,6 +136,7 @@ struct join_client {
     uint8_t reply_secret[JOIN_BOX_SIZE];
     uint8_t sealed[JOIN_SECRET_MAX + JOIN_SEAL_OVERHEAD];
     struct credential server; /* of the admitting node, verified */
+    char server_url[JOIN_URL_SIZE];
 };
 
 /* PERMISSION_DENIED: the token does not give these roles, or has expired. */
@@ -153,6 +165,7 @@ struct join_options {
     uint32_t roles;
     struct node_settings settings; /* name told; seeds come with the welcome */
     int64_t timeout_ms;            /* for each address */
+    struct contact *admitter;      /* not NULL: receives the node that answered */
 };
 
 /* Tries the token's addresses in turn until one answers, and saves what it gives. A folder whose
@@ -166,5 +179,8 @@ enum fly_status join_call(const struct join_options *options, struct identity *i
  * *identity is a copy of the one in force. Blocks. */
 enum fly_status join_renew(struct identity *identity, const struct join_address *at,
                            int64_t timeout_ms, struct fly_error *error);
+/* The same, for a credential that also has JOIN_HOLDER_ROLES. */
+enum fly_status join_promote(struct identity *identity, const struct join_address *at,
+                             int64_t timeout_ms, struct fly_error *error);
 
 #endif

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "fly/v1/join.rpc.h"
+#include "node/folder/identity_keys.h"
 #include "node/folder/renewal.h"
 #include "node/join/join.h"
 #include "proto/base/clock.h"
@@ -112,9 +113,9 @@ static enum fly_status ask_all(struct join_client *client, int64_t timeout_ms,
     bool answered = false;
 
     for (size_t i = 0; i < token->address_count && !answered; i++) {
-        char url[JOIN_URL_SIZE];
-        join_address_url(&token->addresses[i], url);
-        status = ask(client, url, timeout_ms, error);
+        join_address_url(&token->addresses[i], client->server_url);
+        client->asked = false;
+        status = ask(client, client->server_url, timeout_ms, error);
         if (status == FLY_OK && client->identity->settings.advertise[0] == '\0') {
             own_address(&token->addresses[i], client->identity->settings.advertise);
         }
@@ -171,6 +172,11 @@ enum fly_status join_call(const struct join_options *options, struct identity *i
     if (status == FLY_OK) {
         status = identity_join_save(identity, fly_clock_wall_ms(), error);
     }
+    if (status == FLY_OK && options->admitter != NULL) {
+        struct contact *admitter = options->admitter;
+        *admitter = (struct contact){.credential = client.server, .seen_ms = fly_clock_wall_ms()};
+        (void)fly_copy_string(admitter->url, sizeof admitter->url, client.server_url);
+    }
     join_client_fini(&client);
     if (status != FLY_OK) {
         identity_close(identity);
@@ -178,8 +184,9 @@ enum fly_status join_call(const struct join_options *options, struct identity *i
     return status;
 }
 
-enum fly_status join_renew(struct identity *identity, const struct join_address *at,
-                           int64_t timeout_ms, struct fly_error *error)
+static enum fly_status ask_again(struct identity *identity, uint32_t more_roles,
+                                 const struct join_address *at, int64_t timeout_ms,
+                                 struct fly_error *error)
 {
     struct join_token none = {.roles = identity->credential.roles,
                               .expires_ms = INT64_MAX,
@@ -190,12 +197,30 @@ enum fly_status join_renew(struct identity *identity, const struct join_address 
     (void)fly_copy_string(none.cluster, sizeof none.cluster, identity->record.id);
     join_token_ca_hash(identity->record.ca, none.ca_hash);
     enum fly_status status = init_again(&client, &none, identity, error);
+    client.roles |= more_roles;
     if (status == FLY_OK) {
         status = ask_all(&client, timeout_ms, error);
     }
-    if (status == FLY_OK) {
-        status = renewal_save(identity, error);
-    }
     join_client_fini(&client);
     return status;
+}
+
+enum fly_status join_renew(struct identity *identity, const struct join_address *at,
+                           int64_t timeout_ms, struct fly_error *error)
+{
+    const enum fly_status status = ask_again(identity, 0, at, timeout_ms, error);
+
+    return status == FLY_OK ? renewal_save(identity, error) : status;
+}
+
+enum fly_status join_promote(struct identity *identity, const struct join_address *at,
+                             int64_t timeout_ms, struct fly_error *error)
+{
+    enum fly_status status =
+        identity->has_admission ? FLY_OK : identity_make_admission_keys(identity, error);
+
+    if (status == FLY_OK) {
+        status = ask_again(identity, JOIN_HOLDER_ROLES, at, timeout_ms, error);
+    }
+    return status == FLY_OK ? identity_save_promotion(identity, error) : status;
 }

@@ -10,11 +10,12 @@
 
 #include "node/join/founding.h"
 #include "node/join/founding_parts.h"
+#include "node/keys/sync.h"
 #include "proto/base/check.h"
 #include "proto/base/help.h"
 #include "proto/base/program.h"
 
-enum { OPTION_ROLES = OPTION_OWN, OPTION_TIMEOUT };
+enum { OPTION_ROLES = OPTION_OWN, OPTION_TIMEOUT, OPTION_VIA };
 enum { MAIL_MAX = 8192 }; /* a join token may stand in one */
 
 struct join_args {
@@ -22,6 +23,8 @@ struct join_args {
     uint32_t roles; /* 0: not told: all that the token gives */
     int64_t timeout_ms;
     struct founding_service service;
+    bool has_via;
+    struct join_address via;
     bool has_token;
     struct join_token token;
 };
@@ -32,6 +35,8 @@ static const struct argp_option options[] = {
     {"region", 'r', "CODE", 0, "region of this node, such as SIN", 0},
     {"roles", OPTION_ROLES, "LIST", 0, "any of peer, edge, dash, admit [all that the token grants]",
      0},
+    {"via", OPTION_VIA, "ADDR[:PORT]", 0,
+     "key holder to ask, if the nodes that the token names are gone", 0},
     {"timeout", OPTION_TIMEOUT, "TIME", 0, "timeout for each address [10s]", 0},
     {"json", OPTION_JSON, NULL, 0, "print one JSON object", 0},
     {"host", OPTION_HOST, NULL, 0, "add this machine to the cluster as a host for VMs", 0},
@@ -96,6 +101,13 @@ static error_t parse(int key, char *value, struct argp_state *state)
                        value);
         }
         return 0;
+    case OPTION_VIA:
+        args->has_via = join_address_parse(value, &args->via);
+        if (!args->has_via) {
+            argp_error(state, "invalid --via '%.64s': must be ADDR or ADDR:PORT with an IP address",
+                       value);
+        }
+        return 0;
     case OPTION_TIMEOUT:
         if (!fly_duration_parse(value, &args->timeout_ms)) {
             argp_error(state, "invalid --timeout '%.40s': must be a duration such as 5s", value);
@@ -147,6 +159,47 @@ static void print_json(const struct identity *identity, const struct join_args *
     founding_print(root);
 }
 
+/* The node does this again when it starts, but the admitting node may be gone by then. */
+static void fetch_keys(const struct identity *identity, const struct contact *admitter)
+{
+    struct key_store *store = NULL;
+    struct fly_error error;
+    enum fly_status status = key_store_open(&store, identity, &error);
+
+    if (status == FLY_OK) {
+        struct key_sync *sync = key_sync_create(store);
+        status = key_sync_first(sync, admitter, &error);
+        key_sync_destroy(sync);
+    }
+    key_store_close(store);
+    if (status != FLY_OK) {
+        fly_program_say("warning: the node will fetch the cluster's keys when it starts: %s",
+                        error.text);
+    }
+}
+
+static enum fly_status join(struct join_args *args, struct identity *identity,
+                            struct fly_error *error)
+{
+    struct contact admitter;
+    const struct join_options how = {.dir = args->node.state,
+                                     .token = &args->token,
+                                     .roles = args->roles != 0 ? args->roles : args->token.roles,
+                                     .settings = args->node.settings,
+                                     .timeout_ms = args->timeout_ms,
+                                     .admitter = &admitter};
+
+    if (args->has_via) {
+        args->token.addresses[0] = args->via;
+        args->token.address_count = 1;
+    }
+    const enum fly_status status = join_call(&how, identity, error);
+    if (status == FLY_OK) {
+        fetch_keys(identity, &admitter);
+    }
+    return status;
+}
+
 int join_run(int argc, char **argv)
 {
     static const struct argp argp = {
@@ -154,7 +207,8 @@ int join_run(int argc, char **argv)
         .parser = parse,
         .args_doc = "TOKEN",
         .doc = "Joins this machine to a cluster, using a join token.\vA node with the admit role "
-               "must be running at the token's address. If TOKEN is \"-\", the token is read from "
+               "must be running at one of the token's addresses, or at --via. If TOKEN is \"-\", "
+               "the token is read from "
                "standard input. Exit code 64: usage error; 69: no response; 77: refused.",
     };
     static struct identity identity;
@@ -167,19 +221,18 @@ int join_run(int argc, char **argv)
     if (args.node.settings.name[0] == '\0') {
         settings_default_name(args.node.settings.name);
     }
-    const struct join_options how = {.dir = args.node.state,
-                                     .token = &args.token,
-                                     .roles = args.roles != 0 ? args.roles : args.token.roles,
-                                     .settings = args.node.settings,
-                                     .timeout_ms = args.timeout_ms};
     enum fly_status status =
         founding_begin(args.node.state, args.node.no_start, &args.service, &error);
     if (status == FLY_OK) {
-        status = join_call(&how, &identity, &error);
+        status = join(&args, &identity, &error);
     }
     sodium_memzero(&args.token, sizeof args.token);
     if (status != FLY_OK) {
-        return founding_fail(status, &error);
+        const int code = founding_fail(status, &error);
+        if (!args.has_via && (status == FLY_UNAVAILABLE || status == FLY_DEADLINE_EXCEEDED)) {
+            fly_program_say("if that node is gone, name another key holder with --via ADDR");
+        }
+        return code;
     }
     founding_next(&args.service, args.node.state, (identity.credential.roles & NODE_ROLE_PEER) != 0,
                   next);

@@ -33,40 +33,6 @@ struct join_server {
     int64_t refilled_ms;
 };
 
-/* --- addresses --- */
-
-bool join_address_from(const struct config_address *from, struct join_address *out)
-{
-    struct in_addr v4;
-    struct join_address a = {.port = from->port, .tls = !from->loopback};
-
-    if (from->any || from->port == 0) {
-        return false;
-    }
-    if (inet_pton(AF_INET, from->host, &v4) == 1) {
-        a.ip[10] = 0xff;
-        a.ip[11] = 0xff;
-        memcpy(a.ip + 12, &v4, sizeof v4);
-    } else if (inet_pton(AF_INET6, from->host, a.ip) != 1) {
-        return false;
-    }
-    *out = a;
-    return true;
-}
-
-void join_address_url(const struct join_address *a, char out[static JOIN_URL_SIZE])
-{
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    char host[INET6_ADDRSTRLEN] = "";
-    char text[CONFIG_ADDRESS_TEXT_SIZE];
-    bool v4 = memcmp(a->ip, mapped, sizeof mapped) == 0;
-
-    FLY_CHECK(inet_ntop(v4 ? AF_INET : AF_INET6, v4 ? a->ip + 12 : a->ip, host, sizeof host) !=
-              NULL);
-    config_address_format(host, a->port, text);
-    (void)snprintf(out, JOIN_URL_SIZE, "%s://%s", a->tls ? "tls+tcp" : "tcp", text);
-}
-
 enum fly_status join_token_issue(const struct identity *identity, struct admission_book *book,
                                  uint32_t roles, int64_t life_ms, uint32_t uses,
                                  const struct join_address *addresses, uint8_t address_count,
@@ -485,29 +451,45 @@ static enum fly_status give(struct join_server *s, const struct wish *wish, int6
     return status;
 }
 
-/* A member that asks in time for what it has needs no token. */
-static bool renews(const struct wish *wish, int64_t now_ms)
+/* A member that asks in time for what it has, or was granted, needs no token. */
+static bool renews(const struct wish *wish, uint32_t granted, int64_t now_ms)
 {
     return wish->member && sodium_is_zero(wish->request.id, sizeof wish->request.id) == 1 &&
-           now_ms < wish->held.expires_ms && (wish->grant.roles & ~wish->held.roles) == 0 &&
+           now_ms < wish->held.expires_ms &&
+           (wish->grant.roles & ~(wish->held.roles | granted)) == 0 &&
            strcmp(wish->grant.name, wish->held.name) == 0;
+}
+
+static enum fly_status use_token(struct join_server *s, struct wish *wish, int64_t now_ms,
+                                 struct fly_error *error)
+{
+    const struct admission_tags tags = {.known = s->hooks.tag_known, .user = s->hooks.user};
+    const enum admission_outcome outcome =
+        admission_book_admit(s->book, &wish->request, &tags, now_ms, &wish->grant.slice_tag, error);
+
+    if (outcome != ADMISSION_OK) {
+        return outcome == ADMISSION_FAILED ? FLY_INTERNAL : FLY_PERMISSION_DENIED;
+    }
+    return s->hooks.confirm != NULL ? s->hooks.confirm(s->hooks.user, &wish->request, error)
+                                    : FLY_OK;
 }
 
 static enum fly_status admit(struct join_server *s, struct wish *wish, struct join_now now,
                              struct join_admit_answer *answer, struct fly_error *error)
 {
-    const struct admission_tags tags = {.known = s->hooks.tag_known, .user = s->hooks.user};
-    enum fly_status status = may_give(s, wish, now.wall_ms, error);
+    const bool tokenless = sodium_is_zero(wish->request.id, sizeof wish->request.id) == 1;
+    uint32_t granted = 0;
+    enum fly_status status = s->hooks.check != NULL
+                                 ? s->hooks.check(s->hooks.user, &wish->request.node,
+                                                  wish->grant.name, tokenless, &granted, error)
+                                 : FLY_OK;
 
+    status = status == FLY_OK ? may_give(s, wish, now.wall_ms, error) : status;
     wish->request.slice_tag = wish->held.slice_tag;
-    if (status == FLY_OK && renews(wish, now.wall_ms)) {
+    if (status == FLY_OK && renews(wish, granted, now.wall_ms)) {
         wish->grant.slice_tag = wish->held.slice_tag;
     } else if (status == FLY_OK) {
-        enum admission_outcome outcome = admission_book_admit(
-            s->book, &wish->request, &tags, now.wall_ms, &wish->grant.slice_tag, error);
-        status = outcome == ADMISSION_OK       ? FLY_OK
-                 : outcome == ADMISSION_FAILED ? FLY_INTERNAL
-                                               : FLY_PERMISSION_DENIED;
+        status = use_token(s, wish, now.wall_ms, error);
     }
     return status == FLY_OK ? give(s, wish, now.wall_ms, answer, error) : status;
 }

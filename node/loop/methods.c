@@ -8,6 +8,7 @@ extern const struct front_method backup_methods[], backup_worker_methods[];
 extern const struct front_method domain_methods[];
 extern const struct front_method sign_in_code_methods[];
 extern const struct front_method usage_methods[];
+extern const struct front_method key_methods[];
 extern const struct front_method app_change_methods[], app_read_methods[], builtin_methods[],
     cluster_methods[], cordon_methods[], deploy_methods[], exec_methods[], history_methods[],
     image_methods[], keeper_methods[], launch_methods[], lifecycle_methods[], log_methods[],
@@ -27,7 +28,7 @@ static const struct front_method *const tables[] = {
     retained_log_methods,  setting_methods,       sign_in_methods,      slice_methods,
     release_serve_methods, stage_methods,         store_methods,        token_methods,
     trace_methods,         tunnel_methods,        upload_methods,       volume_methods,
-    watch_methods,         domain_methods,  usage_methods,
+    watch_methods,         domain_methods,        usage_methods,        key_methods,
 };
 
 enum { SLOTS = 512 };

@@ -265,6 +265,11 @@ static void forget_member(struct node *n, struct rpc_call *call)
             up = up || m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
         }
     }
+    if (!up) { /* after a restart, gossip may not know a lost key holder that still counts */
+        const uint32_t contacts = contacts_drop_named(key_sync_contacts(n->keys.sync), q->name);
+        reply.forgotten = reply.forgotten > 0 ? reply.forgotten : contacts;
+        key_sync_wake(n->keys.sync);
+    }
     if (reply.forgotten > 0) {
         const struct fly_field fields[] = {F_STR("node", q->name)};
         call_log(FLY_LOG_INFO, "member.forgotten", fields, FLY_ARRAY_COUNT(fields), call);

@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
+#include "fly/v1/keys.rpc.h"
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
@@ -61,6 +62,7 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_admin_serve(NULL, NULL));
     describe(b, rpc_council_serve(NULL, NULL));
     describe(b, rpc_join_serve(NULL, NULL));
+    describe(b, rpc_keys_serve(NULL, NULL));
     describe(b, rpc_work_serve(NULL, NULL));
     describe(b, rpc_apps_serve(NULL, NULL));
     describe(b, rpc_app_nodes_serve(NULL, NULL));

@@ -177,6 +177,7 @@ void node_tell(struct node *n)
         return;
     }
     meta.serving = atomic_load(&n->serving);
+    meta.keys = n->keys.view.digests;
     meta.runs = n->agent.agent != NULL;
     memcpy(meta.env_key, node_agent_env_key(n), sizeof meta.env_key);
     meta.names_port = ingress_hosts_port(n->ingress);
@@ -255,7 +256,7 @@ static enum fly_status make_feed(struct node *n, struct fly_error *error)
     struct seal_ring ring;
     enum fly_status status = FLY_OK;
 
-    seal_ring_derive(&ring, &n->identity.group, SEAL_FEED, n->identity.record.id);
+    seal_ring_derive(&ring, &n->keys.view.group, SEAL_FEED, n->identity.record.id);
     const struct feed_subscriber_config config = {.ring = &ring, .received = on_feed, .user = n};
     status = feed_subscriber_create(&n->subscriber, &config);
     if (status == FLY_OK && n->tag != 0) {
@@ -304,7 +305,8 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
     n->meta = (struct gossip_meta){.rpc_port = port_of(rpc_server_url(n->server, 0)),
                                    .tls = !n->run->rpc.loopback,
                                    .roles = n->roles,
-                                   .software = software()};
+                                   .software = software(),
+                                   .keys = n->keys.view.digests};
     if (n->publisher != NULL) {
         n->meta.pub_port = feed_publisher_port(n->publisher);
     }
@@ -323,7 +325,9 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
                                            .generation = n->identity.generation,
                                            .boot = random_u64() | 1,
                                            .meta = n->meta,
-                                           .group = n->identity.group,
+                                           .group = n->keys.view.group,
+                                           .refuses = node_keys_refuses,
+                                           .refuses_user = n->keys.store,
                                            .timing = gossip_timing_lan()};
     if (n->seating != NULL) { /* or its first word would be that it has lost its seat */
         seating_tell(n->seating, &config.gossip.meta);
@@ -343,7 +347,8 @@ enum fly_status node_open_gossip(struct node *n, struct fly_error *error)
 enum fly_status node_open_admission(struct node *n, struct fly_error *error)
 {
     struct config_address rpc = {.port = n->meta.rpc_port, .loopback = n->run->rpc.loopback};
-    struct admitting_config config = {.identity = &n->identity, .gossip = n->gossip};
+    struct admitting_config config = {
+        .store = n->keys.store, .sync = n->keys.sync, .gossip = n->gossip};
     char gossip[GOSSIP_ADDRESS_TEXT_SIZE];
 
     if (!n->identity.has_admission) {
@@ -357,7 +362,8 @@ enum fly_status node_open_admission(struct node *n, struct fly_error *error)
                              "--advertise %s: joining nodes cannot use this address",
                              n->run->advertise);
     }
-    return admitting_create(&n->admitting, &config, error);
+    n->admitting = admitting_create(&config);
+    return FLY_OK;
 }
 
 /* What was seen of a slice counts until it is declared lost: gossip tells nobody of an owner that
@@ -438,6 +444,7 @@ void node_members(struct node *n, struct owner_now now)
     memcpy(n->directory.members, fresh, count * sizeof fresh[0]);
     directory_update(&n->directory, count);
     links_update(n->links, &n->directory);
+    key_sync_wake(n->keys.sync);
     streams_update(n->streams, now.boot_ms);
     router_members(n->router, now);
     node_standing_members(n, now);
@@ -643,6 +650,7 @@ bool node_knows_cluster(const struct node *n, int64_t now_ms)
 void node_cluster_turn(struct node *n, struct owner_now now)
 {
     atomic_fetch_add(&n->beat, 1);
+    node_keys_turn(n);
     if (n->run == NULL) {
         bound_slice(n);
         return;
@@ -693,6 +701,7 @@ void node_cluster_stop(struct node *n)
     n->admitting = NULL;
     renewing_destroy(n->renewing);
     n->renewing = NULL;
+    node_keys_stop(n);
     if (n->gossip != NULL) {
         gossip_thread_destroy(n->gossip, true);
         n->gossip = NULL;

@@ -227,6 +227,7 @@ static void on_signal(uv_signal_t *handle, int number)
         return;
     }
     n->interrupted = number == SIGINT;
+    n->keys.restart = false;
     node_begin_drain(n);
 }
 

@@ -187,11 +187,13 @@ void node_put_machines(struct node *n, const struct slice_state *s)
 
 void node_gate_config(const struct node *n, struct gate_config *out)
 {
-    *out = (struct gate_config){
-        .issuer_count = 1, .verify_per_s = VERIFY_PER_S, .verify_burst = VERIFY_BURST};
+    *out = (struct gate_config){.issuer_count = n->keys.view.issuer_count,
+                                .verify_per_s = VERIFY_PER_S,
+                                .verify_burst = VERIFY_BURST};
     _Static_assert(sizeof out->cluster == sizeof n->identity.record.id, "one form of id");
     memcpy(out->cluster, n->identity.record.id, sizeof out->cluster);
-    out->issuers[0] = n->identity.record.issuer;
+    _Static_assert(sizeof out->issuers == sizeof n->keys.view.issuers, "room for all keys");
+    memcpy(out->issuers, n->keys.view.issuers, sizeof out->issuers);
     randombytes_buf(out->hash_key, sizeof out->hash_key);
 }
 
@@ -295,6 +297,8 @@ void node_make_front(struct node *n, front_lead *lead)
     node_gate_config(n, &config.gate);
     n->router = config.router;
     config.find_method = node_find_method;
+    config.keys = &n->keys.view;
+    config.key_store = n->keys.store;
     config.hosts = n->hosts;
     config.settings = n->config;
     n->fetch = config.fetch = n->agent.logs != NULL ? fetch_create(&fetch) : NULL;

@@ -39,6 +39,7 @@
 #include "node/loop/node_cache.h"
 #include "node/loop/node_dash.h"
 #include "node/loop/node_forget.h"
+#include "node/loop/node_keys.h"
 #include "node/names/ingress.h"
 #include "node/ports/ports.h"
 #include "node/slice/leader/standing.h"
@@ -63,7 +64,7 @@ enum {
     STREAM_LANE_MAX = 4096,
     TENANT_CALLS_MAX = START_LANE_MAX / 2, /* nobody alone fills the lane that sheds */
     BUILTIN_QUEUE_MAX = 256,
-    METHODS_MAX = 128,
+    METHODS_MAX = 256,
     PICTURED_MACHINES_MAX = 1 << 18, /* of all slices, in the catalog and the dash's picture */
     TAKE_MAX = 256,                  /* letters of one lane in one turn */
     DRAIN_MS = 2000,
@@ -155,6 +156,7 @@ struct node {
     int64_t evacuate_look_ms;
     struct mailbox mailbox;
     struct identity identity;
+    struct node_keyring keys; /* node_keys.c */
     uint32_t roles;
     uint32_t tag; /* of the slice hosted here; 0: none */
     struct inventory inventory;

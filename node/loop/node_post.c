@@ -119,6 +119,7 @@ static size_t own_methods(const struct node *n, const struct rpc_method **out)
 {
     size_t count = 0;
 
+    FLY_CHECK(rpc_method_count <= METHODS_MAX);
     for (size_t i = 0; i < rpc_method_count; i++) {
         if (!node_builtin_answers(n, rpc_methods[i])) {
             out[count++] = rpc_methods[i];

@@ -176,5 +176,6 @@ void node_free(struct node *n)
         (void)munmap(n->catalog_memory, n->catalog_bytes);
     }
     inventory_fini(&n->inventory);
+    node_keys_close(n);
     identity_close(&n->identity);
 }

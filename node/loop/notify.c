@@ -18,8 +18,8 @@ enum state {
 
 static enum state state_of(const struct node *n, bool serves)
 {
-    if (n->phase >= DRAINING) {
-        return STATE_STOPPING;
+    if (n->phase >= DRAINING) { /* after STOPPING=1, systemd would kill a restarted node */
+        return n->keys.restart ? STATE_NONE : STATE_STOPPING;
     }
     if (n->server == NULL) {
         return STATE_NONE;

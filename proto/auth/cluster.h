@@ -4,7 +4,7 @@
  *   cluster.json   {"format":"flylight-cluster-1","cluster":"<32 hex>","issuer":"k4.public.…",
  *                   "issuer_kid":"k4.pid.…","root":"<6 hex>","created_at":"<RFC 3339>",
  *                   "ca":"<64 hex>","tls_ca_sha256":"<64 hex>"}
- *   issuer.key     k4.secret.…            one line; signs user tokens; only where it was made
+ *   issuer.key     k4.secret.…            one line; signs user tokens; only on key holders
  *   node.key       flynode-ed25519-1.…    one line; base64url of a seed; signs for this node
  *
  * The last two came with clusters of several nodes; a record without them is of a `flynode dev`
@@ -23,6 +23,7 @@
 
 #define CLUSTER_RECORD_FILE "cluster.json"
 #define CLUSTER_ISSUER_FILE "issuer.key"
+#define CLUSTER_NEXT_ISSUER_FILE "issuer-next.key" /* exists only while issuer.key is replaced */
 #define CLUSTER_NODE_FILE "node.key"
 #define CLUSTER_LOCK_FILE "lock"
 

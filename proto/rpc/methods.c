@@ -17,6 +17,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/health.rpc.h"
 #include "fly/v1/join.rpc.h"
+#include "fly/v1/keys.rpc.h"
 #include "fly/v1/metrics.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
@@ -27,39 +28,27 @@
 
 /* Health/Watch is not among them: only proto/rpc/builtin.h answers it. */
 const struct rpc_method *const rpc_methods[] = {
-    RPC_EDGE_METHODS,
-    &rpc_health_check,
-    &rpc_health_echo,
-    RPC_SLICE_METHODS,
-    RPC_ADMIN_METHODS,
-    RPC_JOIN_METHODS,
-    RPC_COUNCIL_METHODS,
-    RPC_WORK_METHODS,
-    RPC_APPS_METHODS,
-    RPC_APP_NODES_METHODS,
-    RPC_APP_LOGS_METHODS,
-    RPC_DEPLOYS_METHODS,
-    RPC_DOMAINS_METHODS,
-    RPC_DOMAIN_NODES_METHODS,
-    RPC_APP_METRICS_METHODS,
-    RPC_BACKUP_NODES_METHODS,
-    RPC_BACKUPS_METHODS,
-    RPC_SIGN_IN_CODES_METHODS,
-    RPC_VOLUME_TRANSFERS_METHODS,
-};
-const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
-
-static const struct rpc_method *const known[] = {
-    RPC_EDGE_METHODS,          RPC_SLICE_METHODS,
+    RPC_EDGE_METHODS,          &rpc_health_check,
+    &rpc_health_echo,          RPC_SLICE_METHODS,
     RPC_ADMIN_METHODS,         RPC_JOIN_METHODS,
-    RPC_HEALTH_METHODS,        RPC_REFLECTION_METHODS,
-    RPC_METRICS_METHODS,       RPC_COUNCIL_METHODS,
+    RPC_KEYS_METHODS,          RPC_COUNCIL_METHODS,
     RPC_WORK_METHODS,          RPC_APPS_METHODS,
     RPC_APP_NODES_METHODS,     RPC_APP_LOGS_METHODS,
     RPC_DEPLOYS_METHODS,       RPC_DOMAINS_METHODS,
     RPC_DOMAIN_NODES_METHODS,  RPC_APP_METRICS_METHODS,
     RPC_BACKUP_NODES_METHODS,  RPC_BACKUPS_METHODS,
     RPC_SIGN_IN_CODES_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
+};
+const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
+
+static const struct rpc_method *const known[] = {
+    RPC_EDGE_METHODS,         RPC_SLICE_METHODS,         RPC_ADMIN_METHODS,
+    RPC_JOIN_METHODS,         RPC_KEYS_METHODS,          RPC_HEALTH_METHODS,
+    RPC_REFLECTION_METHODS,   RPC_METRICS_METHODS,       RPC_COUNCIL_METHODS,
+    RPC_WORK_METHODS,         RPC_APPS_METHODS,          RPC_APP_NODES_METHODS,
+    RPC_APP_LOGS_METHODS,     RPC_DEPLOYS_METHODS,       RPC_DOMAINS_METHODS,
+    RPC_DOMAIN_NODES_METHODS, RPC_APP_METRICS_METHODS,   RPC_BACKUP_NODES_METHODS,
+    RPC_BACKUPS_METHODS,      RPC_SIGN_IN_CODES_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -1,9 +1,9 @@
 #!/bin/bash
 # doctor finds what is wrong and says the line that mends it; history tells who did what.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-cluster_init a
+cluster_init a --roles-for-join edge,admit
 start_member a --machines "$root/data/machines.csv"
-cluster_join b --roles edge
+cluster_join b
 start_member b
 use_edges regions,launch,read,destroy,watch,admin a
 wait_for 30 "both to see each other" members_are alive a b

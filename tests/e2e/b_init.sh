@@ -9,7 +9,7 @@ mkdir -p "$tmp/a"
 step "init makes keys, a record and a join token"
 expect_exit 0 flynode init --state "$a" --name rack-7 --region sin --advertise 10.0.0.5
 expect_text "$out" "fly-join-1."
-expect_text "$out" "roles peer,edge, for 16 nodes"
+expect_text "$out" "roles peer,edge,dash,admit, for 16 nodes"
 expect_text "$out" "flynode run --state $a"
 token=$(grep -o 'fly-join-1\.[A-Za-z0-9_-]*' "$out")
 for file in "$a"/*; do
@@ -92,7 +92,9 @@ newer fly-join-2.${token#fly-join-1.}
 END
 expect_exit 64 flynode join --state "$tmp/c"
 expect_text "$err" "a join token is required"
-expect_exit 77 flynode join --state "$tmp/c" --roles peer,dash "$token"
+expect_exit 64 flynode join --state "$tmp/c" --via somewhere "$token"
+expect_exit 0 flynode init --state "$tmp/narrow" --roles-for-join peer,edge --json
+expect_exit 77 flynode join --state "$tmp/c" --roles peer,dash "$(json_get .join_token)"
 expect_text "$err" "only these roles: peer,edge"
 [ ! -e "$tmp/c" ] || fail "a folder was made"
 

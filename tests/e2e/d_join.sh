@@ -86,7 +86,7 @@ step "a node that admits makes another one admit, and that one lets others in"
 create --roles peer,edge,admit
 join_token=$token
 cluster_join g
-[ ! -e "$tmp/g/state/ca.key" ] || fail "the CA's key travelled"
+cmp -s "$tmp/a/state/ca.key" "$tmp/g/state/ca.key" || fail "the new key holder lacks the CA's key"
 start_member g
 wait_for 30 "a to see g" members_are alive g
 FLYRPC_ADDR=127.0.0.1:${node_port[g]} create --roles peer

@@ -57,7 +57,7 @@ same_over_grpc() {
     cut -d' ' -f1-3 "$tmp/rpc" | diff - "$out" >&2 || fail "$1: another answer over gRPC"
 }
 
-open=(Health/Check Health/Watch Join/Begin Join/Admit Edge/Authority Edge/Login SignInCodes/Redeem)
+open=(Health/Check Health/Watch Join/Begin Join/Admit Keys/Sync Edge/Authority Edge/Login SignInCodes/Redeem)
 known=(Health/Echo Reflection/List Reflection/Describe Metrics/Read)
 declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="launch run" [Edge/List]=read
     [Edge/Machines]=read [Edge/Run]="launch run" [Edge/LaunchMany]="launch run" [Edge/Want]=run
@@ -73,7 +73,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
-    [Admin/RevokeJoinToken]=admin
+    [Admin/RevokeJoinToken]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run

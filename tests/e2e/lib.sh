@@ -229,13 +229,13 @@ start_node() {
 
 # --- a cluster of `flynode run` on loopback ---
 
-# cluster_init NAME [ARGUMENTS] - founds a cluster: sets `founder` and `join_token`
+# cluster_init NAME [ARGUMENTS] - founds a cluster whose other nodes hold no keys: sets `founder` and `join_token`
 cluster_init() {
     founder=$1
     mkdir -p "$tmp/$1"
     ports_of "$1"
     expect_exit 0 flynode init --state "$tmp/$1/state" --name "$1" --advertise 127.0.0.1 \
-        --rpc "127.0.0.1:${node_port[$1]}" --json "${@:2}"
+        --rpc "127.0.0.1:${node_port[$1]}" --roles-for-join peer,edge --json "${@:2}"
     join_token=$(json_get .join_token)
 }
 

@@ -1,8 +1,8 @@
 /*
  * flyrpc join-token - what lets a new node in.
  *
- * A token is shown once, when it is made; afterwards it is known by its id. Each node that admits
- * keeps the tokens that it made; an edge that admits nobody is asked who does, and that node then.
+ * A token is shown once, when it is made; afterwards it is known by its id. The key holders share
+ * their tokens; an older edge that admits nobody is asked who does, and that node then.
  */
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@
 #include "proto/base/time.h"
 
 enum { KEY_ROLES = 1, KEY_LIFE, KEY_USES, ROLES_MAX = 4, ROLE_SIZE = 16 };
-enum { USES_MAX = 64 }; /* as many as a node that admits takes (node/join/admission.h) */
+enum { USES_MAX = 64 }; /* as many as a node that admits takes (node/keys/admission.h) */
 
 #define LIFE_MAX_MS (INT64_C(30) * 24 * 3600 * 1000)
 
@@ -138,8 +138,8 @@ static int create(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc join-token create",
         .doc = "Creates a token that lets a new node join the cluster, and prints it once.\v"
-               "Needs a token with scope admin, and also scope read if the edge does not have the "
-               "admit role.",
+               "A node with the role admit receives the cluster's keys. Needs a token with scope "
+               "admin.",
         .options = options,
         .take = take_create,
         .user = &input,

@@ -13,6 +13,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/machine_list.h"
 #include "client/cli/print.h"
+#include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
 #include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
@@ -336,6 +337,11 @@ static void look_at_runtimes(struct doctor *d)
     machine_list_fini(&list);
 }
 
+static void put_key_finding(void *user, const char *text, const char *fix)
+{
+    put(user, "keys", text, fix);
+}
+
 static void put_app_finding(void *user, const char *problem, const char *fix)
 {
     put(user, "apps", problem, fix);
@@ -411,8 +417,8 @@ COMMAND_MAIN(command_doctor)
     const struct command_spec spec = {
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
-               "Checks nodes, ports, clocks, certificates, versions, runtimes, the disk space of "
-               "hosts, apps, backups, domains and your "
+               "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
+               "space of hosts, apps, backups, domains and your "
                "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",
@@ -433,6 +439,7 @@ COMMAND_MAIN(command_doctor)
         look_at_ports(&d, all);
         look_at_clocks(&d, all);
         look_at_certificates(&d, all, now_ms);
+        key_findings(&command, put_key_finding, &d);
         look_at_versions(&d, all);
         if (!lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
             look_at_runtimes(&d);

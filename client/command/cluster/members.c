@@ -12,7 +12,7 @@
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/check.h"
 
-command_main command_members_forget;
+command_main command_members_allow, command_members_forget, command_members_revoke;
 
 enum { WORDS_SIZE = 256, RTT_TEXT_SIZE = 32, COLUMNS_MAX = 9, KEY_WIDE = 1 };
 
@@ -138,7 +138,8 @@ COMMAND_MAIN(command_members)
         .doc = "Lists the nodes of the cluster with their states, roles and slices.\v"
                "Needs a token with scope read. A \"stalled\" node is alive but does not answer "
                "calls, and gets no new VMs. RTT is the round-trip time measured by the answering "
-               "node. 'flyrpc members forget NAME' releases the name of a lost node.",
+               "node. 'flyrpc members forget NAME' releases the name of a lost node, and "
+               "'flyrpc members revoke NAME' also revokes its credential.",
         .options = options,
         .take = command_take_flag,
         .user = &wide,
@@ -150,6 +151,12 @@ COMMAND_MAIN(command_members)
 
     if (argc > 1 && strcmp(argv[1], "forget") == 0) {
         return command_members_forget(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "revoke") == 0) {
+        return command_members_revoke(argc - 1, argv + 1);
+    }
+    if (argc > 1 && strcmp(argv[1], "allow") == 0) {
+        return command_members_allow(argc - 1, argv + 1);
     }
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {

@@ -8,7 +8,6 @@
 
 #include "client/lib/config/context.h"
 #include "client/lib/config/sign_in.h"
-#include "client/lib/session/address.h"
 #include "proto/base/clock.h"
 
 enum { CALL_MS = 2000, PAUSE_S = 3600 };
@@ -38,17 +37,15 @@ void context_renew(const struct settings *settings, const char *ca_pem)
 {
     char tried[SETTINGS_PATH_SIZE];
     char file[CONTEXT_NAME_SIZE + sizeof "contexts/.tried"];
-    char edge[ADDRESS_URL_SIZE];
     char token[TOKEN_TEXT_MAX + 1] = "";
-    const char *at = settings->addr;
-    struct settings next = *settings;
+    struct settings next = {.addr = ""};
     struct failure failure = {0};
     struct fly_error error;
     const int64_t now_ms = fly_clock_wall_ms();
 
     (void)snprintf(file, sizeof file, "contexts/%.63s.tried", settings->context);
     if (settings->context[0] == '\0' || !half_over(settings->token, now_ms) ||
-        !context_path(file, tried) || tried_lately(tried, now_ms) || !address_next(&at, edge)) {
+        !context_path(file, tried) || tried_lately(tried, now_ms)) {
         return;
     }
     int fd = open(tried, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -56,7 +53,10 @@ void context_renew(const struct settings *settings, const char *ca_pem)
         (void)futimens(fd, NULL);
         (void)close(fd);
     }
-    if (sign_in_again(edge, ca_pem, settings->token, CALL_MS, token, &failure) == FLY_OK) {
+    /* the saved list of edges may be newer, and then begins with an edge that answers */
+    if (context_read(settings->context, &next, &error) == FLY_OK &&
+        strcmp(next.token, settings->token) == 0 &&
+        sign_in_again(next.addr, ca_pem, settings->token, CALL_MS, token, &failure) == FLY_OK) {
         (void)fly_copy_string(next.token, sizeof next.token, token);
         (void)context_write(settings->context, &next, NULL, &error);
     }

@@ -27,35 +27,49 @@ static enum fly_status named(enum fly_status status, const char *dir, const char
     return status != FLY_OK && error != NULL ? fly_error_wrap(error, "%s/%s", dir, name) : status;
 }
 
-enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_error *error)
+static enum fly_status read_keys(const char *dir, const char *key_file, struct issuer *out,
+                                 struct fly_error *error)
 {
     char text[CLUSTER_FILE_MAX];
-
-    memset(out, 0, sizeof *out);
-    if (sodium_init() < 0) {
-        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
-    }
     enum fly_status status = read_file(dir, CLUSTER_RECORD_FILE, SMALL_FILE_PUBLIC, text, error);
+
     if (status == FLY_OK) {
         status = named(cluster_record_decode(text, strlen(text), &out->record, error), dir,
                        CLUSTER_RECORD_FILE, error);
     }
     if (status == FLY_OK) {
-        status = read_file(dir, CLUSTER_ISSUER_FILE, SMALL_FILE_OWNER, text, error);
+        status = read_file(dir, key_file, SMALL_FILE_OWNER, text, error);
     }
     if (status == FLY_OK) {
-        status = named(issuer_key_decode(text, strlen(text), &out->key, error), dir,
-                       CLUSTER_ISSUER_FILE, error);
+        status =
+            named(issuer_key_decode(text, strlen(text), &out->key, error), dir, key_file, error);
     }
     if (status == FLY_OK) {
         struct token_public_key key = token_public_key_of(&out->key);
         if (memcmp(&key, &out->record.issuer, sizeof key) != 0) {
             status = fly_error_set(error, FLY_FAILED_PRECONDITION,
-                                   "%s/%s: does not match the issuer in %s", dir,
-                                   CLUSTER_ISSUER_FILE, CLUSTER_RECORD_FILE);
+                                   "%s/%s: does not match the issuer in %s", dir, key_file,
+                                   CLUSTER_RECORD_FILE);
         }
     }
     sodium_memzero(text, sizeof text);
+    return status;
+}
+
+enum fly_status issuer_open(const char *dir, struct issuer *out, struct fly_error *error)
+{
+    /* the node may be in the middle of replacing the key, or finish that between two reads */
+    static const char *const key_files[] = {CLUSTER_ISSUER_FILE, CLUSTER_NEXT_ISSUER_FILE,
+                                            CLUSTER_ISSUER_FILE};
+    enum fly_status status = FLY_NOT_FOUND;
+
+    memset(out, 0, sizeof *out);
+    if (sodium_init() < 0) {
+        return fly_error_set(error, FLY_INTERNAL, "libsodium has no source of randomness");
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(key_files) && status != FLY_OK; i++) {
+        status = read_keys(dir, key_files[i], out, error);
+    }
     if (status != FLY_OK) {
         issuer_close(out);
     }

@@ -26,6 +26,7 @@ int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
 bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
                        struct owner_now now);
 
+/* Takes over the token keys of front_config.keys. */
 void front_issuer_load(struct front *f);
 
 #endif

@@ -147,6 +147,9 @@ static struct peer *admit_node(struct front *f, struct rpc_hello *hello,
         status = hello_verify(&h, HELLO_CLIENT, credential, proof, f->config.identity->record.ca,
                               now.wall_ms, &peer->node, &error);
     }
+    if (status == FLY_OK) {
+        status = key_store_check(f->config.key_store, &peer->node.id, peer->node.name, &error);
+    }
     if (status != FLY_OK) {
         error.status = FLY_UNAUTHENTICATED;
         log_refused(f, hello, &error, now);

@@ -21,6 +21,7 @@
 #include "proto/base/time.h"
 #include "proto/model/software.h"
 
+enum { INVITE_EDGE_COUNT = 3 };
 enum { PART_SIZE = 10 }; /* a point, 8 digits and the NUL */
 
 #define CLAIM_SUBJECT "flylight-invites"
@@ -31,14 +32,28 @@ enum { PART_SIZE = 10 }; /* a point, 8 digits and the NUL */
 
 void front_issuer_load(struct front *f)
 {
-    const struct identity *identity = f->config.identity;
-    struct fly_error error;
+    const struct key_view *keys = f->config.keys;
+    const struct token_secret_key *secret = key_view_secret(keys, &keys->active_issuer);
 
-    f->issues = identity != NULL && identity->has_issuer &&
-                identity_issuer(identity, &f->issuer, &error) == FLY_OK;
-    if (f->issues) {
+    gate_set_issuers(&f->gate, keys->issuers, keys->issuer_count);
+    f->tokens_checked = UINT64_MAX; /* watches end with a retired key */
+    f->issues = secret != NULL;
+    token_secret_key_wipe(&f->issuer);
+    if (secret != NULL) {
+        f->issuer = *secret;
         key_holder_prove(f);
     }
+}
+
+/* An invite outlives a rotation, but not the retirement of its key. */
+static bool is_own_invite(const struct front *f, const struct invite *invite)
+{
+    for (uint32_t i = 0; i < f->config.keys->secret_count; i++) {
+        if (invite_sealed_by(invite, &f->config.keys->secrets[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* False: refused here. */
@@ -71,6 +86,26 @@ static void authority(struct front *f, const struct front_request *in)
 
 /* --- Invite --- */
 
+/* As many as fit, so that the invite outlives the first edge. */
+static void add_other_edges(const struct directory *d, const struct gossip_member *first,
+                            char out[static INVITE_EDGES_SIZE])
+{
+    char url[DIRECTORY_URL_SIZE];
+    uint32_t count = 1;
+
+    for (uint32_t i = 0; i < d->member_count && count < INVITE_EDGE_COUNT; i++) {
+        const struct gossip_member *m = &d->members[i];
+        const size_t used = strlen(out);
+        directory_rpc_url(m, url);
+        if (m != first && (m->credential.roles & m->meta.roles & NODE_ROLE_EDGE) != 0 &&
+            directory_serves(m) && used + 1 + strlen(url) < INVITE_EDGES_SIZE) {
+            out[used] = ',';
+            memcpy(out + used + 1, url, strlen(url) + 1);
+            count++;
+        }
+    }
+}
+
 /* The address of the edge that the user called: from gossip, or else from the request. */
 static bool edge_url(const struct front *f, const struct peer *caller, const char *told,
                      char out[static INVITE_EDGES_SIZE])
@@ -84,7 +119,9 @@ static bool edge_url(const struct front *f, const struct peer *caller, const cha
                                 : d->members[i].self;
         if (called && d->members[i].meta.rpc_port != 0) {
             directory_rpc_url(&d->members[i], url);
-            return fly_copy_string(out, INVITE_EDGES_SIZE, url);
+            (void)fly_copy_string(out, INVITE_EDGES_SIZE, url);
+            add_other_edges(d, &d->members[i], out);
+            return true;
         }
     }
     return told[0] != '\0' &&
@@ -203,9 +240,9 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
 
     if (invite_decode(q->invite, out, &error) != FLY_OK) {
         refuse(call, error.status, FLY__V1__REASON__REASON_TOKEN_INVALID, error.text, NULL);
-    } else if (!invite_sealed_by(out, &f->issuer)) {
+    } else if (!is_own_invite(f, out)) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
-               "the invite does not belong to this cluster", NULL);
+               "the invite does not belong to this cluster, or its key was retired", NULL);
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
                "the invite has expired", "ask for a new invite code: flyrpc invite");

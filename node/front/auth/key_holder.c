@@ -50,10 +50,16 @@ bool key_holder_proof_valid(const struct front *f, const struct node_id *node,
                             ProtobufCBinaryData proof)
 {
     const struct statement s = statement_for(node);
+    const struct key_view *keys = f->config.keys;
 
-    return proof.len == crypto_sign_BYTES &&
-           crypto_sign_verify_detached(proof.data, (const uint8_t *)&s, sizeof s,
-                                       f->config.identity->record.issuer.bytes) == 0;
+    /* during a rotation, the other node may be one step ahead or behind */
+    for (uint32_t i = 0; proof.len == crypto_sign_BYTES && i < keys->issuer_count; i++) {
+        if (crypto_sign_verify_detached(proof.data, (const uint8_t *)&s, sizeof s,
+                                        keys->issuers[i].bytes) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static const struct gossip_member *asked_member(const struct key_search *s)
@@ -116,13 +122,13 @@ static void refuse(const struct key_search *s)
                         "this edge lacks %s, and node %s is too old to accept forwarded calls", key,
                         old->credential.name);
     } else if (s->unreachable || s->count > 0) {
-        front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "the cluster's first node has the key; `flyrpc members` shows whether that "
-                        "node is running",
-                        "no node with %s is reachable", key);
+        front_turn_away(
+            call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+            "`flyrpc keys` shows which nodes hold the key, and whether they are running",
+            "no node with %s is reachable", key);
     } else {
         front_turn_away(call, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                        "start the cluster's first node, with the key in its state directory",
+                        "start a node that holds the key; `flyrpc keys` shows the key holders",
                         "no running node has %s", key);
     }
 }

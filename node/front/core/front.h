@@ -18,6 +18,7 @@
 #include "node/edge/gate.h"
 #include "node/folder/identity.h"
 #include "node/host/host.h"
+#include "node/keys/store.h"
 #include "node/links/directory.h"
 #include "node/links/log_page.h"
 #include "node/names/ingress.h"
@@ -42,6 +43,8 @@ struct streams;
 struct front_config {
     const struct identity *identity;    /* proves this node to others */
     const struct node_config *settings; /* NULL: this node stores no domains */
+    const struct key_view *keys;        /* in force; front_issuer_load follows each change */
+    struct key_store *key_store;
     const char *node_name;
     const char *state; /* its folder; NULL: no history is stored */
     uint32_t roles;    /* of enum node_role */

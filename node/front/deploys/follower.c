@@ -89,7 +89,7 @@ static bool is_followed(const struct front *f, const Fly__V1__App *app)
 
 static bool is_revoked(const struct front *f, const Fly__V1__AppFollow *follow)
 {
-    const struct token_key_id key = token_key_id_of(&f->config.identity->record.issuer);
+    const struct token_key_id key = token_key_id_of(&f->config.keys->active_issuer);
 
     return token_book_revoked(f->config.gate.book, follow->token, follow->by, key.text,
                               follow->since_ms) != 0;

@@ -20,15 +20,10 @@ enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
                                 struct env_launch launch, struct fly_bytes *workload,
                                 struct fly_bytes *env, struct fly_error *error)
 {
-    const struct identity *identity = f->config.identity;
     struct fly_arena arena = fly_arena_over(memory, sizeof memory);
-    struct seal_ring ring;
 
-    seal_ring_derive(&ring, &identity->group, SEAL_ENV, identity->record.id);
-    launch.cluster_key = ring.keys[0];
-    enum fly_status status = env_take_out(packed, &launch, &arena, workload, env, error);
-    seal_ring_wipe(&ring);
-    return status;
+    launch.cluster_key = f->config.keys->env_key;
+    return env_take_out(packed, &launch, &arena, workload, env, error);
 }
 
 static enum fly_status take_out(const struct front *f, const struct rpc_call *call,

@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "node/join/admission.h"
+#include "node/keys/admission.h"
 #include "proto/base/check.h"
 
 static const int64_t now_ms = 1795262400123;

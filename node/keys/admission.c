@@ -1,4 +1,4 @@
-#include "node/join/admission.h"
+#include "node/keys/admission.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -7,6 +7,7 @@
 
 #include <sodium.h>
 
+#include "node/keys/admission_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 
@@ -21,12 +22,6 @@ enum {
 };
 
 static const int64_t keep_expired_ms = 86400000;
-
-struct admission_book {
-    const struct folder *folder;
-    size_t count;
-    struct admission_token tokens[ADMISSION_TOKENS_MAX];
-};
 
 static void hash_secret(const uint8_t id[static JOIN_TOKEN_ID_SIZE],
                         const uint8_t secret[static JOIN_TOKEN_SECRET_SIZE], uint8_t out[static 32])
@@ -47,7 +42,7 @@ static void set_new(json_t *object, const char *name, json_t *value)
     FLY_CHECK(json_object_set_new(object, name, value) == 0);
 }
 
-static json_t *token_json(const struct admission_token *t)
+json_t *admission_token_json(const struct admission_token *t)
 {
     json_t *object = json_object();
     json_t *bearers = json_array();
@@ -72,17 +67,18 @@ static json_t *token_json(const struct admission_token *t)
     set_new(object, "expires_at_ms", json_integer(t->expires_ms));
     set_new(object, "uses", json_integer(t->uses));
     set_new(object, "revoked", json_boolean(t->revoked));
+    set_new(object, "overdrawn", json_boolean(t->overdrawn));
     set_new(object, "bearers", bearers);
     return object;
 }
 
-static enum fly_status save(const struct admission_book *book, struct fly_error *error)
+enum fly_status admission_book_save(const struct admission_book *book, struct fly_error *error)
 {
     json_t *root = json_object();
     json_t *tokens = json_array();
 
     for (size_t i = 0; i < book->count; i++) {
-        FLY_CHECK(json_array_append_new(tokens, token_json(&book->tokens[i])) == 0);
+        FLY_CHECK(json_array_append_new(tokens, admission_token_json(&book->tokens[i])) == 0);
     }
     set_new(root, "format", json_string(book_format));
     set_new(root, "tokens", tokens);
@@ -131,7 +127,7 @@ static bool take_bearer(const json_t *value, struct admission_bearer *out)
     return true;
 }
 
-static bool take_token(const json_t *object, struct admission_token *out)
+bool admission_token_take(const json_t *object, struct admission_token *out)
 {
     const char *roles = json_string_value(json_object_get(object, "roles"));
     const json_t *bearers = json_object_get(object, "bearers");
@@ -152,6 +148,7 @@ static bool take_token(const json_t *object, struct admission_token *out)
     }
     out->uses = (uint32_t)uses;
     out->revoked = json_is_true(revoked);
+    out->overdrawn = json_is_true(json_object_get(object, "overdrawn"));
     for (size_t i = 0; i < json_array_size(bearers); i++) {
         if (!take_bearer(json_array_get(bearers, i), &out->bearers[i])) {
             return false;
@@ -178,7 +175,7 @@ static enum fly_status take_book(const json_t *root, struct admission_book *book
         return fly_error_set(error, FLY_DATA_LOSS, "%s: the token list is missing", ADMISSION_FILE);
     }
     for (size_t i = 0; i < json_array_size(tokens); i++) {
-        if (!take_token(json_array_get(tokens, i), &book->tokens[i])) {
+        if (!admission_token_take(json_array_get(tokens, i), &book->tokens[i])) {
             return fly_error_set(error, FLY_DATA_LOSS, "%s: token %zu is invalid", ADMISSION_FILE,
                                  i);
         }
@@ -249,7 +246,7 @@ const struct admission_token *admission_book_at(const struct admission_book *boo
 }
 
 /* Nobody asks for those any more. In memory only: the next change writes it. */
-static void drop_old(struct admission_book *book, int64_t now_ms)
+void admission_book_drop_old(struct admission_book *book, int64_t now_ms)
 {
     size_t kept = 0;
 
@@ -265,8 +262,8 @@ static void drop_old(struct admission_book *book, int64_t now_ms)
     book->count = kept;
 }
 
-static struct admission_token *find(struct admission_book *book,
-                                    const uint8_t id[static JOIN_TOKEN_ID_SIZE])
+struct admission_token *admission_book_find(struct admission_book *book,
+                                            const uint8_t id[static JOIN_TOKEN_ID_SIZE])
 {
     for (size_t i = 0; i < book->count; i++) {
         if (memcmp(book->tokens[i].id, id, JOIN_TOKEN_ID_SIZE) == 0) {
@@ -291,7 +288,7 @@ enum fly_status admission_book_make(struct admission_book *book, uint32_t roles,
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "a join token's lifetime must be 1s to 30d");
     }
-    drop_old(book, now_ms);
+    admission_book_drop_old(book, now_ms);
     if (book->count == ADMISSION_TOKENS_MAX) {
         return fly_error_set(
             error, FLY_RESOURCE_EXHAUSTED,
@@ -303,11 +300,11 @@ enum fly_status admission_book_make(struct admission_book *book, uint32_t roles,
         .roles = roles, .created_ms = now_ms, .expires_ms = now_ms + life_ms, .uses = uses};
     do {
         randombytes_buf(token->id, sizeof token->id);
-    } while (find(book, token->id) != NULL);
+    } while (admission_book_find(book, token->id) != NULL);
     randombytes_buf(out->secret, sizeof out->secret);
     hash_secret(token->id, out->secret, token->secret_hash);
     book->count++;
-    enum fly_status status = save(book, error);
+    enum fly_status status = admission_book_save(book, error);
     if (status != FLY_OK) {
         book->count--;
         sodium_memzero(token, sizeof *token);
@@ -326,7 +323,7 @@ enum fly_status admission_book_revoke(struct admission_book *book, const char *i
     struct admission_token *found = NULL;
     size_t size = strlen(id);
 
-    drop_old(book, now_ms);
+    admission_book_drop_old(book, now_ms);
     if (size == 0 || size >= JOIN_TOKEN_ID_TEXT_SIZE || strspn(id, "0123456789abcdef") != size) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "invalid join token id: must be 1 to 16 hex digits");
@@ -343,11 +340,11 @@ enum fly_status admission_book_revoke(struct admission_book *book, const char *i
         }
     }
     if (found == NULL) {
-        return fly_error_set(error, FLY_NOT_FOUND, "no join token %s was created on this node", id);
+        return fly_error_set(error, FLY_NOT_FOUND, "no join token has the id %s", id);
     }
     bool before = found->revoked;
     found->revoked = true;
-    enum fly_status status = before ? FLY_OK : save(book, error);
+    enum fly_status status = before ? FLY_OK : admission_book_save(book, error);
     if (status != FLY_OK) {
         found->revoked = before;
     }
@@ -406,7 +403,7 @@ static enum admission_outcome take_use(struct admission_book *book, struct admis
 {
     const struct admission_bearer *bearer = find_bearer(token, &request->node);
 
-    if (bearer != NULL) {
+    if (bearer != NULL && !token->overdrawn) {
         *tag = request->slice_tag != 0 ? request->slice_tag : bearer->slice_tag;
         return ADMISSION_OK;
     }
@@ -420,7 +417,7 @@ static enum admission_outcome take_use(struct admission_book *book, struct admis
     }
     token->bearers[token->bearer_count++] =
         (struct admission_bearer){.node = request->node, .slice_tag = fresh};
-    if (save(book, error) != FLY_OK) {
+    if (admission_book_save(book, error) != FLY_OK) {
         token->bearer_count--;
         return ADMISSION_FAILED;
     }
@@ -433,13 +430,13 @@ enum admission_outcome admission_book_admit(struct admission_book *book,
                                             const struct admission_tags *tags, int64_t now_ms,
                                             uint32_t *tag, struct fly_error *error)
 {
-    struct admission_token *token = find(book, request->id);
+    struct admission_token *token = admission_book_find(book, request->id);
     uint8_t hash[32];
 
     if (token == NULL) {
         return refuse(
             error, ADMISSION_UNKNOWN,
-            "no such join token: this node did not create it, or removed it after it expired");
+            "no such join token: this node does not know it, or removed it after it expired");
     }
     hash_secret(request->id, request->secret, hash);
     if (sodium_memcmp(hash, token->secret_hash, sizeof hash) != 0) {

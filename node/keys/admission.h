@@ -1,13 +1,13 @@
 /*
- * admission - the join tokens that this node made: who may still join with which, counted durably.
+ * admission - the cluster's join tokens: who may still join with which, counted durably.
  *
  *   DIR/join-tokens.json   0600; secrets are kept hashed; read at the start, written whole at every
  *                          change and BEFORE anybody is told of it
  *
  * A token has uses; each node that joins takes one, and is remembered with the slice tag that it
  * got: the same node may ask again with the same token (its answer was lost) and gets the same tag
- * and takes no second use. Expired tokens are dropped after a day. One thread. Shell: a file, and
- * libsodium's randomness; a change costs two syncs.
+ * and takes no second use. Expired tokens are dropped after a day. Key holders merge their books.
+ * One thread at a time. Shell: a file, and libsodium's randomness; a change costs two syncs.
  */
 #ifndef FLY_NODE_ADMISSION_H
 #define FLY_NODE_ADMISSION_H
@@ -45,6 +45,7 @@ struct admission_token {
     int64_t expires_ms;
     uint32_t uses; /* in all; used: bearer_count */
     bool revoked;
+    bool overdrawn; /* key holders together counted more nodes than uses: it admits nobody */
     uint32_t bearer_count;
     struct admission_bearer bearers[ADMISSION_USES_MAX];
 };
@@ -103,5 +104,15 @@ enum admission_outcome admission_book_admit(struct admission_book *book,
                                             const struct admission_request *request,
                                             const struct admission_tags *tags, int64_t now_ms,
                                             uint32_t *tag, struct fly_error *error);
+
+/* --- admission_merge.c --- */
+
+/* The unexpired tokens as JSON, which the caller frees. */
+char *admission_book_export(const struct admission_book *book, int64_t now_ms);
+/* Adds another book's tokens, uses and revocations. INVALID_ARGUMENT changes nothing. */
+enum fly_status admission_book_merge(struct admission_book *book, const char *text, int64_t now_ms,
+                                     struct fly_error *error);
+/* Equal for books whose unexpired tokens are equal. */
+uint32_t admission_book_digest(const struct admission_book *book, int64_t now_ms);
 
 #endif

@@ -1,0 +1,73 @@
+#include "client/lib/config/context_edges.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/lib/config/context.h"
+
+enum { EDGES_MAX = 16 }; /* as many as a list of edges takes (address.h) */
+
+struct edge_list {
+    char *text;
+    size_t count;
+};
+
+static void add(struct edge_list *list, const char *url)
+{
+    const size_t used = strlen(list->text);
+    char one[ADDRESS_URL_SIZE];
+
+    for (const char *at = list->text; address_next(&at, one);) {
+        if (strcmp(one, url) == 0) {
+            return;
+        }
+    }
+    if (list->count < EDGES_MAX && used + 1 + strlen(url) < SETTINGS_ADDR_SIZE) {
+        (void)snprintf(list->text + used, SETTINGS_ADDR_SIZE - used, "%s%s", used > 0 ? "," : "",
+                       url);
+        list->count++;
+    }
+}
+
+void context_edges_merge(const char *saved, const struct choices *choices, char *const *live,
+                         size_t live_count, char out[static SETTINGS_ADDR_SIZE])
+{
+    struct edge_list list = {.text = out};
+    char one[ADDRESS_URL_SIZE];
+
+    out[0] = '\0';
+    add(&list, choices_url(choices));
+    /* `choices` lacks the reported edges that are unsafe to use */
+    for (size_t i = 0; i < choices->count; i++) {
+        for (size_t j = 0; j < live_count; j++) {
+            if (strcmp(choices->items[i].url, live[j]) == 0) {
+                add(&list, live[j]);
+            }
+        }
+    }
+    for (const char *at = saved; address_next(&at, one);) {
+        add(&list, one);
+    }
+}
+
+void context_edges_learn(const struct settings *settings, const struct session *session)
+{
+    struct settings saved = {.addr = ""};
+    char edges[SETTINGS_ADDR_SIZE];
+    struct fly_error error;
+
+    if (settings->context[0] == '\0' || session->hello == NULL || session->hello->n_edges == 0 ||
+        session->channel == NULL) {
+        return;
+    }
+    context_edges_merge(settings->addr, &session->choices, session->hello->edges,
+                        session->hello->n_edges, edges);
+    /* another command may have renewed the token, or signed in again, since this one began */
+    if (strcmp(edges, settings->addr) != 0 &&
+        context_read(settings->context, &saved, &error) == FLY_OK &&
+        strcmp(saved.addr, settings->addr) == 0 && saved.token[0] != '\0') {
+        memcpy(saved.addr, edges, sizeof saved.addr);
+        (void)context_write(settings->context, &saved, NULL, &error);
+    }
+    explicit_bzero(&saved, sizeof saved);
+}
