@@ -30,7 +30,6 @@ struct app_draft {
     Fly__V1__AppRestart restarts[APP_RESTARTS_MAX];
     Fly__V1__AppRestart *restart_pointers[APP_RESTARTS_MAX];
     uint64_t changes[APP_CHANGES_MAX];
-    uint32_t withheld[16]; /* of the rollout */
     uint32_t keepers[APP_KEEPERS];
     uint32_t discarded[APP_DISCARDED_MAX];
     char *collaborators[APP_COLLABORATORS_MAX];

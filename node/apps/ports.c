@@ -16,16 +16,6 @@ static size_t add_claim(struct app_claim *claims, size_t count, struct app_claim
     return count + 1;
 }
 
-bool app_withholds(const Fly__V1__AppRelease *release, const Fly__V1__PublishedPort *port)
-{
-    for (size_t i = 0; i < release->n_withheld && !port->udp; i++) {
-        if (release->withheld[i] == port->port) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static size_t add_release(struct app_claim *claims, size_t count,
                           const Fly__V1__AppRelease *release)
 {
@@ -34,9 +24,7 @@ static size_t add_release(struct app_claim *claims, size_t count,
         for (size_t k = 0; k < p->n_publish; k++) {
             const struct app_claim claim = {(uint16_t)p->publish[k]->port, p->publish[k]->udp,
                                             false, p->publish[k]->loopback};
-            count = published_valid(p->publish[k]) && !app_withholds(release, p->publish[k])
-                        ? add_claim(claims, count, claim)
-                        : count;
+            count = published_valid(p->publish[k]) ? add_claim(claims, count, claim) : count;
         }
     }
     return count;

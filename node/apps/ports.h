@@ -22,8 +22,6 @@ enum { APP_CLAIMS_MAX = 2 * PUBLISHED_MAX + 1 };
 /* Lists each claim once, and returns their number. A destroyed app has none. A private app keeps
  * the claim to its stable port, so that a rollback gets the same port. */
 size_t app_claims(const Fly__V1__App *app, struct app_claim out[static APP_CLAIMS_MAX]);
-/* Whether the release does without this published port. */
-bool app_withholds(const Fly__V1__AppRelease *release, const Fly__V1__PublishedPort *port);
 /* Whether the release's main process has a port and is not private. `release` may be NULL. */
 bool app_release_is_public(const Fly__V1__AppRelease *release);
 /* Whether the current or the next release is public. */

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "proto/base/check.h"
-
 enum { LOW_FIRST = 30000, LOW_COUNT = 2768, HIGH_FIRST = 61000 };
 
 #define INVALID(refusal, ...)                                                                      \
@@ -33,9 +31,7 @@ static void set_add_release(struct port_set *set, const Fly__V1__AppRelease *rel
     for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
         const Fly__V1__AppProcess *p = release->processes[i];
         for (size_t k = 0; k < p->n_publish; k++) {
-            if (!app_withholds(release, p->publish[k])) {
-                set_add(set, p->publish[k]->port, p->publish[k]->udp);
-            }
+            set_add(set, p->publish[k]->port, p->publish[k]->udp);
         }
     }
 }
@@ -194,23 +190,6 @@ static bool check_new(const struct ports_view *v, const Fly__V1__App *app,
     return true;
 }
 
-void ports_withhold(const struct ports_view *v, struct app_draft *d)
-{
-    Fly__V1__AppRelease *next = &d->next.pb;
-    struct port_set published = {0};
-
-    next->withheld = d->withheld;
-    next->n_withheld = 0;
-    set_add_release(&published, next);
-    for (size_t i = 0; i < v->conflict_count && next->processes[0]->service != NULL; i++) {
-        const Fly__V1__PublishedPort port = {.port = v->conflicts[i]->port};
-        if (v->conflicts[i]->proxy && set_has(&published, port.port, false) &&
-            !app_withholds(next, &port) && next->n_withheld < FLY_ARRAY_COUNT(d->withheld)) {
-            d->withheld[next->n_withheld++] = port.port;
-        }
-    }
-}
-
 bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app_refusal *refusal)
 {
     const Fly__V1__AppRelease *release = app_target(app);
@@ -239,8 +218,7 @@ bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app
                                published_protocol(port->udp));
             }
             set_add(&seen, port->port, port->udp);
-            if (!set_has(&held, port->port, port->udp) && !app_withholds(release, port) &&
-                !check_new(v, app, port, refusal)) {
+            if (!set_has(&held, port->port, port->udp) && !check_new(v, app, port, refusal)) {
                 return false;
             }
         }

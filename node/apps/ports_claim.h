@@ -32,9 +32,6 @@ struct ports_view {
 size_t ports_to_probe(const struct ports_view *v, const Fly__V1__App *app,
                       const Fly__V1__AppRelease *release,
                       Fly__V1__PublishedPort out[static APP_PROBES_MAX]);
-/* Compose files publish ports such as 80 as a matter of course. Where the proxy has those, the
- * draft's rollout does without them, and the proxy passes HTTP on by the app's name. */
-void ports_withhold(const struct ports_view *v, struct app_draft *d);
 /* Checks the ports of the draft's rollout. False: refused. */
 bool ports_check(const struct ports_view *v, const Fly__V1__App *app, struct app_refusal *refusal);
 /* Gives a public app a stable port if it has none, or if an app that sorts first has the same one.

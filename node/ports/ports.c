@@ -59,26 +59,14 @@ static uint32_t key_of(struct app_claim claim)
     return (uint32_t)claim.port << 1 | claim.udp;
 }
 
-static bool is_reserved(const struct ports *p, uint16_t port)
-{
-    return p->config.reserves_https && (port == HTTPS_PORT || port == CONFIG_NAMES_TLS_PORT);
-}
-
-bool ports_is_proxy(const struct ports *p, uint16_t port)
-{
-    bool own = port == ingress_lan_port(p->config.ingress) || is_reserved(p, port);
-
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(p->config.proxy_ports); i++) {
-        own = own || port == p->config.proxy_ports[i];
-    }
-    return own;
-}
-
 static void explain(const struct ports *p, struct app_claim claim, int error,
                     char cause[static PORTS_CAUSE_SIZE])
 {
-    const bool own = !claim.udp && ports_is_proxy(p, claim.port);
+    bool own = !claim.udp && claim.port == ingress_lan_port(p->config.ingress);
 
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(p->config.proxy_ports); i++) {
+        own = own || (!claim.udp && claim.port == p->config.proxy_ports[i]);
+    }
     if (error == EADDRINUSE) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE, "%s on node %s is using it",
                        own || listen_is_own(claim) ? "Flylight" : "another program",
@@ -339,7 +327,7 @@ bool ports_probe(const struct ports *p, uint16_t port, bool udp,
     if (p == NULL || (own != NULL && own->error == 0)) {
         return true; /* the records say whose port that is */
     }
-    if (!udp && is_reserved(p, port)) {
+    if (p->config.reserves_https && !udp && (port == HTTPS_PORT || port == CONFIG_NAMES_TLS_PORT)) {
         (void)snprintf(cause, PORTS_CAUSE_SIZE,
                        "node %s reserves it for domains (see 'flyrpc domains')", p->config.node);
         return false;

@@ -50,8 +50,6 @@ int64_t ports_deadline(const struct ports *p);
 /* Whether this node could listen on the port. Otherwise `cause` says why not. */
 bool ports_probe(const struct ports *p, uint16_t port, bool udp,
                  char cause[static PORTS_CAUSE_SIZE]);
-/* Whether the node's proxy has this TCP port, or reserves it. */
-bool ports_is_proxy(const struct ports *p, uint16_t port);
 /* Whether clients reach the app at this port of the edge. Otherwise `cause` says why not, or is
  * empty if the edge is not meant to serve the port. */
 bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim claim,

@@ -5,8 +5,9 @@
 
 cp -r "$root"/tests/e2e/compose/services/* "$tmp"
 stack_hosts_up
-image_begin busybox busybox-static
-for name in httpd nc wget ip; do ln -s busybox "$tree/usr/bin/$name"; done
+image_begin busybox busybox-static netcat-openbsd libbsd0 libmd0
+for name in httpd wget stat; do ln -s busybox "$tree/usr/bin/$name"; done
+ln -s nc.openbsd "$tree/usr/bin/nc"
 image_push busybox:1
 
 inside() { fly exec "$1" -- "${@:2}" </dev/null; }
@@ -15,17 +16,16 @@ answers() { [ "$(inside "$1" wget -qO- "$2" 2>"$err")" = "$3" ] || fail "$1 does
 # lacks_name SERVICE NAME
 lacks_name() {
     expect_exit 1 inside "$1" nc -z "$2" "$3"
-    grep -q 'bad address' "$out" "$err" || fail "$1 knows the name $2"
+    grep -q 'Name or service not known' "$out" "$err" || fail "$1 knows the name $2"
 }
 has_state() { stack_is shop ".processes[] | select(.name == \"$1\") | .state == \"$2\""; }
 is_up() { stack_is shop '.settled and .app.rollout == null and ([.processes[].state] | map(select(. == "running")) | length) == 4'; }
 expect_migrations() { [ "$(inside shop/db grep -c ran /data/runs)" = "$1" ] || fail "the migration did not run $1 times"; }
 ids() { for service in "$@"; do stack_ids shop "$service"; done; }
-started() { inside "shop/$1" stat -c %y /proc/1/ /tmp/index.html | tail -1; }
+started() { inside "shop/$1" stat -c %y /tmp/index.html; }
 
 step "services start in the order of their dependencies"
 stack_deploy "$tmp/shop"
-grep -q 'port 7480/tcp is not published' "$out" "$err" || fail "no warning about the proxy's port"
 is_up || fail "the services do not run"
 has_state migrate completed || fail "the migration has not completed"
 stack_is shop '.cause | test("^flaky: .*code 3 \\(1 restart\\)")' || fail "on-failure:1 did not restart once"
@@ -44,6 +44,8 @@ answers blog/blog db:5432 blog-db
 answers blog/db blog:5432 blog
 answers blog/blog egg egg
 answers shop/hen blog:5432 blog
+expect_exit 0 inside shop/db nc -vz store.example.org 5432
+grep -q '(127.0.0.1)' "$out" "$err" || fail "a service cannot listen on its own name"
 lacks_name shop/hen db 5432
 lacks_name blog/db egg 80
 lacks_name blog/blog shop_database 5432

@@ -91,7 +91,6 @@ void app_ports_probe(const struct front *f, const Fly__V1__AppExchangeRequest *r
                 pool_message(pool, &fly__v1__port_conflict__descriptor);
             conflict->port = port->port;
             conflict->udp = port->udp;
-            conflict->proxy = !port->udp && ports_is_proxy(f->config.ports, (uint16_t)port->port);
             conflict->cause = pool_text(pool, cause);
             reply->conflicts[reply->n_conflicts++] = conflict;
         }
@@ -141,13 +140,6 @@ Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App
                            claims[i].port, published_protocol(claims[i].udp), cause);
             warn(address, text, pool);
         }
-    }
-    for (size_t i = 0; release != NULL && i < release->n_withheld; i++) {
-        (void)snprintf(text, sizeof text,
-                       "port %u/tcp is not published, because Flylight's proxy uses it: reach %s "
-                       "by the app's URL, or publish another port",
-                       release->withheld[i], release->processes[0]->name);
-        warn(address, text, pool);
     }
     return address;
 }

@@ -272,9 +272,6 @@ static bool claim_ports(struct operation *op, struct app_refusal *why)
     for (size_t i = 0; i < g->target_count; i++) {
         app_ports_add_conflicts(&view, g->targets[i].reply, &g->pool);
     }
-    if (deploys(op)) {
-        ports_withhold(&view, r->draft);
-    }
     if (deploys(op) && !ports_check(&view, &r->draft->app, why)) {
         return false;
     }

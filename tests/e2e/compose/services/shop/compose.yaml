@@ -12,7 +12,7 @@ services:
     <<: *httpd
     command: sh -c 'wget -qO /tmp/runs db:5432/runs && echo "$$ANSWER" >/tmp/index.html && exec httpd -f -p 80 -h /tmp'
     environment: {ANSWER: "${WEB:-web}"}
-    ports: ["8085:80", "7480:80"]
+    ports: ["8085:80"]
     networks: [front, back]
     links: ["db:database"]
     depends_on:
@@ -21,8 +21,7 @@ services:
       flaky: {condition: service_completed_successfully, required: false}
   db:
     <<: *httpd
-    # It listens on the address of its own name.
-    command: sh -c 'sleep 2 && echo "$$ANSWER" >/data/index.html && exec httpd -f -p db:5432 -h /data'
+    command: sh -c 'sleep 2 && echo "$$ANSWER" >/data/index.html && exec httpd -f -p 5432 -h /data'
     environment: {ANSWER: "${DB:-shop-db}"}
     container_name: Shop_Database
     healthcheck: {<<: *quick, test: [CMD, nc, -z, db, "5432"]}
