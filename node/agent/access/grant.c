@@ -122,13 +122,13 @@ static json_t *encode_settings(const Fly__V1__Container *c)
                                   json_pack("[I, I]", (json_int_t)u->soft, (json_int_t)u->hard));
     }
     json_t *all = json_pack(
-        "{s:b, s:o, s:s, s:o, s:I, s:b, s:o, s:I, s:b, s:b, s:b, s:o, s:o, s:b}", "pid1", c->pid1,
-        "groups", encode_strings(c->groups, c->n_groups), "hostname", c->hostname, "tmpfs", tmpfs,
-        "shm_bytes", (json_int_t)c->shm_bytes, "read_only", c->read_only, "ulimits", ulimits,
+        "{s:b, s:o, s:s, s:o, s:I, s:b, s:o, s:I, s:b, s:b, s:b, s:o, s:o, s:b, s:I}", "pid1",
+        c->pid1, "groups", encode_strings(c->groups, c->n_groups), "hostname", c->hostname, "tmpfs",
+        tmpfs, "shm_bytes", (json_int_t)c->shm_bytes, "read_only", c->read_only, "ulimits", ulimits,
         "pids_limit", (json_int_t)c->pids_limit, "no_new_privileges", c->no_new_privileges, "tty",
         c->tty, "stdin_open", c->stdin_open, "sysctls", encode_strings(c->sysctls, c->n_sysctls),
         "extra_hosts", encode_strings(c->extra_hosts, c->n_extra_hosts), "port_variable",
-        c->port_variable);
+        c->port_variable, "limit_millicores", (json_int_t)c->limit_millicores);
     FLY_CHECK(all != NULL);
     return all;
 }

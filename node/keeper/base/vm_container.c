@@ -39,18 +39,19 @@ enum fly_status vm_container_unpack(json_t *json, struct vm_container *out, stru
 {
     json_error_t wrong;
 
-    *out = (struct vm_container){.given = json != NULL,
-                                 .pid1 = is_set(json, "pid1"),
-                                 .read_only = is_set(json, "read_only"),
-                                 .no_new_privileges =
-                                     json == NULL || is_set(json, "no_new_privileges"),
-                                 .tty = is_set(json, "tty"),
-                                 .stdin_open = is_set(json, "stdin_open"),
-                                 .port_variable = json == NULL || is_set(json, "port_variable"),
-                                 .privileged = is_set(json, "privileged"),
-                                 .host_network = is_set(json, "host_network"),
-                                 .host_ids = is_set(json, "host_ids"),
-                                 .hostname = ""};
+    *out = (struct vm_container){
+        .given = json != NULL,
+        .pid1 = is_set(json, "pid1"),
+        .read_only = is_set(json, "read_only"),
+        .no_new_privileges = json == NULL || is_set(json, "no_new_privileges"),
+        .tty = is_set(json, "tty"),
+        .stdin_open = is_set(json, "stdin_open"),
+        .port_variable = json == NULL || is_set(json, "port_variable"),
+        .privileged = is_set(json, "privileged"),
+        .host_network = is_set(json, "host_network"),
+        .host_ids = is_set(json, "host_ids"),
+        .limit_millicores = (uint32_t)json_integer_value(json_object_get(json, "limit_millicores")),
+        .hostname = ""};
     if (json != NULL &&
         json_unpack_ex(json, &wrong, 0, "{s?s, s?I, s?I, s?o, s?o, s?o, s?o, s?o, s?o, s?o, s?o}",
                        "hostname", &out->hostname, "shm_bytes", &out->shm_bytes, "pids_limit",

@@ -33,6 +33,7 @@ struct vm_container {
     const char *hostname;
     json_int_t shm_bytes;
     json_int_t pids_limit;
+    uint32_t limit_millicores;
     const json_t *capabilities; /* NULL: the default */
     const json_t *groups;
     const json_t *tmpfs;

@@ -22,7 +22,10 @@ uint32_t shares_cpu_weight(uint32_t cores, struct reservation reservation)
 json_t *shares_cpu(const struct vm *vm, bool v2)
 {
     const json_int_t weight = shares_cpu_weight(vm->cores, vm->reservation);
-    const json_int_t quota = (json_int_t)RESERVED(vm).millicores * CPU_PERIOD_US / MILLICORES;
+    const uint32_t reserved = RESERVED(vm).millicores;
+    const json_int_t quota =
+        (json_int_t)(reserved != 0 ? reserved : vm->container.limit_millicores) * CPU_PERIOD_US /
+        MILLICORES;
     json_t *cpu = quota == 0 ? json_object()
                              : json_pack("{s:I, s:i}", "quota", quota, "period", CPU_PERIOD_US);
 

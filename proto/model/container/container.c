@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/reservation.h"
 #include "proto/model/container/capability.h"
 
 #define DIGITS "0123456789"
@@ -229,6 +230,9 @@ static enum fly_status check_sizes(const Fly__V1__Container *c, struct fly_error
         (hostname > 0 && !is_made_of(c->hostname, hostname, LETTERS DIGITS "._-"))) {
         return INVALID("hostname: '%.80s' must have at most %d letters, digits, dots and hyphens",
                        c->hostname, HOSTNAME_MAX);
+    }
+    if (c->limit_millicores != 0 && c->limit_millicores < MILLICORES_MIN) {
+        return INVALID("cpus: the minimum is 0.01");
     }
     if (c->pids_limit > CONTAINER_PIDS_MAX) {
         return INVALID("pids_limit: the maximum is %d", CONTAINER_PIDS_MAX);
