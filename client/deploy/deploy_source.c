@@ -13,6 +13,7 @@
 #include "client/cli/command.h"
 #include "client/cli/print.h"
 #include "client/context/tool.h"
+#include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_side.h"
 #include "client/dockerfile/build.h"
 #include "client/image/image.h"
@@ -39,9 +40,8 @@ static void remove_scratch(void)
 /* A path in a folder that goes with the process, for good. */
 static char *scratch_path(const char *name)
 {
-    char *path = malloc(PATH_SIZE);
+    char *path = deploy_allocate(PATH_SIZE);
 
-    FLY_CHECK(path != NULL);
     if (scratch[0] == '\0') {
         if (!scratch_folder(scratch)) {
             command_usage("cannot create a temporary directory: %s; set $TMPDIR to a directory "
@@ -87,10 +87,13 @@ static bool is_repository(const char *word, const struct stat *info)
 /* Other ways than these may run a program that the address names. */
 static const char protocols[] = "file:git:http:https:ssh";
 
-/* With the user's own access. */
-static const char *clone_repository(const char *word, bool here, const char *branch)
+const char *deploy_source_clone(const char *word, bool here, const char *branch)
 {
-    char *to = scratch_path("clone");
+    static unsigned clones;
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "clone%.0u", clones++);
+    char *to = scratch_path(name);
     char *real = here ? realpath(word, NULL) : NULL;
     char from[SCRATCH_PATH_SIZE];
     char at[SCRATCH_PATH_SIZE];
@@ -199,7 +202,7 @@ void deploy_source_find(struct deploy_source *source, const char *word, const ch
         command_usage("'%.80s' is not a directory, git repository or image", word);
     }
     if (is_repository(word, here ? &info : NULL)) {
-        source->path = clone_repository(word, here, branch);
+        source->path = deploy_source_clone(word, here, branch);
         source->is_copy = true;
         return;
     }
@@ -310,7 +313,6 @@ void deploy_source_isolated(struct deploy_source *source, struct command *comman
                       sizeof source->commit, FLY_TEXT_LINE);
     }
     free(commit);
-    free(to);
 }
 
 /* "3f9a1c2 Fix the cart". The note about changes precedes the subject, which may be cut. */

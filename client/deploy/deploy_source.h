@@ -33,8 +33,11 @@ struct deploy_source {
 /* What a word of the command line means. A repository is cloned into a folder that goes with the
  * process; `branch` is one of it, or NULL. Calls command_usage if it is nothing. */
 void deploy_source_find(struct deploy_source *source, const char *word, const char *branch);
-/* The same of an https address that somebody else gave: a VM clones it, without anybody's access,
- * and nothing is read here but what came. A failure ends the process. */
+/* Clones a repository with the user's own access, into a folder that goes with the process. `here`:
+ * the word is a local path. Calls command_usage if git fails. */
+const char *deploy_source_clone(const char *word, bool here, const char *branch);
+/* Like deploy_source_find, for an https address that somebody else gave: a VM clones it, without
+ * anybody's access, and nothing is read here but what came. A failure ends the process. */
 void deploy_source_isolated(struct deploy_source *source, struct command *command, const char *word,
                             const char *branch);
 /* A stranger's unpacked archive, or the name of a registry image. An archive gives the app no name.

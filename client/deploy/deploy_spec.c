@@ -11,7 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/app_cron.h"
-#include "proto/model/container/container.h"
+#include "proto/model/container/host_access.h"
 
 enum {
     HASH_MEMORY = 8 << 20,
@@ -201,6 +201,15 @@ static char *find_host_name(struct deploy_target *t)
     return name;
 }
 
+bool deploy_spec_needs_permission(const Fly__V1__Container *c)
+{
+    static uint8_t memory[HOST_ACCESS_ARENA_SIZE] __attribute__((aligned(16)));
+    struct fly_arena arena = fly_arena_over(memory, sizeof memory);
+    struct host_access wanted = {.count = 0};
+
+    return !host_access_wanted(c, &arena, &wanted) || wanted.count > 0;
+}
+
 bool deploy_spec_is_host_bound(const Fly__V1__Workload *w)
 {
     Fly__V1__Container paths = FLY__V1__CONTAINER__INIT;
@@ -210,7 +219,8 @@ bool deploy_spec_is_host_bound(const Fly__V1__Workload *w)
     }
     paths.host_paths = w->container->host_paths;
     paths.n_host_paths = w->container->n_host_paths;
-    return w->container->host_network || w->container->n_devices > 0 || paths.n_host_paths > 0;
+    return w->container->host_network || w->container->n_devices > 0 ||
+           deploy_spec_needs_permission(&paths);
 }
 
 /* A rollout waits for a service as long as Docker would wait to call it unhealthy. */

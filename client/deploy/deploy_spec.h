@@ -4,6 +4,8 @@
 
 #include "client/deploy/deploy_target.h"
 
+/* Whether a host's policy must allow something that the container asks for. */
+bool deploy_spec_needs_permission(const Fly__V1__Container *c);
 /* Whether the workload is a service that uses paths, devices or the network of its host. */
 bool deploy_spec_is_host_bound(const Fly__V1__Workload *w);
 void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p);

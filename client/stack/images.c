@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "client/deploy/deploy_source.h"
 #include "client/dockerfile/build.h"
 #include "client/spec/host_arch.h"
 #include "client/stack/local_path.h"
@@ -33,30 +34,63 @@ static const char *arch_of(const struct loading *l, const struct stack_service *
     return strcmp(name, "x86_64") == 0 ? "amd64" : strcmp(name, "aarch64") == 0 ? "arm64" : name;
 }
 
-static const char *find_context(const struct stack_service *service)
-{
-    const char *context = value_text(stack_get(SERVICE_KEY(service, "build", "context")));
+/* Where a build's context and Dockerfile are; NULL: missing. */
+struct build_paths {
+    const char *context;
+    const char *file;
+};
 
-    return local_path_find(service->stack, context[0] != '\0' ? context : ".").real;
+static const char *context_text(const struct stack_service *service)
+{
+    return value_text(stack_get(SERVICE_KEY(service, "build", "context")));
 }
 
-static const char *find_dockerfile(const struct stack_service *service, const char *context)
+static bool has_git_context(const struct stack_service *service)
+{
+    return strstr(context_text(service), "://") != NULL ||
+           strncmp(context_text(service), "git@", strlen("git@")) == 0;
+}
+
+/* `place` gives the directory that `context` starts at, and the limits of the search. */
+static struct build_paths find_paths(const struct stack_service *service, const struct stack *place,
+                                     const char *context)
 {
     const char *file = value_text(stack_get(SERVICE_KEY(service, "build", "dockerfile")));
+    struct build_paths paths = {local_path_find(place, context[0] != '\0' ? context : ".").real,
+                                NULL};
 
     file = file[0] != '\0' ? file : "Dockerfile";
-    return local_path_find(service->stack,
-                           file[0] == '/' ? file : stack_format("%s/%s", context, file))
-        .real;
+    if (paths.context != NULL &&
+        stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL) {
+        paths.file = "dockerfile_inline";
+    } else if (paths.context != NULL) {
+        paths.file = local_path_find(
+                         place, file[0] == '/' ? file : stack_format("%s/%s", paths.context, file))
+                         .real;
+    }
+    return paths;
+}
+
+/* The context is URL[#[BRANCH][:DIRECTORY]]. */
+static struct build_paths clone_context(const struct stack_service *service)
+{
+    const char *text = context_text(service);
+    const char *rest = text + strcspn(text, "#");
+    const char *url = stack_format("%.*s", (int)(rest - text), text);
+
+    rest += *rest == '#';
+    const size_t size = strcspn(rest, ":");
+    const char *branch = size > 0 ? stack_format("%.*s", (int)size, rest) : NULL;
+    struct stack clone = {.root = NULL};
+    clone.directory = local_path_find(&clone, deploy_source_clone(url, false, branch)).real;
+    clone.root = clone.directory;
+    return find_paths(service, &clone, rest + size + (rest[size] == ':'));
 }
 
 static bool can_build(const struct stack_service *service)
 {
-    const char *context = find_context(service);
-
-    return context != NULL &&
-           (stack_get(SERVICE_KEY(service, "build", "dockerfile_inline")) != NULL ||
-            find_dockerfile(service, context) != NULL);
+    return has_git_context(service) ||
+           find_paths(service, service->stack, context_text(service)).file != NULL;
 }
 
 /* A project that names an image too may come without its sources. */
@@ -104,16 +138,22 @@ static enum fly_status build(const struct loading *l, const struct stack_service
     const char *target = value_member(settings, "target");
     const char *text = json_string_value(json_object_get(settings, "dockerfile_inline"));
     const char *arch = arch_of(l, service);
-    const char *context = find_context(service);
-    const struct dockerfile_build job = {
-        .context = context,
-        .file = text != NULL ? "dockerfile_inline" : find_dockerfile(service, context),
-        .text = text,
-        .target = target[0] != '\0' ? target : NULL,
-        .args = collect_arguments(l, service),
-        .arch = arch != NULL ? arch : host_arch_find(l->command),
-        .name = make_tag(service),
-        .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
+    const struct build_paths paths =
+        has_git_context(service) ? clone_context(service)
+                                 : find_paths(service, service->stack, context_text(service));
+
+    if (paths.file == NULL) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT, "the repository lacks the Dockerfile");
+    }
+    const struct dockerfile_build job = {.context = paths.context,
+                                         .file = paths.file,
+                                         .text = text,
+                                         .target = target[0] != '\0' ? target : NULL,
+                                         .args = collect_arguments(l, service),
+                                         .arch = arch != NULL ? arch : host_arch_find(l->command),
+                                         .name = make_tag(service),
+                                         .no_cache =
+                                             value_is_true(json_object_get(settings, "no_cache"))};
 
     command_say(l->command, "%s: building the image", service->name);
     const char *file = dockerfile_build(&job, error);

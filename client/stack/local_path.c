@@ -12,8 +12,9 @@ struct local_path local_path_find(const struct stack *stack, const char *written
     const char *home = getenv("HOME");
     const bool in_home = written[0] == '~' && (written[1] == '/' || written[1] == '\0');
     const char *path = in_home && home != NULL ? stack_format("%s%s", home, written + 1)
-                       : written[0] == '/'     ? written
-                                               : stack_format("%s/%s", stack->directory, written);
+                       : written[0] == '/' || stack->directory == NULL
+                           ? written
+                           : stack_format("%s/%s", stack->directory, written);
     char real[PATH_MAX];
     struct stat info;
 

@@ -93,6 +93,20 @@ static void add_with_options(const struct stack_service *service, struct stack_k
     }
 }
 
+/* Files often take the options from variables that are empty by default. */
+static bool has_options(json_t *options)
+{
+    const char *name = NULL;
+    json_t *value = NULL;
+    bool has = false;
+
+    json_object_foreach(options, name, value)
+    {
+        has = has || value_text(value)[0] != '\0';
+    }
+    return has;
+}
+
 static void add_named(const struct stack_service *service, const json_t *entry, const char *target)
 {
     const struct stack *stack = service->stack;
@@ -101,7 +115,7 @@ static void add_named(const struct stack_service *service, const json_t *entry, 
     const char *subpath = value_clean_path(value_member(settings, "subpath"));
     const bool read_only = value_is_true(json_object_get(entry, "read_only"));
 
-    if (json_object_size(stack_get(STACK_KEY(stack, "volumes", key, "driver_opts"))) > 0) {
+    if (has_options(stack_get(STACK_KEY(stack, "volumes", key, "driver_opts")))) {
         add_with_options(service, STACK_KEY(stack, "volumes", key, "driver_opts"), entry, target);
         return;
     }

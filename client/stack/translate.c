@@ -38,7 +38,6 @@ static void list_services(struct stack *stack)
 
 static void check_image(const struct stack_service *service)
 {
-    const char *context = value_text(stack_get(SERVICE_KEY(service, "build", "context")));
     const char *platform = value_member(service->config, "platform");
     const bool named = value_member(service->config, "image")[0] != '\0';
     const struct stack_key build = SERVICE_KEY(service, "build");
@@ -49,9 +48,6 @@ static void check_image(const struct stack_service *service)
         stack_note(build, "has no effect: an edge builds no images, so the image is pulled");
     } else if (stack_get(build) != NULL && !service->stack->builds) {
         stack_refuse(build, "images are built locally: run flyrpc deploy on your own machine");
-    } else if (strstr(context, "://") != NULL || strncmp(context, "git@", 4) == 0) {
-        stack_refuse(SERVICE_KEY(service, "build", "context"),
-                     "the context must be a directory: clone the repository, and name the clone");
     }
     if (strncmp(platform, "windows", strlen("windows")) == 0) {
         stack_refuse(SERVICE_KEY(service, "platform"), "hosts run only Linux images");

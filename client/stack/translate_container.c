@@ -1,6 +1,7 @@
 /* translate_container - the keys that configure a service's sandbox and its access to the host. */
 #include <string.h>
 
+#include "client/deploy/deploy_spec.h"
 #include "client/stack/translate_parts.h"
 #include "client/stack/values.h"
 #include "proto/model/container/container.h"
@@ -178,7 +179,7 @@ static void take_limits(const struct stack_service *service, Fly__V1__Container 
                             (period >= 1000 ? period : CPU_PERIOD_US);
     if (cores > 0) {
         const uint32_t millicores = (uint32_t)(cores * MILLICORES + 0.5);
-        stack_note(SERVICE_KEY(service, "cpus"), "has no effect: %u millicores", millicores);
+        c->limit_millicores = millicores > MILLICORES_MIN ? millicores : MILLICORES_MIN;
     }
     c->pids_limit = (uint32_t)(pids > 0 ? pids : value_number(own, CONTAINER_PIDS_MAX));
     if (strcmp(value_text(stack_get(own)), "-1") == 0) {
@@ -196,9 +197,7 @@ static void check_part(const struct stack_service *service, const char *key,
     if (container_check(part, &error) != FLY_OK) {
         const char *colon = strstr(error.text, ": "); /* the text begins with a key too */
         stack_refuse(SERVICE_KEY(service, key), "%s", colon != NULL ? colon + 2 : error.text);
-    } else if (what != NULL && part->n_host_paths + part->n_devices + part->n_cap_add +
-                                       (size_t)part->privileged + (size_t)part->host_network >
-                                   0) {
+    } else if (what != NULL && deploy_spec_needs_permission(part)) {
         stack_need_access(SERVICE_KEY(service, key), "%s", what);
     }
 }

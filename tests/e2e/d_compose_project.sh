@@ -1,0 +1,140 @@
+#!/bin/bash
+# How `flyrpc deploy` chooses a Compose project, what later deploys keep, and what commands do to one service.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/compose/stack.sh"
+
+box=$tmp/box
+# inside SERVICE SCRIPT EXPECTED
+inside() {
+    expect_exit 0 fly exec "$1" -- sh -c "$2"
+    expect_equal "$(cat "$out")" "$3" "the output of '$2' in $1"
+}
+refused() {
+    expect_exit 64 fly "${@:2}"
+    expect_text "$err" "$1"
+}
+services_are() {
+    expect_exit 0 fly ps box --json
+    expect_equal "$(jq -r 'map(.process) | sort | join(" ")' "$out")" "$*" "the replicas"
+}
+edge_deploy_ended() {
+    expect_exit 0 fly rpc call --json fly.v1.Deploys/Get "{\"id\":\"$1\",\"wait_ms\":2000}"
+    jq -e '.state | test("SUCCEEDED|FAILED")' "$out" >/dev/null
+}
+# plan_on_edge DIRECTORY - leaves the plan in $out
+plan_on_edge() {
+    local id
+    tar -C "$1" -czf "$tmp/source.tgz" .
+    expect_exit 0 fly rpc call --json fly.v1.Deploys/Start \
+        "{\"action\":\"DEPLOY_ACTION_PLAN\",\"archive_size\":$(wc -c <"$tmp/source.tgz")}"
+    id=$(json_get .id)
+    expect_exit 0 fly rpc call --json fly.v1.Deploys/Upload "{\"id\":\"$id\",\"data\":\"$(base64 -w0 "$tmp/source.tgz")\"}"
+    wait_for 60 "the plan" edge_deploy_ended "$id"
+    json_get .result >"$tmp/plan"
+    cp "$tmp/plan" "$out"
+}
+
+stack_hosts_up
+image_begin idle
+image_push idle:latest --config.cmd sleep --config.cmd infinity
+mkdir -p "$box"/{data,idle}
+echo old >"$box/data/from-docker"
+echo one >"$box/app.conf"
+echo COLOUR=red >"$box/prod.env"
+cat >"$box/compose.yaml" <<'YAML'
+x-idle: &idle {image: idle, init: true}
+services:
+  app:
+    <<: *idle
+    environment: {COLOUR: "${COLOUR:?}", PORT: 1234}
+    volumes: [./data:/data, ./app.conf:/etc/app.conf]
+    configs: [banner]
+    labels: {a: b}
+  Side.car:
+    <<: *idle
+    volumes: [./data:/seen:ro]
+  debug:
+    <<: *idle
+    profiles: [debug]
+configs:
+  banner: {content: welcome}
+YAML
+
+step "a refusal changes nothing"
+refused "COLOUR is required" deploy "$box"
+refused "--count does not apply to a Compose project" deploy "$box" --env-file prod.env --count 2
+printf 'services:\n  app:\n    volumes: [/var/run/docker.sock:/s]\n' >"$box/socket.yaml"
+refused "socket.yaml:3: services.app.volumes" deploy "$box" --env-file prod.env -f compose.yaml -f socket.yaml
+expect_exit 0 fly apps --json
+expect_json 'length == 0'
+
+step "a directory with only a Compose file deploys it, although it has a directory with the image's name"
+(cd "$box" && stack_deploy --env-file prod.env --profile debug) || exit
+expect_text "$err" "compose.yaml:8: services.app.labels: has no effect"
+services_are Side.car app debug
+inside box/app 'echo $COLOUR $PORT $(cat /banner /data/from-docker /etc/app.conf)' "red 1234 welcomeold one"
+inside box/debug 'echo ${PORT-none}' none
+
+step "later deploys keep the project, its variables file and its profile"
+echo 'FROM scratch' >"$box/Dockerfile"
+stack_deploy "$box" --json
+expect_json '.release == 1 and .started == 0'
+stack_deploy "$box" --unset profile --json
+expect_json '.started == 0'
+services_are Side.car app
+refused "box is a Compose project" deploy idle --name box
+stack_deploy "$box" --name other --plan
+expect_text "$err" "use --file compose.yaml"
+
+step "a service's writes and the user's edits both survive"
+inside box/app 'echo new >/data/written' ""
+echo two >"$box/app.conf"
+rm -r "$box/data"
+stack_deploy "$box"
+inside box/app 'echo $(cat /data/from-docker /data/written /etc/app.conf)' "old new two"
+inside box/Side.car 'cat /seen/written; touch /seen/x 2>/dev/null || echo read-only' $'new\nread-only'
+
+step "secrets, scale, stop and restart take one service"
+app=$(stack_ids box app)
+expect_exit 0 fly secrets set box/Side.car KEY=side
+expect_exit 0 fly scale box/Side.car 2
+stack_deploy "$box" --json
+expect_json '.started == 0'
+services_are Side.car Side.car app
+inside box/Side.car 'echo $KEY' side
+inside box/app 'touch /dev/shm/mark; echo ${KEY-none}' none
+expect_exit 0 fly stop box/Side.car --wait
+stack_is box '.healthy == 1 and .desired == 1' || fail "the other service stopped too"
+expect_exit 0 fly start box/Side.car --wait
+expect_exit 0 fly restart box/Side.car
+inside box/app 'ls /dev/shm' mark
+expect_equal "$(stack_ids box app)" "$app" "the replica of the other service"
+refused "box has no service 'nothing'" ps box/nothing
+expect_exit 0 fly restart box
+inside box/app 'ls /dev/shm' ""
+
+step "a rollback keeps each service's secrets"
+expect_exit 0 fly rollback box
+inside box/app 'echo $(cat /etc/app.conf /data/from-docker /data/written) ${KEY-none}' "one old new none"
+inside box/Side.car 'echo $KEY' side
+
+step "a host's refusal names the setting"
+printf 'services:\n  app:\n    volumes: [%s:/host]\n' "$tmp/images" >"$box/host.yaml"
+run fly deploy "$box" -f compose.yaml -f host.yaml
+[ "$code" -ne 0 ] || fail "a host path was mounted without permission"
+expect_text "$err" '"paths"'
+
+step "a git repository, and an archive on an edge"
+mkdir "$tmp/notes"
+printf 'services:\n  app: {image: idle, init: true, volumes: ["./text:/text:ro"]}\n' >"$tmp/notes/compose.yaml"
+echo hello >"$tmp/notes/text"
+git -C "$tmp/notes" init -q
+git -C "$tmp/notes" add .
+git -C "$tmp/notes" -c user.name=test -c user.email=test@example.com commit -qm notes
+stack_deploy "file://$tmp/notes"
+inside notes/app 'cat /text' hello
+printf 'name: pasted\nservices:\n  app: {build: ., environment: ["SEEN=${HOME:-nothing}"]}\n' >"$tmp/notes/compose.yaml"
+rm -rf "$tmp/notes/.git"
+plan_on_edge "$tmp/notes"
+expect_json '.name == "pasted" and .compose.services.app.environment.SEEN == "nothing"'
+expect_json '.unsupported[0] | test("built locally")'
