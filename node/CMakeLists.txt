@@ -6,7 +6,8 @@ fly_library(fly_replica GLOB replica/*.c LINK fly_base PkgConfig::SODIUM)
 fly_library(fly_catalog GLOB catalog/*.c LINK fly_base)
 fly_library(fly_council GLOB council/council.c council/upkeep_plan.c LINK fly_wire)
 fly_library(fly_edge GLOB edge/*.c LINK fly_wire)
-fly_library(fly_apps GLOB apps/*.c apps/*/*.c LINK fly_wire)
+fly_library(fly_standby GLOB standby/*.c LINK fly_wire)
+fly_library(fly_apps GLOB apps/*.c apps/*/*.c LINK fly_standby)
 fly_library(fly_domains GLOB domains/*.c LINK fly_wire)
 fly_library(fly_trust GLOB trust/*.c LINK fly_wire)
 fly_library(fly_agent_core GLOB agent/agent_core.c agent/agent_core_cache.c LINK fly_wire)
@@ -26,7 +27,7 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c folder/folder.c
+fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c agent/standby/*.c standby/files/layout.c folder/folder.c
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
@@ -64,6 +65,15 @@ add_executable(flylayer images/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
     PkgConfig::CRYPTO)
 
+# Tracks, copies and switches the volumes that have a standby.
+pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
+pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
+fly_library(fly_round_file GLOB standby/files/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
+fly_library(fly_volume_tool GLOB standby/tool/*.c standby/files/layout.c EXCEPT standby/tool/main.c
+    LINK fly_standby fly_round_file fly_keeper PkgConfig::NBD)
+add_executable(flyvolume standby/tool/main.c)
+target_link_libraries(flyvolume PRIVATE fly_volume_tool fly_options fly_sanitize)
+
 # The program of useless machines.
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 set(page ${CMAKE_CURRENT_SOURCE_DIR}/guest/useless.html)
@@ -85,7 +95,7 @@ set_source_files_properties(inventory/inventory_shipped.c PROPERTIES
     COMPILE_DEFINITIONS FLY_DATA_DIR="${data}"
     OBJECT_DEPENDS "${data}/regions.csv;${data}/machines.csv")
 install(TARGETS flynode RUNTIME COMPONENT programs)
-install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite
+install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
     RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/flylight COMPONENT programs)
 install(FILES ${data}/regions.csv ${data}/machines.csv
     DESTINATION ${CMAKE_INSTALL_DATADIR}/flylight COMPONENT programs)

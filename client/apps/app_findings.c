@@ -84,7 +84,7 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
                        host, has_volume ? " that have no volume" : "", status->app->name);
     } else {
         (void)snprintf(fix, TEXT_SIZE, "start the node on %.64s%s", host,
-                       has_volume ? ": a replica with a volume cannot move"
+                       has_volume ? ", or run `flyrpc volume promote` if the volume has a standby"
                                   : ", or wait: the cluster replaces its replicas if another host "
                                     "has capacity");
     }

@@ -132,7 +132,23 @@ static int wait_for_move(struct command *command, struct move *move, struct app_
     return code;
 }
 
-int app_move(struct command *command, const Fly__V1__Vm *vm, char why[static RPC_TEXT_SIZE])
+static bool is_gone(void *user, const Fly__V1__AppStatus *status)
+{
+    return find_replica(status, ((const struct move *)user)->vm->id) == NULL;
+}
+
+/* The replica has already stopped, and its host only has to destroy it. */
+static int wait_for_removal(struct command *command, struct move *move, struct app_view *view)
+{
+    const struct app_wait wait = {
+        .done = is_gone, .user = move, .timeout_ms = app_start_limit_ms(view->app)};
+    const int code = app_wait(command, move->vm->subject, move->vm->name, &wait, view);
+
+    return code == EXIT_DEADLINE ? EXIT_DONE : code;
+}
+
+int app_move(struct command *command, const Fly__V1__Vm *vm, volume_mover *move_volume,
+             char why[static RPC_TEXT_SIZE])
 {
     struct move move = {
         .vm = vm, .slice = (uint32_t)strtoul(vm->slice, NULL, 16), .progress.command = command};
@@ -142,9 +158,8 @@ int app_move(struct command *command, const Fly__V1__Vm *vm, char why[static RPC
     int code = app_get(command, vm->subject, vm->name, &view);
     const char *volume = code == EXIT_DONE ? find_volume(view.status, vm->id) : NULL;
     if (volume != NULL) {
-        (void)snprintf(why, RPC_TEXT_SIZE,
-                       "the app's volume '%s' is on this host, and a drain does not move volumes",
-                       volume);
+        code = move_volume(command, vm->subject, volume, move.slice, why);
+        code = code == EXIT_DONE && why[0] == '\0' ? wait_for_removal(command, &move, &view) : code;
     } else if (code == EXIT_DONE) {
         /* Without a record, the refusal says why the cluster cannot move the replica. */
         if (is_assigned(view.app, move.slice) || view.app->revision == 0 || view.app->unmanaged) {

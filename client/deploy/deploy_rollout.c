@@ -203,8 +203,9 @@ static void refuse_volume_conflicts(const struct deploy_target *t)
                           i > 0 ? "the process " : "", i > 0 ? p->name : t->name);
         }
         if (volumes > 0 && t->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
-            command_usage("%s has a volume, which cannot move to another host: use 'flyrpc deploy "
-                          "--failover off'",
+            command_usage("%s has a volume, which needs a standby to fail over: deploy with "
+                          "'--failover off', "
+                          "and run 'flyrpc volume standby NAME --failover'",
                           t->name);
         }
     }

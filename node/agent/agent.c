@@ -14,6 +14,7 @@
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
 #include "node/agent/usage/usage.h"
+#include "node/agent/standby/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -104,6 +105,8 @@ static void answer(struct agent *a, const struct job *job)
         volumes_answer(a, job->question, &job->upload, job->ticket);
     } else if (job->question == AGENT_RELEASES) {
         releases_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_STANDBY) {
+        standbys_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {
@@ -284,6 +287,7 @@ static void release(struct agent *a)
     folders_close(a);
     layers_close(a);
     volumes_close(a);
+    standbys_close(a);
     retained_logs_close(&a->logs);
     loop_close(&a->loop, &a->wake);
     loop_close(&a->loop, &a->links);

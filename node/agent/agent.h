@@ -78,9 +78,10 @@ enum agent_question {
     /* `bytes`: VM ids. The answer has each VM's CPU time in µs, memory and disk. All are 64 bits.
      */
     AGENT_USAGE,
+    AGENT_STANDBY, /* `bytes`: a packed fly.v1.StandbyOrder */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_USAGE,
+    AGENT_QUESTION_LAST = AGENT_STANDBY,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

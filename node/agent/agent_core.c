@@ -20,6 +20,7 @@ struct slot {
     uint32_t told;  /* reports that the log did not take yet */
     int64_t tell_ms;
     int64_t lease_ms; /* that its keeper was told */
+    bool waits;       /* for a volume */
 };
 
 struct agent_core {
@@ -235,6 +236,20 @@ void agent_core_failed(struct agent_core *c, uint64_t id, const char *text, int6
     }
 }
 
+void agent_core_wait(struct agent_core *c, uint64_t id, const char *text, int64_t now_ms)
+{
+    struct slot *slot = find(c, id);
+
+    if (slot != NULL) {
+        slot->waits = text != NULL;
+        slot->tries = 0;
+        slot->act_ms = text != NULL ? slot->act_ms : now_ms;
+        slot->tell_ms = now_ms;
+        (void)fly_copy_string(slot->folder.text, sizeof slot->folder.text,
+                              text != NULL ? text : "");
+    }
+}
+
 /* --- what follows --- */
 
 /* The keeper of this turn is gone, and left no word about the VM's end. */
@@ -329,8 +344,8 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
         return false;
     }
     out->seen.healthy = false;
-    out->state = VM_STOPPED;
-    if (vm->want == VM_WANT_RUN) {
+    out->state = slot->waits && vm->want == VM_WANT_RUN ? VM_CREATING : VM_STOPPED;
+    if (vm->want == VM_WANT_RUN && !slot->waits) {
         out->state = VM_FAILED;
         out->seen.reason = FLY__V1__VM_REASON__VM_REASON_LOST;
         (void)fly_copy_string(

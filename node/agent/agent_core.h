@@ -127,6 +127,8 @@ bool agent_core_found(struct agent_core *c, uint64_t id, const struct agent_fold
                       int64_t now_ms);
 /* A step came to nothing: it is tried again after a pause, and a START not for ever. */
 void agent_core_failed(struct agent_core *c, uint64_t id, const char *text, int64_t now_ms);
+/* A start was put off, for the reason in `text`. With NULL, the start is tried again at once. */
+void agent_core_wait(struct agent_core *c, uint64_t id, const char *text, int64_t now_ms);
 
 /* The next step; each is named once, and again if there was no news of it. False: none now, look
  * again at *due_ms (-1: only after news). O(VMs). */

@@ -155,6 +155,7 @@ struct agent {
     struct layers layers;
     struct volumes volumes;
     struct retained_logs logs;
+    struct standbys *standbys; /* NULL until they are first needed */
     struct pressure *pressure;
     struct loop loop;
     struct loop_watch wake;

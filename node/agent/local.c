@@ -14,6 +14,7 @@
 
 #include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
+#include "node/agent/standby/standbys.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -299,7 +300,8 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
                              "flyuseless is missing on the host: install it beside flynode");
     }
     *volumes = workload->n_volumes > 0;
-    status = volumes_take(a, &step->vm, workload, error);
+    status = standbys_admit(a, l->id, workload, error);
+    status = status == FLY_OK ? volumes_take(a, &step->vm, workload, error) : status;
     status = status == FLY_OK && workload->port != 0 && !workload->unpublished
                  ? choose_port(l, error)
                  : status;
@@ -355,7 +357,7 @@ static void start(struct local *l, const struct agent_step *step)
         status =
             fly_error_set(&error, FLY_UNAVAILABLE, "cannot run %s: %s", a->keeper, strerror(errno));
     }
-    if (status != FLY_OK) {
+    if (status != FLY_OK && status != FLY_ABORTED) { /* ABORTED: it waits for its volumes */
         look(l);
         agent_failed(a, l->id, error.text);
     }

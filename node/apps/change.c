@@ -6,6 +6,8 @@
 #include "node/apps/adopt.h"
 #include "node/apps/change_parts.h"
 #include "node/apps/rollout.h"
+#include "node/apps/standby/change_standby.h"
+#include "node/apps/standby/standbys.h"
 
 static Fly__V1__AppEvent *note(const struct change *c, Fly__V1__AppEventKind kind, const char *text)
 {
@@ -31,6 +33,7 @@ static bool destroy(const struct change *c)
 
     draft_set_current(c->d, NULL);
     draft_set_rollout(c->d, NULL);
+    standbys_end(c->d);
     app->generation++;
     app->destroyed_ms = c->v->wall_ms > app->destroyed_ms ? c->v->wall_ms : app->destroyed_ms + 1;
     app->last_number = 0;
@@ -146,6 +149,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_MOVE] = {change_move, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW] = {follow, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY] = {change_standby, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
 };
 
@@ -241,7 +245,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     if (app_is_unmanaged(&d->app) && !unmanages) {
         adopt_now(d, v);
     }
-    if (!is_ready_for(&c, rule) || !rule->apply(&c)) {
+    if (!is_ready_for(&c, rule) || !change_spares_standbys(&c) || !rule->apply(&c)) {
         return false;
     }
     if (is_follow_progress(q)) {

@@ -65,6 +65,11 @@ void draft_begin(struct app_draft *d, const Fly__V1__App *source)
         d->restart_pointers[i] = &d->restarts[i];
     }
     app->restarts = d->restart_pointers;
+    for (size_t i = 0; i < source->n_standbys; i++) {
+        d->standbys[i] = *source->standbys[i];
+        d->standby_pointers[i] = &d->standbys[i];
+    }
+    app->standbys = d->standby_pointers;
     copy_array(d->changes, source->changes, source->n_changes, sizeof d->changes[0]);
     copy_array(d->keepers, source->keepers, source->n_keepers, sizeof d->keepers[0]);
     copy_array(d->discarded, source->discarded, source->n_discarded, sizeof d->discarded[0]);

@@ -7,6 +7,7 @@
 #define FLY_NODE_APPS_DRAFT_H
 
 #include "node/apps/record.h"
+#include "node/standby/entry.h"
 
 enum { DRAFT_EVENTS_MAX = 8 };
 
@@ -29,6 +30,9 @@ struct app_draft {
     Fly__V1__AppSlot *slot_pointers[APP_SLOTS_MAX];
     Fly__V1__AppRestart restarts[APP_RESTARTS_MAX];
     Fly__V1__AppRestart *restart_pointers[APP_RESTARTS_MAX];
+    Fly__V1__AppStandby standbys[APP_STANDBYS_MAX];
+    Fly__V1__AppStandby *standby_pointers[APP_STANDBYS_MAX];
+    char *standby_volumes[STANDBY_VOLUMES_MAX]; /* of a new entry */
     uint64_t changes[APP_CHANGES_MAX];
     uint32_t keepers[APP_KEEPERS];
     uint32_t discarded[APP_DISCARDED_MAX];

@@ -1,6 +1,7 @@
 #include "node/apps/host.h"
 
 #include "node/apps/adopt.h"
+#include "node/apps/standby/groups.h"
 #include "proto/model/failover.h"
 
 enum { STANDBY_WAIT_MS = 5000 }; /* a node that only restarts stops its replicas itself */
@@ -48,7 +49,8 @@ bool app_host_revives(const Fly__V1__App *stored, const Fly__V1__App *app, uint3
 bool app_host_keeps(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice)
 {
     return app_release_of(app, p) == app_target(app) &&
-           (p->slice == slice || (app_is_keeper(app, slice) && !app_is_command(app, p)));
+           (p->slice == slice || ((app_is_keeper(app, slice) || groups_stand_by(app, p, slice)) &&
+                                  !app_is_command(app, p)));
 }
 
 static bool add(struct app_actions *out, enum app_action_kind kind, const Fly__V1__AppProcess *p,

@@ -4,6 +4,7 @@
 #include "node/apps/rollout.h"
 #include "node/apps/services/services.h"
 #include "node/apps/slots.h"
+#include "node/apps/standby/standbys.h"
 
 static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
                            const Fly__V1__AppSlot *slot)
@@ -45,7 +46,8 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
     if (!app_exists(app)) {
         return true;
     }
-    if (app->rollout != NULL || app->unmanaged || services_wait(app)) {
+    if (app->rollout != NULL || app->unmanaged || services_wait(app) ||
+        !standbys_are_steady(app, v)) {
         return false;
     }
     for (size_t i = 0; i < app->n_slots; i++) {
@@ -66,6 +68,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
 {
     Fly__V1__App *app = &d->app;
 
+    standbys_plan(d, v);
     if (app_is_unmanaged(app)) {
         adopt_when_stable(d, v, timers);
     } else if (app_exists(app)) {

@@ -37,6 +37,12 @@ bool app_record_valid(const Fly__V1__App *app)
             return false;
         }
     }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (i == APP_STANDBYS_MAX || app->standbys[i]->n_volumes == 0 ||
+            app->standbys[i]->primary == 0) {
+            return false;
+        }
+    }
     return fly_name_ok(app->name) && app->owner[0] != '\0' &&
            strlen(app->owner) < FLY_SUBJECT_SIZE && app->n_changes <= APP_CHANGES_MAX &&
            app->n_restarts <= APP_RESTARTS_MAX && app->n_slots <= APP_SLOTS_MAX &&

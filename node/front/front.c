@@ -25,6 +25,7 @@
 #include "node/front/queue/front_work.h"
 #include "node/front/reconcile/reconcile.h"
 #include "node/front/usage/usage.h"
+#include "node/front/standby/standby.h"
 #include "node/front/vm/vm.h"
 #include "node/front/watch/front_watch_parts.h"
 #include "node/front/watch/watch.h"
@@ -143,6 +144,7 @@ struct front *front_create(const struct front_config *config)
     f->served = front_slots_make(TICKET_SERVED, FRONT_SERVED_MAX);
     f->batches = watch_batches_create(fly_rng_next(&f->rng));
     reconciler_create(f, front_call);
+    standby_create(f);
     domains_create(f);
     usage_create(f);
     f->work = front_work_create(f);
@@ -165,6 +167,7 @@ void front_destroy(struct front *f)
     if (f == NULL) {
         return;
     }
+    standby_close(f);
     reconciler_close(f);
     domains_close(f);
     usage_close(f);
@@ -177,6 +180,7 @@ void front_destroy(struct front *f)
     front_quota_destroy(f);
     front_failover_destroy(f);
     domains_destroy(f);
+    standby_destroy(f);
     reconciler_destroy(f);
     free(f->launches);
     front_tokens_destroy(f);
@@ -235,6 +239,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
     due_ms = domains_deadline(f) < due_ms ? domains_deadline(f) : due_ms;
+    due_ms = standby_deadline(f) < due_ms ? standby_deadline(f) : due_ms;
     const int64_t apps_ms = reconciler_deadline(f);
     due_ms = apps_ms < due_ms ? apps_ms : due_ms;
     due_ms = front_failover_deadline(f) < due_ms ? front_failover_deadline(f) : due_ms;
@@ -262,6 +267,7 @@ void front_turn(struct front *f, struct owner_now now)
     front_sweep_turn(f, now);
     front_failover_turn(f, now);
     reconciler_turn(f, now);
+    standby_turn(f, now.boot_ms);
     domains_turn(f, now);
     if (f->history != NULL) {
         history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
@@ -294,6 +300,7 @@ void front_abandon(struct front *f, struct owner_now now)
     front_launch_abandon(f, now);
     front_query_abandon(f);
     front_work_abandon(f->work);
+    standby_close(f);
     reconciler_close(f);
     domains_close(f);
     release_fetch_abandon(f);

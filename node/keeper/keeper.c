@@ -359,6 +359,10 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     }
     if (info.ssi_signo == SIGCHLD) {
         children_reap(&k->children);
+    } else if (info.ssi_signo ==
+               SIGURG) { /* its volume moves, so a drain only prolongs the outage */
+        relay_close(&k->relay);
+        obey(k, life_drained(&k->life, fly_clock_boot_ms()));
     } else {
         on_want(&k->ctl, CTL_END, k->vm.stop_timeout_ms, -1);
     }
@@ -374,6 +378,7 @@ static bool open_signals(struct keeper *k)
     (void)sigaddset(&mask, SIGCHLD);
     (void)sigaddset(&mask, SIGTERM);
     (void)sigaddset(&mask, SIGINT);
+    (void)sigaddset(&mask, SIGURG);
     (void)sigprocmask(SIG_SETMASK, &mask, NULL);
     int fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
     k->signals.ready = on_signal;

@@ -23,6 +23,8 @@
 #include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
+#include "fly/v1/standby.rpc.h"
+#include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "node/front/core/method.h"
 #include "node/loop/node_parts.h"
@@ -70,6 +72,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_deploys_serve(NULL, NULL));
     describe(b, rpc_volume_transfers_serve(NULL, NULL));
     describe(b, rpc_domains_serve(NULL, NULL));
+    describe(b, rpc_standby_serve(NULL, NULL));
+    describe(b, rpc_standby_nodes_serve(NULL, NULL));
     describe(b, rpc_domain_nodes_serve(NULL, NULL));
     describe(b, rpc_app_metrics_serve(NULL, NULL));
     describe(b, rpc_backup_nodes_serve(NULL, NULL));

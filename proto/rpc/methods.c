@@ -22,6 +22,8 @@
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "fly/v1/standby.rpc.h"
+#include "fly/v1/standby_nodes.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
@@ -38,6 +40,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_DOMAIN_NODES_METHODS,  RPC_APP_METRICS_METHODS,
     RPC_BACKUP_NODES_METHODS,  RPC_BACKUPS_METHODS,
     RPC_SIGN_IN_CODES_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
+    RPC_STANDBY_METHODS,       RPC_STANDBY_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -49,6 +52,7 @@ static const struct rpc_method *const known[] = {
     RPC_APP_LOGS_METHODS,     RPC_DEPLOYS_METHODS,       RPC_DOMAINS_METHODS,
     RPC_DOMAIN_NODES_METHODS, RPC_APP_METRICS_METHODS,   RPC_BACKUP_NODES_METHODS,
     RPC_BACKUPS_METHODS,      RPC_SIGN_IN_CODES_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
+    RPC_STANDBY_METHODS,      RPC_STANDBY_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -41,7 +41,7 @@ echo 'worker: while :; do echo beat $FLY_VM $WORD $(date +%s.%N); sleep 0.5; don
 expect_exit 64 flyrpc deploy "$tmp/beat" --failover 2s
 expect_text "$err" "must be 10s to 1h"
 expect_exit 64 flyrpc deploy "$tmp/beat" --failover 60s --volume data:/data
-expect_text "$err" "cannot move to another host"
+expect_text "$err" "needs a standby to fail over"
 
 step "it holds for later releases"
 expect_exit 0 flyrpc deploy "$tmp/beat" --failover 12s --secret WORD=first --memory 64MB

@@ -72,7 +72,7 @@ for command in "exec db -- true" "restart db" "start db" "start db --wait --time
     expect_text "$err" "host b"
 done
 run flyrpc doctor
-expect_text "$out" "a replica with a volume cannot move"
+expect_text "$out" "if the volume has a standby"
 refuse_text "$out" "flyrpc start db"
 expect_text "$out" "flyrpc start job"
 expect_text "$out" "flyrpc slice forget"

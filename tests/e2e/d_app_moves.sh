@@ -28,14 +28,16 @@ cluster_join c --region SIN
 host c
 wait_for 30 "three hosts" machines 3
 
-step "a drain spreads replicas, and says why an app with a volume stays"
-expect_exit 2 flyrpc drain a
-expect_text "$out" "volume 'data' is on this host"
-refuse_text "$err" "limited to one replica"
-replicas job 'map(.node) | sort == ["b", "c"]' || fail "the replicas are not spread: $(cat "$out")"
+step "a drain spreads replicas, and moves an app with its volume"
+expect_exit 0 flyrpc cordon a
 run flyrpc run db -- true
 expect_text "$err" "has the app's volumes and is cordoned"
+expect_exit 0 flyrpc drain a
+replicas db 'length == 1 and .[0].node != "a"' || fail "the app with a volume has not moved: $(cat "$out")"
+refuse_text "$err" "limited to one replica"
+replicas job 'map(.node) | sort == ["b", "c"]' || fail "the replicas are not spread: $(cat "$out")"
 expect_exit 0 flyrpc uncordon a
+expect_exit 0 flyrpc volume move data a
 
 step "an identical deploy replaces the replica of a dead host, and does not wait for it to stop"
 kill -KILL "${node_pid[c]}"

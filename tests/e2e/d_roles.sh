@@ -70,6 +70,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Backups/Status]="read admin" [Backups/Start]=admin [Backups/Job]=admin [BackupNodes/ReadFile]=admin
     [BackupNodes/RestoreDomain]=admin
     [Domains/List]="read run" [Domains/Change]=run
+    [Standby/List]="read run" [Standby/RemoveOld]=run
     [Edge/Status]=read [Edge/Destroy]=destroy [Edge/Watch]=watch [Edge/History]=watch
     [Admin/Members]=read [Admin/Slices]=read
     [Admin/ForgetSlice]=admin [Admin/ForgetMember]=admin [Admin/CreateJoinToken]=admin [Admin/ListJoinTokens]=admin
@@ -87,6 +88,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
     [BackupNodes/Exchange]="edge peer"
+    [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge
     [DomainNodes/Store]=peer [DomainNodes/Sync]="edge peer" [DomainNodes/Report]=edge [DomainNodes/Commit]=edge
     [Slice/Exec]=edge [Slice/Stats]=edge [Slice/DeleteLog]=edge [Slice/Upload]=edge [Slice/Replay]="edge peer dash"
     [Slice/Machines]="edge peer dash" [Slice/Host]="edge dash" [Slice/List]="edge peer dash" [Slice/Seen]=peer

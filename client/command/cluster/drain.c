@@ -19,6 +19,7 @@
 #include "client/lib/app_groups.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/text.h"
+#include "client/standby/vacate.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -189,7 +190,7 @@ static int move(struct drain *d, const Fly__V1__Vm *vm)
     if (vm->workload.len == 0) {
         move_allocation(d, vm);
     } else if (app_groups_release(vm) != 0) {
-        code = app_move(d->command, vm, why);
+        code = app_move(d->command, vm, vacate_volume, why);
         put(d, vm, NULL, why[0] != '\0' ? why : NULL);
     } else {
         put(d, vm, NULL,
@@ -242,7 +243,8 @@ COMMAND_MAIN(command_drain)
         .name = "flyrpc drain",
         .args_doc = "NAME",
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
-               "A moved allocation gets a new id. App replicas are replaced with zero downtime. If "
+               "A moved allocation gets a new id. App replicas are replaced with zero downtime, "
+               "except those with volumes, which move as in 'flyrpc volume move'. If "
                "a VM cannot move, the command prints the reason and exits 2. Needs a token with "
                "all scopes. 'flyrpc uncordon' allows new VMs again.",
         .words_min = 1,
@@ -261,6 +263,9 @@ COMMAND_MAIN(command_drain)
     int code = cordon_ask(&command, command.words[0], true, machines);
     code = code == EXIT_DONE ? find_slice(&d, command.words[0]) : code;
     code = code == EXIT_DONE ? move_all(&d) : code;
+    bool copies_stay = false;
+    code = code == EXIT_DONE && d.stay == 0 ? vacate_host(&command, command.words[0], &copies_stay)
+                                            : code;
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(d.array));
     } else if (code == EXIT_DONE) {
@@ -278,5 +283,6 @@ COMMAND_MAIN(command_drain)
     table_destroy(d.table);
     json_decref(d.array);
     json_decref(machines);
-    return command_end(&command, code == EXIT_DONE && d.stay > 0 ? EXIT_NO_PLACEMENT : code);
+    return command_end(&command,
+                       code == EXIT_DONE && (d.stay > 0 || copies_stay) ? EXIT_NO_PLACEMENT : code);
 }

@@ -11,6 +11,8 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/standby/commands.h"
+#include "client/standby/listing.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -18,7 +20,14 @@
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
-enum { KEY_MACHINE = 0x200, KEY_USER, LOOK_AGAIN_MS = 200, LOOK_MS = 1000, CELL_SIZE = 96 };
+enum {
+    KEY_MACHINE = 0x200,
+    KEY_USER,
+    KEY_OLD,
+    LOOK_AGAIN_MS = 200,
+    LOOK_MS = 1000,
+    CELL_SIZE = 96
+};
 
 static int by_name(const void *x, const void *y)
 {
@@ -71,11 +80,12 @@ static void format_size(const Fly__V1__HostVolume *v, char out[static CELL_SIZE]
     }
 }
 
-static void put_table(const Fly__V1__VolumesReply *reply)
+static void put_table(const Fly__V1__VolumesReply *reply, const struct standby_listing *standbys)
 {
     static const struct table_column columns[] = {
-        {"VOLUME", false}, {"SIZE", true}, {"USED", true},  {"MACHINE", false},
-        {"REGION", false}, {"VM", false},  {"USER", false}, {"SNAPSHOTS", false}};
+        {"VOLUME", false},  {"SIZE", true},       {"USED", true},
+        {"MACHINE", false}, {"REGION", false},    {"VM", false},
+        {"USER", false},    {"SNAPSHOTS", false}, {"STANDBY", false}};
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     for (size_t i = 0; i < reply->n_volumes; i++) {
@@ -84,6 +94,7 @@ static void put_table(const Fly__V1__VolumesReply *reply)
         char usage[PROGRESS_SIZE_TEXT] = "";
         char vm[CELL_SIZE];
         char numbers[128] = "";
+        char standby[STANDBY_CELL_SIZE];
         size_t used = 0;
         format_size(v, size);
         if (v->used_bytes != 0) { /* older hosts do not report it */
@@ -95,8 +106,9 @@ static void put_table(const Fly__V1__VolumesReply *reply)
             used += (size_t)snprintf(numbers + used, sizeof numbers - used, "%s%u",
                                      k > 0 ? " " : "", v->snapshots[k]->number);
         }
-        FLY_CHECK(table_add(table, (const char *const[]){v->name, size, usage, v->machine,
-                                                         v->region, vm, v->subject, numbers}));
+        FLY_CHECK(table_add(table, (const char *const[]){
+                                       v->name, size, usage, v->machine, v->region, vm, v->subject,
+                                       numbers, standby_listing_cell(standbys, v, standby)}));
     }
     table_finish(table, stdout);
 }
@@ -138,19 +150,25 @@ static int list(int argc, char **argv)
 
     command_begin(&command, &spec, argc, argv);
     if (command_call(&command, &rpc_edge_volumes, &request.base, false, &reply, &code) == FLY_OK) {
-        const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
+        struct standby_listing standbys;
+        const Fly__V1__VolumesReply *told = standby_listing_read(
+            &standbys, &command, request.subject, (const Fly__V1__VolumesReply *)reply.message);
         if (told->n_volumes > 0) {
             qsort(told->volumes, told->n_volumes, sizeof(Fly__V1__HostVolume *), by_name);
         }
         for (size_t i = 0; command.json && i < told->n_volumes; i++) {
-            command_put_json_element(shape_volume(told->volumes[i]), i);
+            command_put_json_element(
+                standby_listing_shape(&standbys, told->volumes[i], shape_volume(told->volumes[i])),
+                i);
         }
         if (command.json) {
             command_end_json_elements(told->n_volumes);
         } else {
-            put_table(told);
+            put_table(told, &standbys);
+            standby_listing_notes(&standbys, &command);
         }
         code = say_unreachable(&command, told);
+        standby_listing_fini(&standbys);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);
@@ -223,12 +241,17 @@ static const struct {
 struct target {
     const char *machine;
     const char *user;
+    bool old;
 };
 
 static void take(int key, const char *value, void *user)
 {
     struct target *target = user;
 
+    if (key == KEY_OLD) {
+        target->old = true;
+        return;
+    }
     *(key == KEY_MACHINE ? &target->machine : &target->user) = value;
 }
 
@@ -361,6 +384,7 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, stru
 static int run(int argc, char **argv, size_t which)
 {
     static const struct argp_option options[] = {
+        {"old", KEY_OLD, NULL, 0, "Remove only the old copies that promotions left", 0},
         {"machine", KEY_MACHINE, "NAME", 0,
          "Host of the volume, if the name exists on several hosts", 0},
         {"subject", KEY_USER, "NAME", 0, "Owner of the volume (needs scope admin)", 0},
@@ -376,7 +400,8 @@ static int run(int argc, char **argv, size_t which)
         .doc = changes[which].doc,
         .words_min = grows ? 2 : 1,
         .words_max = makes ? 1 : 2,
-        .options = options,
+        .options =
+            options + (changes[which].change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE),
         .take = take,
         .user = &target,
     };
@@ -386,6 +411,13 @@ static int run(int argc, char **argv, size_t which)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
+    if (target.old && command.word_count > 1) {
+        command_usage("--old takes no snapshot number");
+    }
+    if (target.old) {
+        return command_end(
+            &command, standby_remove_old(&command, command.words[0], target.user, target.machine));
+    }
     q.name = (char *)(uintptr_t)command.words[0];
     q.machine = (char *)(uintptr_t)target.machine;
     q.subject = (char *)(uintptr_t)target.user;
@@ -440,6 +472,9 @@ COMMAND_MAIN(command_volume)
         {"ls", list, NULL, NULL},
         {"snapshot", snapshot, "Take a snapshot of a volume", "pg"},
         {"restore", restore, "Restore a volume from a snapshot", "pg"},
+        {"move", standby_move_command, "Move a volume and its app to another host", "pg host2"},
+        {"standby", standby_command, "Keep a copy of a volume on a second host", "pg"},
+        {"promote", standby_promote_command, "Start an app on the standby of its volume", "pg"},
         {"remove", remove_it, "Permanently remove a snapshot or a volume", "pg 1"},
         {"grow", grow, "Enlarge a volume", "pg 20GB"},
         {"extend", grow, NULL, NULL},

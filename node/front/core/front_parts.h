@@ -96,6 +96,7 @@ struct front {
     struct reconciler *reconciler;   /* of apps */
     struct domains *domains;         /* of apps */
     struct backups *backups;         /* of the whole cluster */
+    struct standby *standby;         /* of volumes */
     struct follower *follower;       /* of git branches */
     const char *own_url;             /* of this node's RPC server; NULL: it does not listen yet */
     struct fly_list timers;          /* front_timers.c */

@@ -201,6 +201,7 @@ Fly__V1__ChangeAppReply *decide(struct reconciler *r, const struct app_view *vie
 
     decide_name_taken(r, app->name, app->owner, name_taken);
     if (may_change(app, decision, &why) &&
+        r->standby->may_change(r->f, app, decision->request, &why) &&
         app_change(r->draft, view, decision->request, &caller, &planned, &why)) {
         return make_reply(app, view, &planned);
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
+#include "node/apps/standby/groups.h"
 #include "node/front/apps/apps.h"
 #include "node/front/reconcile/local.h"
 #include "node/front/reconcile/members.h"
@@ -137,6 +138,8 @@ bool apps_evacuated(const struct front *f)
         (void)local_vms(own, app->name, app->owner, &count);
         if (!app_is_unmanaged(app) &&
             (app_slots(app, NULL, slice, SLOTS_LEAVING) > 0 || awaits_proof(app, slice) ||
+             groups_delay_shutdown(app, slice,
+                                   fly_clock_boot_ms() - quiet_since_ms < DECISION_MS) ||
              count > app_slots(app, NULL, slice, SLOTS_RUNNING) ||
              (has_movable_slot(app, slice) &&
               fly_clock_boot_ms() - quiet_since_ms < DECISION_MS))) {

@@ -5,6 +5,7 @@
 #define FLY_NODE_FRONT_RECONCILE_PARTS_H
 
 #include "fly/v1/app_nodes.pb-c.h"
+#include "node/apps/place.h"
 #include "node/apps/view.h"
 #include "node/front/apps/app_table.h"
 #include "node/front/core/front_parts.h"
@@ -65,7 +66,17 @@ struct etcd_poll {
     size_t after_size;
 };
 
+/* This host's copies of volumes (node/front/standby). */
+struct standby_hooks {
+    bool (*needs_attention)(struct front *f, const Fly__V1__App *app);
+    void (*report)(struct front *f, const Fly__V1__App *app, struct pool *pool,
+                   Fly__V1__AppReport *out);
+    bool (*may_change)(struct front *f, const Fly__V1__App *app, const Fly__V1__ChangeAppRequest *q,
+                       struct app_refusal *why);
+};
+
 struct reconciler {
+    const struct standby_hooks *standby;
     struct front *f;
     reconcile_dispatch *dispatch;
     struct app_table table;

@@ -112,6 +112,9 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
         describe_unmanaged(b->r, report, b->pool, b->now_ms);
         b->described = b->described && !report->busy;
     }
+    if (entry != NULL) {
+        b->r->standby->report(b->r->f, entry->app, b->pool, report);
+    }
     reply->reports[reply->n_reports++] = report;
     if (entry != NULL && with_record) {
         reply->records[reply->n_records++] = (ProtobufCBinaryData){entry->size, entry->packed};

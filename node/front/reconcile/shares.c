@@ -158,7 +158,7 @@ static void look_at(struct pass *pass, struct app_entry *entry)
     struct reconciler *r = pass->r;
     const int64_t now_ms = pass->now.boot_ms;
     const int64_t waited_ms = earlier_ms(now_ms - r->records_ms, DISK_WAIT_MAX_MS);
-    bool attention = false;
+    bool attention = r->standby->needs_attention(r->f, entry->app);
 
     if (!table_is_durable(&r->table, entry)) {
         pass->due_ms = earlier_ms(pass->due_ms, now_ms + DISK_POLL_MS + waited_ms / 16);

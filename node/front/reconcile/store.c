@@ -134,6 +134,45 @@ void store_give_up(struct store_swap *swap)
     }
 }
 
+/* --- one record --- */
+
+static void on_read(void *user, uint64_t id, struct fly_bytes reply)
+{
+    struct store_read *read = user;
+    Etcdserverpb__TxnResponse *txn =
+        etcdserverpb__txn_response__unpack(NULL, reply.size, reply.data);
+    const bool ok = take_range(read->r, txn) != NULL;
+
+    (void)id;
+    message_free(txn);
+    read->done(read, ok);
+}
+
+void store_read_app(struct store_read *read, const char *name, const char *owner)
+{
+    Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+    Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
+    Etcdserverpb__RequestOp *ops[1] = {&op};
+    char rest[2 * FLY_NAME_SIZE + 2];
+    char key[KEY_SIZE];
+
+    (void)snprintf(rest, sizeof rest, "/%s/%s", name, owner);
+    range.key = key_of(read->r, rest, key);
+    op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+    op.request_range = &range;
+    txn.success = ops;
+    txn.n_success = 1;
+    send_txn(read->r, &txn, on_read, read);
+}
+
+void store_give_up_read(struct store_read *read)
+{
+    if (etcd_of(read->r) != NULL) {
+        etcd_drop(etcd_of(read->r), read);
+    }
+}
+
 /* --- polls --- */
 
 static void on_page(void *user, uint64_t id, struct fly_bytes reply)

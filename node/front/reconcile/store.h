@@ -25,6 +25,17 @@ void store_swap(struct store_swap *swap, const char *name, const char *owner);
 /* `done` will not run. The swap may still happen. */
 void store_give_up(struct store_swap *swap);
 
+/* Embed it in the operation. */
+struct store_read {
+    struct reconciler *r;
+    /* `ok`: the table has every version that was committed before the read began. */
+    void (*done)(struct store_read *read, bool ok);
+};
+
+void store_read_app(struct store_read *read, const char *name, const char *owner);
+/* `done` will not run. */
+void store_give_up_read(struct store_read *read);
+
 /* Reads what has changed in etcd: for a round of syncs, and periodically on the coordinator. */
 void store_turn(struct reconciler *r, int64_t now_ms);
 void store_close(struct reconciler *r);

@@ -1,0 +1,56 @@
+#include "client/lib/output/shape_standby.h"
+
+#include "client/lib/output/shape.h"
+#include "proto/base/time.h"
+
+static json_t *optional_text(const char *text)
+{
+    return text[0] != '\0' ? shape_text(text) : json_null();
+}
+
+static json_t *shape_copy(const Fly__V1__VolumeCopy *copy)
+{
+    char time[FLY_TIME_TEXT_SIZE] = "";
+
+    if (copy->time_ms != 0) {
+        fly_time_format(copy->time_ms, time);
+    }
+    return json_pack("{s:o, s:b, s:o, s:o, s:I, s:I, s:o}", "machine", shape_text(copy->machine),
+                     "old", (int)copy->old, "time", optional_text(time), "age_ms",
+                     copy->time_ms != 0 ? json_integer(copy->age_ms) : json_null(), "percent",
+                     (json_int_t)copy->percent, "size_bytes", (json_int_t)copy->size_bytes,
+                     "directory", shape_text(copy->directory));
+}
+
+json_t *shape_volume_copies(Fly__V1__VolumeCopy *const *copies, size_t count)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(list, shape_copy(copies[i]));
+    }
+    return list;
+}
+
+json_t *shape_volume_group(const Fly__V1__VolumeGroup *group)
+{
+    json_t *volumes = json_array();
+
+    for (size_t i = 0; i < group->n_volumes; i++) {
+        (void)json_array_append_new(volumes, shape_text(group->volumes[i]));
+    }
+    return json_pack(
+        "{s:o, s:o, s:o, s:b, s:b, s:I, s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:b, s:o, s:{s:I, s:I, "
+        "s:I}}",
+        "app", shape_text(group->app), "volumes", volumes, "primary", shape_text(group->machine),
+        "reachable", (int)group->reachable, "writable", (int)group->writable, "epoch",
+        (json_int_t)group->epoch, "state", shape_text(group->state), "cause",
+        optional_text(group->cause), "machine", optional_text(group->standby_machine), "copy",
+        group->standby != NULL ? shape_copy(group->standby) : json_null(), "other_copies",
+        shape_volume_copies(group->others, group->n_others), "interval_ms",
+        (json_int_t)group->interval_ms, "failover_s", (json_int_t)group->failover_s,
+        "failover_armed", (int)group->failover_armed, "move_failure",
+        optional_text(group->move_failure), "last_round", "changed_bytes",
+        (json_int_t)group->round_bytes, "sent_bytes", (json_int_t)group->round_sent_bytes,
+        "duration_ms", (json_int_t)group->round_ms);
+}

@@ -1,0 +1,16 @@
+/*
+ * commands - the subcommands of `flyrpc volume` for standbys and moves.
+ */
+#ifndef FLY_CLIENT_STANDBY_COMMANDS_H
+#define FLY_CLIENT_STANDBY_COMMANDS_H
+
+#include "client/cli/command.h"
+
+int standby_command(int argc, char **argv);
+int standby_move_command(int argc, char **argv);
+int standby_promote_command(int argc, char **argv);
+/* For `volume remove --old`. `owner` and `machine` may be empty. Returns the exit code. */
+int standby_remove_old(struct command *command, const char *volume, const char *owner,
+                       const char *machine);
+
+#endif

@@ -1,0 +1,85 @@
+#include "client/standby/vacate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/standby/group.h"
+#include "fly/v1/standby.rpc.h"
+
+static int conclude(struct group_view *view, int code, char why[static RPC_TEXT_SIZE])
+{
+    why[0] = '\0';
+    if (view->why[0] != '\0') {
+        (void)snprintf(why, RPC_TEXT_SIZE, "volume '%.63s': %.170s", view->volume, view->why);
+    }
+    group_view_fini(view);
+    return why[0] != '\0' && code != EXIT_INTERRUPTED ? EXIT_DONE : code;
+}
+
+int vacate_volume(struct command *command, const char *owner, const char *volume, uint32_t slice,
+                  char why[static RPC_TEXT_SIZE])
+{
+    struct group_view view = {.command = command, .volume = volume, .owner = owner};
+    Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
+    int code = group_read(&view);
+
+    change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_MOVE;
+    if (code == EXIT_DONE && view.group->slice == slice) {
+        command_say(command, "moving volume '%.63s' of %.63s", volume, view.group->app);
+        view.accepted_epoch = view.group->epoch;
+        code = strcmp(view.group->state, "moving") == 0 ? EXIT_DONE : group_change(&view, &change);
+        code = code == EXIT_DONE ? group_await_primary(&view, view.accepted_epoch) : code;
+    }
+    return conclude(&view, code, why);
+}
+
+/* The cluster chooses another host, since the present one is cordoned. */
+static int vacate_standby(struct command *command, const Fly__V1__VolumeGroup *g, const char *host,
+                          char why[static RPC_TEXT_SIZE])
+{
+    struct group_view view = {.command = command, .volume = g->volumes[0], .owner = g->owner};
+    Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
+    int code = group_read(&view);
+
+    change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON;
+    if (code == EXIT_DONE && view.group->interval_ms != 0 &&
+        strcmp(view.group->standby_machine, host) == 0) {
+        command_say(command, "moving the standby of volume '%.63s'", view.volume);
+        code = group_change(&view, &change);
+        code = code == EXIT_DONE ? group_await_standby(&view) : code;
+    }
+    return conclude(&view, code, why);
+}
+
+int vacate_host(struct command *command, const char *host, bool *stays)
+{
+    const Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    char why[RPC_TEXT_SIZE] = "";
+    const enum fly_status status = session_call_again(
+        &command->session, &rpc_standby_list, &request.base, command->timeout_ms, &reply, &failure);
+    int code = status == FLY_OK || status == FLY_UNIMPLEMENTED ? EXIT_DONE
+                                                               : command_fail(command, &failure);
+    const Fly__V1__ListStandbysReply *list = (const Fly__V1__ListStandbysReply *)reply.message;
+
+    for (size_t i = 0; status == FLY_OK && code == EXIT_DONE && i < list->n_groups; i++) {
+        const Fly__V1__VolumeGroup *g = list->groups[i];
+        const bool primary = strcmp(g->machine, host) == 0 && g->reachable;
+        why[0] = '\0';
+        if (primary) {
+            code = vacate_volume(command, g->owner, g->volumes[0], g->slice, why);
+        }
+        if (code == EXIT_DONE && why[0] == '\0' &&
+            (primary || strcmp(g->standby_machine, host) == 0)) {
+            code = vacate_standby(command, g, host, why);
+        }
+        if (why[0] != '\0') {
+            command_say(command, "%s", why);
+            *stays = true;
+        }
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return code;
+}

@@ -1,0 +1,110 @@
+#include "node/front/standby/hooks.h"
+
+#include <string.h>
+
+#include "node/apps/standby/groups.h"
+#include "node/front/apps/apps.h"
+#include "node/front/standby/table.h"
+
+bool hooks_need_decision(struct group *g)
+{
+    Fly__V1__StandbyReport report = FLY__V1__STANDBY_REPORT__INIT;
+    const struct duty_facts facts = group_facts(g);
+
+    duty_report(&g->duty, &facts, &report);
+    return facts.entry != NULL && entry_needs_decision(facts.entry, &report);
+}
+
+static bool needs_attention(struct front *f, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const struct group *g = group_find(f->standby, app->standbys[i]->id);
+        if (g != NULL && g->attention) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *pool,
+                        Fly__V1__AppReport *out)
+{
+    out->standbys = (Fly__V1__StandbyReport **)pool_take(pool, app->n_standbys, sizeof(void *));
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        struct group *g = group_find(f->standby, app->standbys[i]->id);
+        if (g != NULL) {
+            const struct duty_facts facts = group_facts(g);
+            Fly__V1__StandbyReport *report =
+                pool_message(pool, &fly__v1__standby_report__descriptor);
+            duty_report(&g->duty, &facts, report);
+            report->id = g->id;
+            report->failure = pool_text(pool, g->move_failure);
+            out->standbys[out->n_standbys++] = report;
+        }
+    }
+}
+
+/* One of the volumes that `other` has in a process, or in a standby; NULL: none. */
+static const char *shared_with(const Fly__V1__App *other, char *const *volumes, size_t count,
+                               bool standbys)
+{
+    struct volume_names group;
+
+    for (size_t i = 0; i < count; i++) {
+        const Fly__V1__AppStandby *entry = groups_entry_of(other, volumes[i]);
+        if (standbys ? entry != NULL && entry->standby != 0
+                     : groups_find(app_target(other), volumes[i], &group)) {
+            return volumes[i];
+        }
+    }
+    return NULL;
+}
+
+/* Only one record could follow volumes that two apps share. */
+static bool spares_others(const struct front *f, const Fly__V1__App *app, char *const *volumes,
+                          size_t count, bool standbys, struct app_refusal *why)
+{
+    for (size_t i = 0; count > 0 && i < apps_count(f); i++) {
+        const Fly__V1__App *other = apps_at(f, i);
+        const char *volume =
+            strcmp(other->owner, app->owner) == 0 && strcmp(other->name, app->name) != 0
+                ? shared_with(other, volumes, count, standbys)
+                : NULL;
+        if (volume != NULL) {
+            return app_refuse(why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+                              "a volume that several apps share cannot move or have a standby",
+                              "the app %s also uses volume '%s'", other->name, volume);
+        }
+    }
+    return true;
+}
+
+static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__ChangeAppRequest *q,
+                       struct app_refusal *why)
+{
+    const Fly__V1__StandbyChange *change = q->standby;
+    struct volume_names group;
+
+    for (size_t i = 0; q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
+                       i < q->rollout->release->n_processes;
+         i++) {
+        const Fly__V1__AppProcess *p = q->rollout->release->processes[i];
+        if (!spares_others(f, app, p->volumes, p->n_volumes, true, why)) {
+            return false;
+        }
+    }
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY || change == NULL ||
+        (change->action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON &&
+         change->action != FLY__V1__STANDBY_ACTION__STANDBY_ACTION_MOVE)) {
+        return true;
+    }
+    if (change->failover_s != 0 && !store_is_used(f->reconciler)) {
+        return app_refuse(why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+                          "add a third host, or promote the standby yourself when it is needed",
+                          "failover needs a quorum, which takes at least three peers");
+    }
+    return !groups_find(app->current, change->volume, &group) ||
+           spares_others(f, app, group.names, group.count, false, why);
+}
+
+const struct standby_hooks standby_hooks = {needs_attention, add_reports, may_change};

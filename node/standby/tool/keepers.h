@@ -1,0 +1,15 @@
+/*
+ * keepers - ends the keepers of the VMs that use a group's volumes. The agent starts new ones when
+ * the group is permitted again.
+ */
+#ifndef FLY_NODE_STANDBY_TOOL_KEEPERS_H
+#define FLY_NODE_STANDBY_TOOL_KEEPERS_H
+
+#include "node/standby/tool/group.h"
+
+/* Returns when they have exited. `gracefully`: each program gets its stop signal and timeout. */
+void keepers_end(const struct group *g, bool gracefully);
+/* Whether a VM of this host names one of the volumes, running or not. */
+bool keepers_any(const struct group *g);
+
+#endif
