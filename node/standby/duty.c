@@ -19,6 +19,11 @@ static bool is_moving(const struct duty *d)
     return d->move != 0 && d->move != d->failed_move;
 }
 
+static bool is_doomed(const struct duty *d, const Fly__V1__StandbyCopy *copy)
+{
+    return d->dispensable && d->dispensable_round == copy_round(copy);
+}
+
 /* --- the right to write --- */
 
 bool duty_is_deposed(const struct duty *d, const struct duty_facts *f)
@@ -190,7 +195,7 @@ static enum duty_step follow(const struct duty *d, const struct duty_facts *f)
     if (c->handed_over && c->peer != e->primary) {
         return DUTY_RETIRE;
     }
-    if (d->dispensable && d->dispensable_round == copy_round(c)) {
+    if (is_doomed(d, c)) {
         return DUTY_DROP;
     }
     return DUTY_ASK;
@@ -316,7 +321,7 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
     report->epoch = c->epoch;
     report->primary = c->role == ROLE_PRIMARY ? f->self : c->peer;
     report->lease_s = c->role == ROLE_PRIMARY ? d->lease_s : 0;
-    if (!copy_is_complete(c) || e == NULL || c->round->pairing != e->pairing) {
+    if (!copy_is_complete(c) || e == NULL || c->round->pairing != e->pairing || is_doomed(d, c)) {
         return;
     }
     report->time_ms = c->round->time_ms;

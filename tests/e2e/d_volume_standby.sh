@@ -57,7 +57,7 @@ run fly volume promote db
 expect_text "$err" "has no standby"
 
 step "a standby"
-expect_exit 0 fly volume standby db --interval 1s --failover 10s
+expect_exit 0 fly volume standby db --interval 1s
 expect_text "$out" extra
 await_current
 expect_exit 0 fly volume list
@@ -88,6 +88,8 @@ next_round
 expect_all_rows
 
 step "a failover"
+await_quorum
+expect_exit 0 fly volume standby db --failover 10s
 await_current
 next_round
 safe=$(row_count)

@@ -100,8 +100,8 @@ static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__
     }
     if (change->failover_s != 0 && !store_is_used(f->reconciler)) {
         return app_refuse(why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                          "add a third host, or promote the standby yourself when it is needed",
-                          "failover needs a quorum, which takes at least three peers");
+                          "see `flyrpc store`; without a quorum, use `flyrpc volume promote`",
+                          "failover needs a quorum, which forms a minute after a third peer has joined");
     }
     return !groups_find(app->current, change->volume, &group) ||
            spares_others(f, app, group.names, group.count, false, why);

@@ -1,8 +1,17 @@
 # verbs.sh - standby volumes on the hosts of app_hosts.sh. Set `volumes` to the names in the app's group.
 # shellcheck shell=bash disable=SC2034,SC2154
 command -v qemu-storage-daemon >/dev/null || { echo "$script: skipped: needs qemu-storage-daemon"; exit 77; }
+. "$root/tests/unpacked.sh"
+unpacked etcd etcd-server
+PATH=$PATH:${program%/*}
 
 volumes=()
+
+has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
+await_quorum() {
+    wait_for 300 "the hosts to form a quorum" has_quorum
+    wait_for 60 "three hosts" has_hosts 3
+}
 
 image_on() { echo "$tmp/home$1/state/volumes/ada/$2/disk"; }
 
