@@ -69,10 +69,10 @@ target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 fly_library(fly_round_file GLOB standby/files/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
-fly_library(fly_volume_tool GLOB standby/tool/*.c standby/files/layout.c EXCEPT standby/tool/main.c
+fly_library(fly_standby_tool GLOB standby/tool/*.c standby/files/layout.c EXCEPT standby/tool/main.c
     LINK fly_standby fly_round_file fly_keeper PkgConfig::NBD)
 add_executable(flyvolume standby/tool/main.c)
-target_link_libraries(flyvolume PRIVATE fly_volume_tool fly_options fly_sanitize)
+target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitize)
 
 # The program of useless machines.
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
