@@ -157,7 +157,7 @@ for role in edge peer dash; do
         fi
     done
     for method in "${!scope_of[@]}"; do
-        if [[ $role = edge && $method =~ ^(Deploys/(Upload|Get|Cancel)|BackupNodes/ReadFile)$ ]]; then
+        if [[ $role = edge && $method =~ ^(Deploys/(Upload|Get|Cancel)|VolumeTransfers/.*|BackupNodes/ReadFile)$ ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge forwards these with the user's token
         else
             answers "$role" 7 ROLE "$method"

@@ -150,8 +150,9 @@ static void serve_here(struct front *f, const struct front_request *in,
     const Fly__V1__VolumeTransferRequest *q = in->message;
     const bool is_import = rpc_call_method(in->call) == &rpc_volume_transfers_import;
 
-    if (f->config.fetch == NULL || !front_slice_runs(f, q->slice)) {
-        refuse(in->call, FLY_FAILED_PRECONDITION, "this node runs no programs, and has no volumes");
+    if (q->slice != f->config.tag || f->config.fetch == NULL || !front_slice_runs(f, q->slice)) {
+        refuse(in->call, FLY_FAILED_PRECONDITION,
+               "this node is not the host of that slice's volumes");
         return;
     }
     if (q->open != NULL && !may_open(f, in, user, is_import)) {
@@ -203,7 +204,7 @@ void front_transfer(struct front *f, const struct front_request *in)
         refuse(in->call, FLY_INVALID_ARGUMENT, "a chunk is limited to 512 KiB");
     } else if (peer->kind == PEER_NODE) {
         const struct gate_peer *user =
-            front_user_here(f, in->call, q->slice, TOKEN_SCOPE_RUN, q->token_hash, in->now);
+            front_presented(f, in->call, TOKEN_SCOPE_RUN, q->token_hash, in->now);
         if (user != NULL) {
             serve_here(f, in, user);
         }

@@ -19,6 +19,7 @@
 #include "node/agent/agent_parts.h"
 #include "node/volumes/place.h"
 #include "proto/base/check.h"
+#include "proto/model/volume/mounts.h"
 #include "tests/unit/support/state_folder.h"
 
 static Fly__V1__Volume volumes[2];
@@ -78,6 +79,7 @@ static void test_place(void **state)
          0,
          "must be on one host"},
         {"larger", 1, {{"db", "ann", "SIN", 3, 2000000000}}, NULL, 0, "with size 2 GB"},
+        {"smaller, so it grows", 1, {{"db", "ann", "SIN", 3, 5000000}}, NULL, 3, NULL},
         {"who is silent may have it", 1, {{0}}, "pc-2", 0, "pc-2 is unreachable"},
         {"who is silent does not matter", 1, {{"db", "ann", "SIN", 7, 0}}, "pc-2", 7, NULL},
     };
@@ -149,6 +151,85 @@ static void test_holder(void **state)
     agent_core_gone(agent.core, 11, 0);
     assert_false(volumes_holder(&agent, "ann", "db", &holder));
     assert_int_equal(volumes_take(&agent, &second, &w, &error), FLY_OK);
+}
+
+static void test_concurrent(void **state)
+{
+    static const struct agent_vm vms[] = {
+        {.id = 21, .name = "shop", .seq = 3, .turn = 1, .want = VM_WANT_RUN},
+        {.id = 22, .name = "shop", .seq = 4, .turn = 1, .want = VM_WANT_RUN},
+        {.id = 23, .name = "shop", .seq = 5, .turn = 1, .want = VM_WANT_RUN},
+        {.id = 24, .name = "blog", .seq = 6, .turn = 1, .want = VM_WANT_RUN},
+    };
+    const Fly__V1__Workload w = describe(1);
+    char ids[FLY_ARRAY_COUNT(vms)][VMID_TEXT_SIZE];
+    char path[64];
+    struct fly_error error = {.status = FLY_OK};
+
+    (void)state;
+    volumes[0].name = "Shop_site.files";
+    volumes[0].concurrent = 1;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(vms); i++) {
+        if (i == 2) { /* destroyed, and still stopping */
+            agent_core_gone(agent.core, vms[0].id, 0);
+        }
+        vmid_format(vms[i].id, ids[i]);
+        assert_int_equal(mkdirat(agent.vms.fd, ids[i], 0700), 0);
+        assert_true(agent_core_want(agent.core, &vms[i], 0));
+        assert_int_equal(volumes_take(&agent, &vms[i], &w, &error), FLY_OK);
+        (void)snprintf(path, sizeof path, "%.12s/after-%.12s", ids[i], ids[0]);
+        assert_int_equal(folder_has(&agent.vms, path), i == 2);
+    }
+    volumes[0].concurrent = 0;
+    assert_int_equal(volumes_take(&agent, &(struct agent_vm){.id = 25, .name = "lone"}, &w, &error),
+                     FLY_ALREADY_EXISTS);
+}
+
+/* --- names and mounts --- */
+
+static void test_names(void **state)
+{
+    static const char *const texts[] = {
+        "shop_db.data",
+        "shop_dir/data",
+        "shop_dir-data",
+        "shop_dir data",
+        "..",
+        "",
+        "/",
+        "_x",
+        "a123456789b123456789c123456789d123456789e123456789f123456789g123456789",
+        "a123456789b123456789c123456789d123456789e123456789f123456789g12345678X"};
+    char names[FLY_ARRAY_COUNT(texts)][VOLUME_NAME_SIZE];
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(texts); i++) {
+        volume_name_from(texts[i], names[i]);
+        assert_true(volume_name_ok(names[i]));
+        assert_int_equal(strcmp(names[i], texts[i]) == 0, i == 0 || i == 2);
+        for (size_t k = 0; k < i; k++) {
+            assert_string_not_equal(names[i], names[k]);
+        }
+    }
+}
+
+static void test_subpaths(void **state)
+{
+    static const struct {
+        char *subpath;
+        bool ok;
+    } rows[] = {{"a/b.c", true}, {"...", true},   {"..", false},  {"a/../../b", false},
+                {"/a", false},   {"a//b", false}, {"./a", false}, {"a\n", false}};
+    const Fly__V1__Workload w = describe(1);
+    struct fly_error error;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        volumes[0].subpath = rows[i].subpath;
+        if ((mounts_check(&w, &error) == FLY_OK) != rows[i].ok) {
+            fail_msg("the subpath '%s'", rows[i].subpath);
+        }
+    }
 }
 
 /* --- what volumes.sh does --- */
@@ -260,9 +341,9 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_place),
-        cmocka_unit_test(test_holder),
-        cmocka_unit_test(test_script),
+        cmocka_unit_test(test_place),      cmocka_unit_test(test_holder),
+        cmocka_unit_test(test_concurrent), cmocka_unit_test(test_names),
+        cmocka_unit_test(test_subpaths),   cmocka_unit_test(test_script),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

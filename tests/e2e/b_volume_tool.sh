@@ -1,0 +1,80 @@
+#!/bin/bash
+# The work on a volume's bytes survives being killed: a fill or a merge is finished by the next run, and a growth
+# leaves the old image. The second pass of a snapshot makes the copy equal.
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root"; exit 77; }
+command -v strace >/dev/null || { echo "$script: skipped: needs strace"; exit 77; }
+
+unshare -U sleep 1000 &
+holder=$!
+has_namespace() { [ "$(readlink "/proc/$holder/ns/user")" != "$(readlink /proc/self/ns/user)" ]; }
+wait_for 10 "a user namespace" has_namespace
+for map in uid_map gid_map; do echo "0 0 65536" >"/proc/$holder/$map"; done
+exec {namespace}<"/proc/$holder/ns/user"
+kill "$holder"
+
+# in_volume SOURCE COMMAND... - with the descriptors that a keeper passes
+in_volume() { "${@:2}" <"$1" 3<"$tmp/volume" 4<&"$namespace"; }
+# killed_at CALL NUMBER SOURCE VERB... - fails if the verb ends before that system call
+killed_at() {
+    ! in_volume "$3" strace -o /dev/null -e "trace=$1" -e "inject=$1:signal=KILL:when=$2" flylayer volume "${@:4}"
+} 2>/dev/null
+new_volume() { rm -rf "$tmp/volume" && mkdir -p "$tmp/volume/data"; }
+same_as() { expect_exit 0 diff -r --no-dereference "$1" "$tmp/volume/data"; }
+
+mkdir -p "$tmp"/old/{pg/base,gone,swap}
+for file in pg/PG_VERSION pg/base/table gone/file swap/file text; do echo one >"$tmp/old/$file"; done
+cp -r "$tmp/old" "$tmp/new"
+rm -r "$tmp"/new/{gone,swap,text}
+mkdir "$tmp/new/text"
+for file in swap text/file added; do echo two >"$tmp/new/$file"; done
+ln -s added "$tmp/new/link"
+
+# survives FIRST SOURCE VERB... - is killed at each rename in turn. The volume has FIRST before, unless that is empty.
+survives() {
+    local call turn kills=0
+    for call in '?rename' '?renameat' renameat2; do
+        for ((turn = 1; ; turn++)); do
+            new_volume
+            [ -z "$1" ] || expect_exit 0 in_volume "$1" flylayer volume seed 0 0
+            killed_at "$call" "$turn" "${@:2}" || break
+            kills=$((kills + 1))
+            expect_exit 0 in_volume "$2" flylayer volume "${@:3}"
+            same_as "$2"
+        done
+    done
+    [ "$kills" -ge 5 ] || fail "it was killed only $kills times"
+}
+
+step "a fill, a first merge with a database, and a merge that changes the types of files"
+survives "" "$tmp/old" fill ""
+survives "" "$tmp/old" seed 0 0
+survives "$tmp/old" "$tmp/new" seed 0 0
+
+step "a second pass follows writes, new holes and filled holes"
+truncate -s 9000001 "$tmp/image"
+put() { dd if=/dev/urandom of="$tmp/image" bs=1000 seek="$1" count="$2" conv=notrunc status=none; }
+put 0 3000
+expect_exit 0 flylayer volume mirror "$tmp"/{image,copy,sums}
+put 100 1 && put 8990 10 && fallocate -p -o 1048576 -l 1048576 "$tmp/image"
+expect_exit 0 flylayer volume mirror "$tmp"/{image,copy,sums}
+expect_exit 0 cmp "$tmp"/{image,copy}
+
+step "a volume of an older release grows, and a killed growth continues at the next start"
+volume=$tmp/volumes/ann/db
+mkdir -p "$volume" "$tmp/bin"
+truncate -s 10000000 "$volume/disk"
+expect_exit 0 mke2fs -qF -t ext4 -m0 -O ^resize_inode -i 4096 -d "$tmp/old" "$volume/disk"
+volumes() { sh -c "$(cat "$root/node/agent/volume/volumes.sh")" flylayer "$@"; }
+# shellcheck disable=SC2016
+printf '#!/bin/sh\n[ ! -f "$1" ] || echo damage >"$1"\nkill -KILL 0\n' >"$tmp/bin/resize2fs"
+chmod +x "$tmp/bin/resize2fs"
+! PATH=$tmp/bin:$PATH setsid -w sh -c "$(cat "$root/node/agent/volume/volumes.sh")" flylayer grow "$volume" 40000000 \
+    2>/dev/null || fail "the growth was not killed"
+echo "krvnwd50h8q9 0 0 db -" >"$volume/vm"
+expect_exit 0 volumes ready krvnwd50h8q9 "$tmp/volumes" flock "$volume/lock" true
+expect_exit 0 e2fsck -fn "$volume/disk"
+expect_exit 0 dumpe2fs -h "$volume/disk"
+[ "$(awk '/^Block count/ { print $3 }' "$out")" -gt 39000 ] || fail "the file system has not grown"
+expect_exit 0 debugfs -R 'cat /pg/base/table' "$volume/disk"
+expect_text "$out" one
