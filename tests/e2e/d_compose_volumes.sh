@@ -82,9 +82,10 @@ says many 'ls -A /srv/site; grep -c " /anonymous/" /proc/mounts' 17
 step "only its owner reads a secret"
 says writer 'cat /run/secrets/password; stat -c "%u %a" /run/secrets/password' $'hunter2\n1000 400'
 refuses many 'cat /run/secrets/password'
-for file in "$tmp"/*/*/folders/*/ "$tmp"/*/folders/*/; do
-    [ ! -d "$file" ] || ! setpriv --reuid 65534 --regid 65534 --clear-groups ls "$file" 2>/dev/null ||
-        fail "any user of the host can read $file"
+mapfile -t stored < <(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l hunter2 {} +)
+[ "${#stored[@]}" -gt 0 ] || fail "no host stores the secret"
+for file in "${stored[@]}"; do
+    expect_equal "$(stat -c %a "${file%%/folders/*}/folders")" 700 "the mode of the host's directory"
 done
 
 step "a deploy brings the project's changes, and keeps the service's"

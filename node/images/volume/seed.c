@@ -252,23 +252,46 @@ static bool differs(const struct seed *s)
     return changed;
 }
 
+static void take_from_root(int data, const char *path, uid_t uid, gid_t gid)
+{
+    const int fd = files_open(data, path, O_PATH | O_NOFOLLOW);
+    struct stat info;
+    const bool of_root = fd >= 0 && fstat(fd, &info) == 0 && info.st_uid == 0;
+
+    tool_check(!of_root || fchownat(fd, "", uid, gid, AT_EMPTY_PATH) == 0, path);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+}
+
+/* The project's files go to the first writer that is not root, in whatever order services start.
+ * The root directory changes last, so that an interrupted run is repeated. */
+static void hand_over(const struct seed *s, uid_t uid, gid_t gid)
+{
+    struct stat info;
+
+    if (uid == 0 || fstat(s->data, &info) != 0 || info.st_uid != 0) {
+        return;
+    }
+    for (size_t i = 0; i < s->project.count; i++) {
+        take_from_root(s->data, s->project.entries[i].path, uid, gid);
+    }
+    take_from_root(s->data, "", uid, gid);
+}
+
 void volume_seed(char **arguments)
 {
     struct seed s = {.data = files_open_directory("data")};
 
     files_remove_tree(NEW);
     apply(&s);
-    const bool first = !manifest_load(&s.base, MANIFEST);
-    if (first && files_is_empty(s.data)) {
-        tool_check(fchown(s.data, (uid_t)strtoul(arguments[0], NULL, 10),
-                          (gid_t)strtoul(arguments[1], NULL, 10)) == 0,
-                   "cannot set the volume's owner");
-    }
+    (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
-    if (first || differs(&s)) {
+    if (differs(&s)) {
         plan(&s);
         apply(&s);
     }
+    hand_over(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));
     if (s.notes > NOTES_MAX) {
         (void)printf("%zu more files of the project are not updated\n", s.notes - NOTES_MAX);
     }

@@ -170,8 +170,8 @@ static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
                             const struct volume_place *place, int image_root, int ids,
                             struct fly_error *error)
 {
-    char uid[NUMBER_SIZE];
-    char gid[NUMBER_SIZE];
+    char uid[NUMBER_SIZE] = "0";
+    char gid[NUMBER_SIZE] = "0";
     const char *const step[] = {"seed", uid, gid};
 
     if (text_of(place, "seed")[0] == '\0' || is_seeded(s, place, false)) {
@@ -188,7 +188,9 @@ static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
         return fly_error_set(error, FLY_FAILED_PRECONDITION, "the project's directory %s: %s",
                              text_of(place, "seed"), strerror(errno));
     }
-    find_owner(vm, image_root, uid, gid);
+    if (!json_is_true(json_object_get(place->entry, "read_only"))) {
+        find_owner(vm, image_root, uid, gid);
+    }
     return start(s, place, source, ids, step, error);
 }
 

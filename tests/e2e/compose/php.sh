@@ -1,7 +1,7 @@
 #!/bin/bash
 # nginx and PHP-FPM share two volumes: the site, which PHP's image fills and nginx only reads, and PHP's socket. What PHP
 # writes survives a redeploy, a rollback and a power cut.
-. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 . "$root/tests/e2e/compose/stack.sh"
 
 notes=$tmp/notes
