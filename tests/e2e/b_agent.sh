@@ -128,6 +128,12 @@ expect_exit 0 flyrpc launch --region SIN --memory 50MB --cores 1 --volume data:/
 vm=$(json_get .id)
 expect_exit 0 flyrpc volume snapshot data --json
 expect_json ".vm == \"$vm\" and (.snapshots | length) == 1"
+expect_exit 0 flyrpc exec "$vm" -- sh -c 'head -c 2000000 /dev/urandom >/srv/noise'
+expect_exit 0 flyrpc volume export data "$tmp/data.tar"
+expect_exit 0 flyrpc volume import copy "$tmp/data.tar"
+expect_exit 0 flyrpc volume export copy "$tmp/copy.tar"
+expect_exit 0 flyrpc exec "$vm" -- sh -c 'cksum </srv/noise'
+expect_equal "$(tar -xOf "$tmp/copy.tar" ./noise | cksum)" "$(cat "$out")" "the file after an export and an import"
 expect_exit 0 flyrpc destroy "$vm"
 
 step "so do variables, as many as there may be"

@@ -85,7 +85,8 @@ static void test_image_stream_stays_in_bounds(void **state)
 {
     enum { SIZE = 3 * IMAGE_STREAM_EXTENT_MAX };
     static const uint64_t numbers[] = {
-        0, 1, 4096, IMAGE_STREAM_EXTENT_MAX, IMAGE_STREAM_EXTENT_MAX + 1, SIZE - 1, SIZE, UINT64_MAX};
+        0,        1,    4096,      IMAGE_STREAM_EXTENT_MAX, IMAGE_STREAM_EXTENT_MAX + 1,
+        SIZE - 1, SIZE, UINT64_MAX};
     uint8_t header[IMAGE_STREAM_HEADER_SIZE];
     struct fly_rng rng;
     size_t ended = 0;
