@@ -142,7 +142,31 @@ static int64_t spare_for(const Fly__V1__AppProcess *p, struct room room)
     return reservation_shares_cpu(RESERVATION_OF(p)) ? room.memory_bytes : room.millicores;
 }
 
-enum { CRITERIA = 5 };
+/* The services of a project stay together, where their connections need no node. They leave room
+ * for those that must run on the host and have no slots yet. Lower is better. */
+static int64_t distance(const Fly__V1__App *app, const struct app_view *v,
+                        const Fly__V1__AppProcess *p, const struct app_host *host)
+{
+    const Fly__V1__AppRelease *release = app_target(app);
+    struct room room = room_of(app, v, host);
+    bool has_volume = false;
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *other = release->processes[i];
+        if (other->slice == host->slice && app_slots(app, other, 0, SLOTS_ACTIVE) == 0) {
+            room.millicores -= (int64_t)other->count * RESERVED_PB(other).millicores;
+            room.memory_bytes -= (int64_t)(other->count * RESERVED_PB(other).memory_bytes);
+        }
+        has_volume = has_volume || other->slice == host->slice;
+    }
+    if (room.millicores < RESERVED_PB(p).millicores ||
+        room.memory_bytes < (int64_t)RESERVED_PB(p).memory_bytes) {
+        return 3;
+    }
+    return has_volume ? 0 : app_slots(app, NULL, host->slice, SLOTS_RUNNING) > 0 ? 1 : 2;
+}
+
+enum { CRITERIA = 6 };
 
 /* Lower values are better, and earlier criteria count more. */
 static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
@@ -150,9 +174,10 @@ static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__
 {
     out[0] = app_slots(app, p, host->slice, SLOTS_RUNNING);
     out[1] = place_region_rank(app_release_of(app, p)->region, host->up->region);
-    out[2] = !app_is_keeper(app, host->slice);
-    out[3] = -spare_for(p, room_of(app, v, host));
-    out[4] = host->slice;
+    out[2] = p->service != NULL ? distance(app, v, p, host) : 0;
+    out[3] = !app_is_keeper(app, host->slice);
+    out[4] = -spare_for(p, room_of(app, v, host));
+    out[5] = host->slice;
 }
 
 uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,

@@ -251,8 +251,9 @@ static bool await_place(struct app_draft *d, const struct app_view *v, const Fly
         if (refusal != NULL &&
             (p->slice == host->slice || app_slots(&d->app, p, host->slice, SLOTS_ACTIVE) > 0)) {
             blocked = !app_refuse(&why, refusal->transient ? FLY_UNAVAILABLE : FLY_INTERNAL,
-                                  FLY__V1__REASON__REASON_NONE, NULL, "machine %s %s", host->name,
-                                  refusal->cause);
+                                  FLY__V1__REASON__REASON_NONE, NULL, "%s%smachine %s %s",
+                                  p->service != NULL ? p->name : "", p->service != NULL ? ": " : "",
+                                  host->name, refusal->cause);
         }
     }
     const bool overdue = timers->blocked_ms != 0 && v->boot_ms - timers->blocked_ms >= BLOCKED_MS;

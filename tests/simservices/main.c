@@ -17,7 +17,8 @@ static void run_seed(struct world *w)
 {
     w->host_count = between(w, 1, HOSTS_MAX);
     /* On a small host, new replicas take the room of old ones. */
-    w->host_room = w->host_count == 1 && chance(w, 500) ? (uint32_t)between(w, 7, 10) : VMS_MAX;
+    w->host_room =
+        chance(w, w->host_count == 1 ? 500 : 150) ? (uint32_t)between(w, 7, 10) : VMS_MAX;
     for (int i = 0; i < w->host_count; i++) {
         (void)snprintf(w->hosts[i].name, sizeof w->hosts[i].name, "h%d", i % HOSTS_MAX);
     }

@@ -98,6 +98,20 @@ static void test_group_goes_where_all_of_it_fits(void **state)
     assert_string_equal(spread(), "030");
 }
 
+static void test_services_stay_together_but_leave_room(void **state)
+{
+    (void)state;
+    for (uint32_t cores = 1; cores <= 4; cores += 3) {
+        reset();
+        prepare_services();
+        give_volume(&x.web);
+        x.web.slice = 3;
+        x.web.cores = cores;
+        assert_true(submit() && plan());
+        assert_string_equal(spread(), cores == 1 ? "002" : "101");
+    }
+}
+
 static void test_deploy_of_one_service_leaves_a_stopped_one(void **state)
 {
     static char *web[] = {TEXT("web")};
@@ -130,6 +144,7 @@ int main(void)
         cmocka_unit_test(test_status_names_the_dependency),
         cmocka_unit_test(test_host_access),
         cmocka_unit_test(test_group_goes_where_all_of_it_fits),
+        cmocka_unit_test(test_services_stay_together_but_leave_room),
         cmocka_unit_test(test_deploy_of_one_service_leaves_a_stopped_one),
     };
 

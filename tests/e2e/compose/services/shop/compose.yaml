@@ -45,6 +45,7 @@ services:
     <<: *httpd
     environment: {ANSWER: hen}
     healthcheck: {<<: *quick, test: [CMD, wget, -qO-, egg]}
+    deploy: {replicas: 3} # one on each host
     ports: ["8086:80"]
     networks: [front]
   egg:
