@@ -16,7 +16,7 @@ answers() { [ "$(inside "$1" wget -qO- "$2" 2>"$err")" = "$3" ] || fail "$1 does
 # lacks_name SERVICE NAME
 lacks_name() {
     expect_exit 1 inside "$1" nc -z "$2" "$3"
-    grep -q 'Name or service not known' "$out" "$err" || fail "$1 knows the name $2"
+    grep -q getaddrinfo "$out" "$err" || fail "$1 knows the name $2"
 }
 has_state() { stack_is shop ".processes[] | select(.name == \"$1\") | .state == \"$2\""; }
 is_up() { stack_is shop '.settled and .app.rollout == null and ([.processes[].state] | map(select(. == "running")) | length) == 4'; }
