@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/lib/output/progress.h"
+#include "fly/v1/admin.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -175,11 +176,62 @@ const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job)
     return all;
 }
 
+static void add_once(struct backup_job *job, Fly__V1__VolumesReply *silent, char *name)
+{
+    for (size_t i = 0; i < silent->n_unreachable; i++) {
+        if (strcmp(silent->unreachable[i], name) == 0) {
+            return;
+        }
+    }
+    BACKUP_APPEND(job, silent, unreachable, name);
+}
+
+/* The node that has shut down with this slice; NULL: there is none. */
+static char *stopped_node(const Fly__V1__MembersReply *members, const char *slice)
+{
+    char *name = NULL;
+
+    for (size_t i = 0; i < members->n_members; i++) {
+        const Fly__V1__Member *m = members->members[i];
+        if (m->n_slices > 0 && strcmp(m->slices[0]->slice, slice) == 0 &&
+            m->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT) {
+            name = m->name;
+        }
+    }
+    return name;
+}
+
 const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job)
 {
-    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    const Fly__V1__VolumesRequest ask_volumes = FLY__V1__VOLUMES_REQUEST__INIT;
+    const Fly__V1__MembersRequest ask_members = FLY__V1__MEMBERS_REQUEST__INIT;
+    const Fly__V1__SlicesRequest ask_slices = FLY__V1__SLICES_REQUEST__INIT;
+    Fly__V1__VolumesReply silent = FLY__V1__VOLUMES_REPLY__INIT;
+    Fly__V1__VolumesReply *found = backup_call(job, &rpc_edge_volumes, &ask_volumes.base);
+    const Fly__V1__MembersReply *members =
+        found != NULL ? backup_call(job, &rpc_admin_members, &ask_members.base) : NULL;
+    const Fly__V1__SlicesReply *slices =
+        members != NULL ? backup_call(job, &rpc_admin_slices, &ask_slices.base) : NULL;
 
-    return backup_call(job, &rpc_edge_volumes, &request.base);
+    if (slices == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < found->n_unreachable; i++) {
+        add_once(job, &silent, found->unreachable[i]);
+    }
+    for (size_t i = 0; i < slices->n_slices; i++) {
+        const Fly__V1__SliceInfo *s = slices->slices[i];
+        char *stopped = stopped_node(members, s->slice);
+        if (stopped != NULL && strcmp(s->state, "forgotten") != 0) {
+            add_once(job, &silent, stopped);
+        } else if (strcmp(s->state, "unreachable") == 0 && found->n_unreachable == 0) {
+            add_once(job, &silent,
+                     s->owner[0] != '\0' ? s->owner : backup_text(job, "of slice %s", s->slice));
+        }
+    }
+    found->unreachable = silent.unreachable;
+    found->n_unreachable = silent.n_unreachable;
+    return found;
 }
 
 const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,

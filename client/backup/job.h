@@ -56,6 +56,7 @@ void *backup_call(struct backup_job *job, const struct rpc_method *method,
 const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job);
 /* The machines that run programs, as one page. */
 const Fly__V1__ListMachinesReply *backup_list_hosts(struct backup_job *job);
+/* `unreachable` also has the nodes that were shut down, until their slices are forgotten. */
 const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
 /* The process of the app's current release that uses the volume; NULL: there is none. */
 const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,

@@ -76,6 +76,7 @@ static bool save_volume(struct saving *s, Fly__V1__HostVolume *host)
     v->owner = host->subject;
     v->machine = host->machine;
     v->region = host->region;
+    v->slice = host->slice;
     v->size_bytes = host->size_bytes;
     v->time_ms = now_ms > s->manifest->time_ms ? now_ms : s->manifest->time_ms;
     v->image = repository_write_part(job, backup_text(job, "volume.%s.%s", v->owner, v->name),
@@ -90,11 +91,11 @@ static bool save_volume(struct saving *s, Fly__V1__HostVolume *host)
     return true;
 }
 
-static bool answers(const struct saving *s, const Fly__V1__VolumesReply *found, const char *machine)
+static bool answers(const struct saving *s, const Fly__V1__VolumesReply *found, uint32_t slice)
 {
     for (size_t i = 0; i < s->hosts->n_machines && found->n_unreachable == 0; i++) {
-        if (strcmp(s->hosts->machines[i]->name, machine) == 0) {
-            return strcmp(s->hosts->machines[i]->state, "unreachable") != 0;
+        if (strtoul(s->hosts->machines[i]->slice, NULL, 16) == slice) {
+            return true;
         }
     }
     return false;
@@ -124,7 +125,7 @@ static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
     for (size_t i = 0; i < s->previous->n_volumes; i++) {
         const Fly__V1__SavedVolume *old = s->previous->volumes[i];
         if (old->image != NULL && find(s->manifest, old->owner, old->name) == NULL &&
-            !answers(s, found, old->machine)) {
+            !answers(s, found, old->slice)) {
             keep_previous(s, old->owner, old->name, silent);
         }
     }

@@ -119,10 +119,11 @@ client=$!
 kills_writer() {
     local worker restic
     worker=$(pgrep -P "${node_pid[a]}" -x flyrpc) && restic=$(pgrep -P "$worker" -f -- --stdin) &&
-        [ -n "$(ls "$repository/locks")" ] && kill -KILL "$restic" "$worker"
+        [ -n "$(ls "$repository/locks")" ] && kill -KILL "$restic" "$worker" 2>/dev/null
 }
 wait_for 120 "restic to write" kills_writer
 wait "$client" && fail "the killed backup succeeded"
+expect_text "$tmp/killed" "the worker was killed"
 
 step "with a host down, backups are partial and keep its last copy"
 write_note far two

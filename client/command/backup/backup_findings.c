@@ -54,19 +54,29 @@ static const Fly__V1__VolumeBackup *find_backup(const Fly__V1__BackupStatus *sta
     return NULL;
 }
 
-/* A volume that no host lists has been removed, unless a host does not answer. */
+static bool is_listed(const Fly__V1__VolumesReply *found, const Fly__V1__VolumeBackup *backup)
+{
+    for (size_t i = 0; i < found->n_volumes; i++) {
+        const Fly__V1__HostVolume *v = found->volumes[i];
+        if (strcmp(backup->owner, v->subject) == 0 && strcmp(backup->name, v->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A volume that no host lists has been removed, unless its host is absent. */
 static void check_volumes(struct findings *f, const Fly__V1__VolumesReply *found)
 {
     for (size_t i = 0; i < found->n_volumes; i++) {
         const Fly__V1__HostVolume *v = found->volumes[i];
-        const Fly__V1__VolumeBackup *backup = find_backup(f->status, v);
-        if (backup == NULL || found->n_unreachable == 0) {
-            check_volume(f, v->subject, v->name, backup);
-        }
+        check_volume(f, v->subject, v->name, find_backup(f->status, v));
     }
-    for (size_t i = 0; found->n_unreachable > 0 && i < f->status->n_volumes; i++) {
+    for (size_t i = 0; i < f->status->n_volumes; i++) {
         const Fly__V1__VolumeBackup *backup = f->status->volumes[i];
-        check_volume(f, backup->owner, backup->name, backup);
+        if (!is_listed(found, backup) && (found->n_unreachable > 0 || backup->error[0] != '\0')) {
+            check_volume(f, backup->owner, backup->name, backup);
+        }
     }
 }
 

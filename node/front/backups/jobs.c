@@ -21,7 +21,7 @@ enum {
     LIFE_MS = 7 * 86400000,
     SPREAD_MS = 3000,
     KEEP_MS = 600000,
-    EXIT_NOT_STARTED = 75,
+    EXIT_TRY_AGAIN = 75,
 };
 
 #define NOW FLY__V1__BACKUP_ACTION__BACKUP_ACTION_NOW
@@ -217,7 +217,7 @@ static void start_worker(struct backups *b, struct backup_job *job)
     if (job->outcome < 0 || sign_token(b->f, job->started_wall_ms, token, &error) != FLY_OK ||
         write_order(b, job, &order, &error) != FLY_OK ||
         deploy_worker_start(&job->worker, b->f, &order, token, job->outcome, &error) != FLY_OK) {
-        job->worker.exit_code = EXIT_NOT_STARTED;
+        job->worker.exit_code = EXIT_TRY_AGAIN;
         (void)fly_copy_string(job->error, sizeof job->error, error.text);
     }
     sodium_memzero(token, sizeof token);
@@ -297,6 +297,9 @@ bool backup_jobs_turn(struct backups *b, struct owner_now now)
             job->deadline_ms = job->ended ? now.boot_ms + KEEP_MS : job->deadline_ms;
         } else if (deploy_worker_poll(&job->worker, &job->output)) {
             deploy_output_finish(&job->output, job->error);
+            if (job->output.result == NULL && job->worker.exit_code == EXIT_TRY_AGAIN) {
+                (void)fly_copy_string(job->error, sizeof job->error, "the worker was killed");
+            }
             finish(b, job, now);
         } else if (overdue || job->cancelled) {
             deploy_worker_interrupt(&job->worker);
