@@ -216,8 +216,7 @@ bool backup_check(struct backup_job *job)
     json_int_t count = 0;
 
     command_say(job->command, "reading all data in the repository");
-    if (restic_run(&job->restic, (const char *const[]){"unlock", NULL}, NULL, NULL, &job->error) !=
-            FLY_OK ||
+    if (!repository_unlock(job) ||
         restic_run(&job->restic, (const char *const[]){"check", "--read-data", NULL}, NULL, NULL,
                    &job->error) != FLY_OK ||
         !repository_list(job, &catalog)) {

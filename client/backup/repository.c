@@ -50,6 +50,12 @@ bool repository_open(struct backup_job *job, char **id)
     return true;
 }
 
+bool repository_unlock(struct backup_job *job)
+{
+    return restic_run(&job->restic, (const char *const[]){"unlock", NULL}, NULL, NULL,
+                      &job->error) == FLY_OK;
+}
+
 static const char *value_of(const char *tag, const char *name)
 {
     return strncmp(tag, name, strlen(name)) == 0 ? tag + strlen(name) : NULL;

@@ -31,9 +31,7 @@ static bool open_own_repository(struct backup_job *job)
                            "`flyrpc backup setup` again to use it",
                            job->order->node);
     }
-    /* removes only the locks of processes that have died, or that are older than 30 minutes */
-    return restic_run(&job->restic, (const char *const[]){"unlock", NULL}, NULL, NULL,
-                      &job->error) == FLY_OK;
+    return repository_unlock(job);
 }
 
 /* Also makes this backup the newest of its series, even if the clock was set back. */
@@ -168,7 +166,10 @@ static bool verify(const struct saving *s)
             : backup_text(job, "--read-data-subset=%d/%d", (int)(turn % SUBSETS) + 1, SUBSETS),
         NULL};
     command_say(job->command, "verifying the repository");
-    return restic_run(&job->restic, arguments, NULL, NULL, &job->error) == FLY_OK;
+    /* a lock may have become stale while the backup ran */
+    return restic_run(&job->restic, arguments, NULL, NULL, &job->error) == FLY_OK ||
+           (job->error.status == FLY_ABORTED && repository_unlock(job) &&
+            restic_run(&job->restic, arguments, NULL, NULL, &job->error) == FLY_OK);
 }
 
 bool backup_save(struct backup_job *job)

@@ -10,7 +10,7 @@ call_s=$((10 * call_s))
 password=correct-horse
 repository=$tmp/disk/repository
 
-backup() { at "$laptop" env RESTIC_PASSWORD=battery-staple flyrpc backup "$@"; }
+backup() { at 1 env RESTIC_PASSWORD=battery-staple flyrpc backup "$@"; }
 page_is() { [ "$(at "$1" curl -s -H "Host: $2" "http://127.0.0.1:$3/")" = "$4" ]; }
 app_is() { fly rpc call --json fly.v1.Apps/Get "{\"name\":\"$1\"}" 2>"$err" </dev/null | jq -e ".status | $2" >/dev/null; }
 find_port() {
