@@ -167,7 +167,7 @@ find "$tmp/damaged/data" -type f -size +4k | while read -r pack; do
 done
 refused "damaged" flyrpc backup restore "$tmp/damaged"
 refused "damaged" flyrpc backup check "$tmp/damaged"
-for list in "apps list" "volume list" "work stats"; do
+for list in apps "volume list" "work stats"; do
     # shellcheck disable=SC2086
     expect_exit 0 flyrpc $list --json
     expect_json 'length == 0'

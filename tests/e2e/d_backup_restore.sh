@@ -90,7 +90,7 @@ find_port db
 has_all query 'select id from orders' || fail "PostgreSQL lost orders"
 wait_for 30 "the page with its secret" page_is 5 shop.localhost 7480 "v2 fresh"
 wait_for 30 "the domain" page_is 6 shop.example.org 80 "v2 fresh"
-app_is shop '.healthy == 2' || fail "shop lacks its second replica"
+app_is shop '.processes[0].healthy == 2' || fail "shop lacks its second replica"
 expect_equal "$(stable_port)" "$port_before" "the app's port"
 has_schedules() { fly work cron --json 2>"$err" | jq -e 'map(.plan // .name) | sort == ["clean", "nightly"]' >"$out"; }
 wait_for 60 "both schedules" has_schedules
