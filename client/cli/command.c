@@ -105,7 +105,7 @@ static void add_hint(const struct settings *settings, struct failure *failure)
         (void)fly_copy_string(
             failure->hint, sizeof failure->hint,
             "sign in with flyrpc login INVITE (an admin creates the code with flyrpc invite), or "
-            "on the first node: export FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
+            "on a key holder: export FLYRPC_TOKEN=$(flyrpc token create --state DIR --scope "
             "regions,launch,run,read,destroy,watch)");
     } else if (failure->status == FLY_UNAVAILABLE && !failure->connected) {
         (void)fly_copy_string(failure->hint, sizeof failure->hint,

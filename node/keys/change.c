@@ -38,19 +38,26 @@ static enum fly_status rotate_gossip(struct key_store *store, struct trust *t,
                                   TRUST_ROTATIONS_MAX);
 }
 
+static struct trust_key founding_token_key(const struct key_store *store)
+{
+    struct trust_key key = {.epoch = 0};
+
+    memcpy(key.bytes, key_store_identity(store)->record.issuer.bytes, sizeof key.bytes);
+    return key;
+}
+
 /* A pending key whose secret never reached this node may be lost, so a new key replaces it. */
 static enum fly_status rotate_token(struct key_store *store, struct trust *t,
                                     struct fly_error *error)
 {
     const struct trust_key *pending = trust_pending(t, TRUST_TOKEN);
-    struct trust_key founding = {.epoch = 0};
+    const struct trust_key founding = founding_token_key(store);
     struct token_secret_key secret;
     uint8_t seed[TOKEN_SEED_SIZE];
 
     if (pending != NULL && key_store_has_secret(store, pending->bytes)) {
         return FLY_OK;
     }
-    memcpy(founding.bytes, key_store_identity(store)->record.issuer.bytes, sizeof founding.bytes);
     randombytes_buf(seed, sizeof seed);
     token_secret_key_from_seed(seed, &secret);
     const bool staged = trust_rotate(t, TRUST_TOKEN, &founding, token_public_key_of(&secret).bytes,
@@ -69,7 +76,7 @@ static enum fly_status retire_tokens(struct trust *t, struct fly_error *error)
 {
     const struct trust_series *series = &t->series[TRUST_TOKEN];
 
-    if (series->count == 0) {
+    if (series->keys[0].epoch == 0) {
         return fly_error_set(error, FLY_FAILED_PRECONDITION,
                              "the token key was never rotated, so there is no previous key; run "
                              "`flyrpc keys rotate token --retire`");
@@ -116,6 +123,9 @@ static enum fly_status revoke_nodes(struct key_store *store, struct trust *t,
             return too_many_nodes(error);
         }
     }
+    /* a node that followed the revoked one may have another token key, and must come back */
+    const struct trust_key founding = founding_token_key(store);
+    trust_begin_series(t, TRUST_TOKEN, &founding);
     const struct trust_series *gossip = &t->series[TRUST_GOSSIP];
     if (trust_exposed(t, TRUST_GOSSIP, gossip->count > 0 ? &gossip->keys[0] : NULL)) {
         (void)rotate_gossip(store, t, error); /* a full series must not prevent the revocation */

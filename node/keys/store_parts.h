@@ -29,7 +29,7 @@ struct key_store {
     Fly__V1__SignedTrust *relayed; /* what a node that cannot sign passes on; may be NULL */
     uint32_t secret_count;
     struct token_secret_key secrets[KEY_STORE_SECRETS_MAX];
-    bool unsaved;                 /* `relayed` or `secrets` */
+    bool unsaved;                 /* of `secrets` */
     struct gossip_keys published; /* at the last change of `version` */
     void (*changed)(void *user);
     void *user;

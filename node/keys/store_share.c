@@ -53,39 +53,34 @@ uint8_t *key_store_tell(struct key_store *s, uint32_t roles, struct fly_bytes re
     return bytes;
 }
 
-static bool is_believed(const struct key_store *s, const Fly__V1__SignedTrust *told)
+static bool is_believed(const struct key_store *s, const Fly__V1__SignedTrust *told, struct credential *signer)
 {
     const struct cluster_record *record = &s->identity.record;
-    struct credential signer;
     struct fly_error error;
 
     return told != NULL && told->signature.len == NODE_SIGNATURE_SIZE &&
-           credential_decode(told->credential.data, told->credential.len, &signer, &error) ==
+           credential_decode(told->credential.data, told->credential.len, signer, &error) ==
                FLY_OK &&
-           (signer.roles & NODE_ROLE_ADMIT) != 0 && trust_accepts(s->trust, &signer.id) &&
-           credential_verify(&signer, record->ca, record->id, fly_clock_wall_ms(), &error) ==
+           (signer->roles & NODE_ROLE_ADMIT) != 0 && trust_accepts(s->trust, &signer->id) &&
+           credential_verify(signer, record->ca, record->id, fly_clock_wall_ms(), &error) ==
                FLY_OK &&
-           node_signed(signer.key, domain, (struct fly_bytes){told->state.data, told->state.len},
+           node_signed(signer->key, domain, (struct fly_bytes){told->state.data, told->state.len},
                        told->signature.data);
 }
 
-static bool has_bytes(ProtobufCBinaryData a, const uint8_t *b, size_t size)
+/* For a node that cannot sign. The copy of a signer whose credential has expired yields to any
+ * other, because no key holder would learn it. */
+static void follow(struct key_store *s, const Fly__V1__SignedTrust *told, const struct trust *theirs)
 {
-    return a.len == size && memcmp(a.data, b, size) == 0;
-}
+    struct credential signer;
 
-/* A node that cannot sign keeps the last message that contains all it knows, or that taught it
- * something. */
-static void keep_for_relay(struct key_store *s, const Fly__V1__SignedTrust *told)
-{
-    const size_t size = trust_encode(s->draft, s->draft_encoded);
-    const bool learned = size != s->encoded_size || memcmp(s->draft_encoded, s->encoded, size) != 0;
-    const bool better = s->relayed != NULL && has_bytes(told->state, s->draft_encoded, size) &&
-                        !has_bytes(s->relayed->state, s->draft_encoded, size);
-
-    if (learned || better) {
+    if (told->state.len == s->encoded_size &&
+        memcmp(told->state.data, s->encoded, s->encoded_size) == 0) {
+        return;
+    }
+    if (!is_believed(s, s->relayed, &signer) || trust_supersedes(theirs, s->trust, &signer.id)) {
+        trust_copy(s->draft, theirs);
         key_store_set_relayed(s, told);
-        s->unsaved = true;
     }
 }
 
@@ -99,11 +94,11 @@ static enum fly_status merge_state(struct key_store *s, const Fly__V1__SignedTru
     if (!trust_decode((struct fly_bytes){told->state.data, told->state.len}, theirs)) {
         status = fly_error_set(error, FLY_INVALID_ARGUMENT,
                                "the trust state is invalid, or comes from a newer version");
+    } else if (s->book == NULL) {
+        follow(s, told, theirs);
     } else if (!trust_merge(s->draft, theirs)) {
         status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED,
                                "the trust state would list more than %d nodes", TRUST_NODES_MAX);
-    } else if (s->book == NULL) {
-        keep_for_relay(s, told);
     }
     packed_free(theirs, offsetof(struct trust, nodes));
     return status;
@@ -133,9 +128,10 @@ enum fly_status key_store_learn(struct key_store *s, uint32_t roles,
 {
     const Fly__V1__KeySecrets *secrets = between_holders(s, roles) ? body->secrets : NULL;
     enum fly_status status = FLY_OK;
+    struct credential signer;
 
     (void)key_store_draft(s);
-    if (is_believed(s, body->trust)) {
+    if (is_believed(s, body->trust, &signer)) {
         status = merge_state(s, body->trust, error);
     }
     if (status == FLY_OK && secrets != NULL) {

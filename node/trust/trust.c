@@ -163,6 +163,14 @@ static void drop_retired(struct trust_series *s)
     }
 }
 
+static void merge_series(struct trust_series *into, const struct trust_series *from)
+{
+    for (uint32_t i = 0; i < from->count; i++) {
+        merge_key(into, from->keys[i]);
+    }
+    drop_retired(into);
+}
+
 bool trust_merge(struct trust *into, const struct trust *from)
 {
     into->closed = into->closed || from->closed;
@@ -170,10 +178,7 @@ bool trust_merge(struct trust *into, const struct trust *from)
         memcpy(into->env_key, from->env_key, sizeof into->env_key);
     }
     for (unsigned kind = 0; kind < TRUST_KINDS; kind++) {
-        for (uint32_t i = 0; i < from->series[kind].count; i++) {
-            merge_key(&into->series[kind], from->series[kind].keys[i]);
-        }
-        drop_retired(&into->series[kind]);
+        merge_series(&into->series[kind], &from->series[kind]);
     }
     for (uint32_t i = 0; i < from->node_count; i++) {
         if (!merge_node(into, &from->nodes[i])) {
@@ -181,6 +186,45 @@ bool trust_merge(struct trust *into, const struct trust *from)
         }
     }
     return true;
+}
+
+static bool contains_series(const struct trust_series *a, const struct trust_series *b)
+{
+    struct trust_series merged = *a;
+
+    merge_series(&merged, b);
+    for (uint32_t i = 0; i < a->count; i++) {
+        const struct trust_key *x = &a->keys[i];
+        const struct trust_key *y = &merged.keys[i];
+        if (trust_key_order(x, y) != 0 || x->active_ms != y->active_ms || x->phase != y->phase ||
+            x->revocations != y->revocations || x->seal_id != y->seal_id) {
+            return false;
+        }
+    }
+    return merged.count == a->count;
+}
+
+static bool contains_node(const struct trust *t, const struct trust_node *node)
+{
+    const struct trust_node *own = trust_find(t, &node->id);
+
+    return own != NULL && (node->flags & ~own->flags) == 0 && own->revoked_ms >= node->revoked_ms &&
+           own->promoted_ms >= node->promoted_ms && strcmp(own->name, node->name) >= 0;
+}
+
+bool trust_supersedes(const struct trust *offered, const struct trust *current,
+                      const struct node_id *signer)
+{
+    bool contains = (offered->closed || !current->closed) &&
+                    memcmp(offered->env_key, current->env_key, sizeof current->env_key) >= 0;
+
+    for (unsigned kind = 0; kind < TRUST_KINDS; kind++) {
+        contains = contains && contains_series(&offered->series[kind], &current->series[kind]);
+    }
+    for (uint32_t i = 0; i < current->node_count; i++) {
+        contains = contains && contains_node(offered, &current->nodes[i]);
+    }
+    return contains || trust_is_revoked(offered, signer);
 }
 
 /* In a series that has only staged keys, the oldest one counts as active. */
@@ -216,6 +260,16 @@ const struct trust_key *trust_pending(const struct trust *t, enum trust_kind kin
                : NULL;
 }
 
+void trust_begin_series(struct trust *t, enum trust_kind kind, const struct trust_key *founding)
+{
+    struct trust_key first = {.phase = TRUST_ACTIVE, .seal_id = founding->seal_id};
+
+    if (t->series[kind].count == 0) {
+        memcpy(first.bytes, founding->bytes, sizeof first.bytes);
+        merge_key(&t->series[kind], first);
+    }
+}
+
 bool trust_rotate(struct trust *t, enum trust_kind kind, const struct trust_key *founding,
                   const uint8_t fresh[static TRUST_KEY_SIZE], int64_t now_ms)
 {
@@ -224,11 +278,7 @@ bool trust_rotate(struct trust *t, enum trust_kind kind, const struct trust_key 
     if (s->count >= TRUST_ROTATIONS_MAX) {
         return false;
     }
-    if (s->count == 0) {
-        struct trust_key first = {.phase = TRUST_ACTIVE, .seal_id = founding->seal_id};
-        memcpy(first.bytes, founding->bytes, sizeof first.bytes);
-        merge_key(s, first);
-    }
+    trust_begin_series(t, kind, founding);
     struct trust_key key = {.epoch = later(now_ms, s->keys[0].epoch + 1),
                             .revocations = revocations(t, kind),
                             .phase = TRUST_STAGED,

@@ -1,8 +1,9 @@
 /*
  * trust - which keys a cluster uses and which nodes it refuses.
  *
- * Every node has a copy, and key holders change theirs. Copies merge in any order and any number of
- * times, so a change needs no quorum and no coordinator (decision 0056). A cluster that never
+ * Key holders change their copies and merge each other's, in any order and any number of times, so
+ * a change needs no quorum and no coordinator (decision 0056). Every other node has one key
+ * holder's signed copy, which it can relay. A cluster that never
  * rotated a key or revoked a node has an empty state, and uses the keys that it was founded with.
  *
  * A key moves through three phases, and each step waits until all live nodes have the same state:
@@ -76,6 +77,10 @@ struct trust {
 void trust_copy(struct trust *to, const struct trust *from);
 /* False: too many nodes, and `into` is incomplete. */
 bool trust_merge(struct trust *into, const struct trust *from);
+/* Whether a node that cannot sign replaces its copy, which `signer` signed, with `offered`. It never
+ * merges, because no key holder could then learn the result from it. */
+bool trust_supersedes(const struct trust *offered, const struct trust *current,
+                      const struct node_id *signer);
 
 /* --- nodes; false: the table is full --- */
 
@@ -98,8 +103,9 @@ const struct trust_key *trust_active(const struct trust *t, enum trust_kind kind
 bool trust_exposed(const struct trust *t, enum trust_kind kind, const struct trust_key *key);
 /* The key of a rotation that is in progress and worth finishing; NULL: there is none. */
 const struct trust_key *trust_pending(const struct trust *t, enum trust_kind kind);
-/* Stages `fresh`. Only `bytes` and `seal_id` of `founding` count, and only in an empty series.
- * False: the series is full. */
+/* Puts the founding key into an empty series. Only its `bytes` and `seal_id` count. */
+void trust_begin_series(struct trust *t, enum trust_kind kind, const struct trust_key *founding);
+/* Does that, and stages `fresh`. False: the series is full. */
 bool trust_rotate(struct trust *t, enum trust_kind kind, const struct trust_key *founding,
                   const uint8_t fresh[static TRUST_KEY_SIZE], int64_t now_ms);
 /* Drops the keys before the active one. */

@@ -21,7 +21,7 @@ enum { KEY_STATE = 1, KEY_SCOPE, KEY_TTL, KEY_SUB, KEY_REGION };
 
 static const struct argp_option create_options[] = {
     {"state", KEY_STATE, "DIR", 0,
-     "Sign the token locally, using the state directory of the cluster's first node", 0},
+     "Sign the token locally, using the state directory of a key holder", 0},
     {"scope", KEY_SCOPE, "LIST", 0,
      "Comma-separated scopes: regions, launch, run, exec, read, destroy, watch, admin", 0},
     {"ttl", KEY_TTL, "TIME", 0, "Token lifetime, such as 30m, 1h or 7d (default 1h)", 0},
