@@ -236,7 +236,7 @@ static int deploy_commit(const struct branch *branch, const char *commit)
 static int sync_branch(const Fly__V1__AppFollow *follow)
 {
     static const char unreadable[] =
-        RETRYING "cannot read the branch: check the URL, and that the first node has git";
+        RETRYING "cannot read the branch: check the URL, and that the key holders have git";
     const struct branch branch = {follow->url, follow->branch, true};
     const bool retrying = strncmp(follow->failure, RETRYING, strlen(RETRYING)) == 0;
     char commit[BRANCH_COMMIT_SIZE];

@@ -53,7 +53,8 @@ uint8_t *key_store_tell(struct key_store *s, uint32_t roles, struct fly_bytes re
     return bytes;
 }
 
-static bool is_believed(const struct key_store *s, const Fly__V1__SignedTrust *told, struct credential *signer)
+static bool is_believed(const struct key_store *s, const Fly__V1__SignedTrust *told,
+                        struct credential *signer)
 {
     const struct cluster_record *record = &s->identity.record;
     struct fly_error error;
@@ -70,7 +71,8 @@ static bool is_believed(const struct key_store *s, const Fly__V1__SignedTrust *t
 
 /* For a node that cannot sign. The copy of a signer whose credential has expired yields to any
  * other, because no key holder would learn it. */
-static void follow(struct key_store *s, const Fly__V1__SignedTrust *told, const struct trust *theirs)
+static void follow(struct key_store *s, const Fly__V1__SignedTrust *told,
+                   const struct trust *theirs)
 {
     struct credential signer;
 

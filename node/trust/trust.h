@@ -77,8 +77,8 @@ struct trust {
 void trust_copy(struct trust *to, const struct trust *from);
 /* False: too many nodes, and `into` is incomplete. */
 bool trust_merge(struct trust *into, const struct trust *from);
-/* Whether a node that cannot sign replaces its copy, which `signer` signed, with `offered`. It never
- * merges, because no key holder could then learn the result from it. */
+/* Whether a node that cannot sign replaces its copy, which `signer` signed, with `offered`. It
+ * never merges, because no key holder could then learn the result from it. */
 bool trust_supersedes(const struct trust *offered, const struct trust *current,
                       const struct node_id *signer);
 

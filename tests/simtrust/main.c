@@ -473,12 +473,13 @@ int main(int argc, char **argv)
         run(seed);
     }
     (void)printf("steps of rotations %" PRIu64 ", revocations %" PRIu64 ", retirements %" PRIu64
-                 ", catch-ups %" PRIu64 ", pairs checked %" PRIu64 " (with over 3 gossip keys %" PRIu64 ")\n",
+                 ", catch-ups %" PRIu64 ", pairs checked %" PRIu64
+                 " (with over 3 gossip keys %" PRIu64 ")\n",
                  seen.activations, seen.revocations, seen.retirements, seen.catch_ups, seen.pairs,
                  seen.crowded);
-    expect(count < COVERING_SEEDS || (seen.activations > 0 && seen.revocations > 0 &&
-                                      seen.retirements > 0 && seen.concurrent > 0 &&
-                                      seen.catch_ups > 0),
+    expect(count < COVERING_SEEDS ||
+               (seen.activations > 0 && seen.revocations > 0 && seen.retirements > 0 &&
+                seen.concurrent > 0 && seen.catch_ups > 0),
            "the seeds miss a kind of event");
     return 0;
 }
