@@ -89,6 +89,6 @@ static void redeem(struct front *f, const struct front_request *in)
 
 const struct front_method sign_in_code_methods[] = {
     {&rpc_sign_in_codes_create, .scope = TOKEN_SCOPE_READ, .route = ROUTE_EDGE, .handle = create},
-    {&rpc_sign_in_codes_redeem, .open = true, .route = ROUTE_EDGE, .handle = redeem},
+    {&rpc_sign_in_codes_redeem, .open = true, .handle = redeem},
     {.method = NULL},
 };

@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process'
 import { get } from 'node:http'
-import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url } from './lib.mjs'
+import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url, WAIT_MS } from './lib.mjs'
 
 const MARKUP = '<img src=x onerror=alert(1)><b>hi</b>'
 const SECRET = 'hunter2-secret'
@@ -54,7 +54,7 @@ try {
   const answers = []
   one.on('dialog', (dialog) => one.wrong.push(`a script ran: ${dialog.message()}`))
   one.on('response', (response) => response.url().includes('/v1/') && answers.push(response.text().catch(() => '')))
-  const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor({ timeout: 180_000 })
+  const shows = (selector, hasText) => one.locator(selector, { hasText }).first().waitFor({ timeout: 2 * WAIT_MS })
   const press = (selector) => pressAt(one, selector)
   async function look(name) {
     await lookAt(one, name)
@@ -72,7 +72,7 @@ try {
   }
   async function settled(release) {
     await shows('.is', `release ${release},`)
-    await one.locator('[data-doing]').waitFor({ state: 'detached', timeout: 180_000 })
+    await one.locator('[data-doing]').waitFor({ state: 'detached', timeout: 2 * WAIT_MS })
     check((await one.locator('[data-failed]').count()) === 0, 'the page says that the change failed')
   }
   const submit = () => press('dialog[open] [data-submit]')
