@@ -1,0 +1,21 @@
+/*
+ * check_worker - the two `flyrpc` workers behind checks and notifications. A node starts them as in
+ * edge_worker.h, but they need no temporary directory, so they also work on a full disk. Pure.
+ */
+#ifndef FLY_MODEL_CHECK_WORKER_H
+#define FLY_MODEL_CHECK_WORKER_H
+
+/*
+ * Runs `flyrpc doctor`, and prints {"findings": […], "alerts": […], "unknown": […]}.
+ *
+ * An alert is {"key", "summary", "fix"}. Its key is the same for as long as the problem lasts, and
+ * begins with app:, host:, backup:, disk: or certificate:. `unknown` lists the keys that could not
+ * be checked; an entry that ends with : or / stands for all keys that begin with it.
+ */
+#define CHECK_WORKER_OPTION "--check-worker"
+/* Runs curl with the file of arguments as its configuration. */
+#define WEBHOOK_WORKER_OPTION "--webhook-worker"
+
+enum { CHECK_WORKER_LIFE_S = 60 };
+
+#endif
