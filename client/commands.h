@@ -65,6 +65,7 @@ COMMAND("trace", command_trace, "Show the calls that a request caused on each no
 
 HEADING("Nodes:")
 COMMAND("doctor", command_doctor, "Check the cluster for problems and suggest fixes", NULL)
+COMMAND("notify", command_notify, "Manage the webhook that hears of failures and recoveries", NULL)
 COMMAND("members", command_members, "List the nodes of the cluster", NULL)
 COMMAND("store", command_replicas, "Show the etcd members, and which nodes may fail", NULL)
 COMMAND("replicas", command_replicas, NULL, NULL)

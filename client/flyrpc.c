@@ -11,9 +11,11 @@
 #include "client/backup/worker.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/command/cluster/doctor.h"
 #include "client/remote/worker.h"
 #include "proto/base/check.h"
 #include "proto/base/program.h"
+#include "proto/model/check_worker.h"
 #include "proto/model/edge_worker.h"
 
 const char *argp_program_version = "flyrpc " FLY_VERSION;
@@ -66,6 +68,12 @@ int main(int argc, char **argv)
     (void)sigaction(SIGTERM, &action, NULL);
     if (argc == 2 && strcmp(argv[1], BACKUP_WORKER_OPTION) == 0) {
         return backup_worker_main(argv[0]);
+    }
+    if (argc == 2 && strcmp(argv[1], CHECK_WORKER_OPTION) == 0) {
+        return doctor_worker_main();
+    }
+    if (argc == 2 && strcmp(argv[1], WEBHOOK_WORKER_OPTION) == 0) {
+        return webhook_worker_main();
     }
     if (argc >= 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0)) {
         argv[1] = (char *)(uintptr_t) "version";

@@ -31,7 +31,7 @@ fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/s
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node
-    GLOB *.c backup/*.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
+    GLOB *.c backup/*.c notify/*.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
         history/*.c join/*.c keys/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
         links/*.c loop/*.c exec/*.c names/*.c ports/*.c tunnel/*.c volumes/*.c
     EXCEPT node/main.c council/council.c council/upkeep_plan.c folder/folder.c names/names.c names/plan.c

@@ -10,8 +10,7 @@
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 
-/* Replicas that are still starting, and those of a rollout, are not a problem yet. */
-static bool lacks_replicas(const Fly__V1__AppStatus *status)
+bool app_lacks_replicas(const Fly__V1__AppStatus *status)
 {
     if (status->healthy >= status->desired || status->app->rollout != NULL ||
         strcmp(status->state, "updating") == 0) {
@@ -51,7 +50,7 @@ static void report_full_disks(const Fly__V1__AppStatus *status, app_finding *rep
         const Fly__V1__Vm *vm = status->replicas[i]->vm;
         if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && vm->healthy &&
             vm->reason == FLY__V1__VM_REASON__VM_REASON_DISK) {
-            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: the disk is full",
+            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s" APP_FINDING_DISK_FULL,
                            vm->id, status->app->name);
             (void)snprintf(fix, sizeof fix,
                            "delete files with 'flyrpc exec %.12s', or deploy with a larger --disk",
@@ -97,7 +96,7 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
 
-    if (lacks_replicas(status)) {
+    if (app_lacks_replicas(status)) {
         app_health_text(status, health);
         (void)snprintf(problem, sizeof problem, "%.64s has %s", app->name, health);
         if (status->n_unreachable > 0) {

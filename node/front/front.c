@@ -22,6 +22,7 @@
 #include "node/front/launch/front_quota.h"
 #include "node/front/launch/launch.h"
 #include "node/front/monitor/monitor.h"
+#include "node/front/notify/notify.h"
 #include "node/front/queue/front_work.h"
 #include "node/front/reconcile/reconcile.h"
 #include "node/front/usage/usage.h"
@@ -152,6 +153,7 @@ struct front *front_create(const struct front_config *config)
     f->deploys = deploy_jobs_create();
     f->follower = follower_create();
     backups_create(f);
+    notify_create(f);
     front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
@@ -187,6 +189,7 @@ void front_destroy(struct front *f)
     key_holder_destroy(f);
     deploy_jobs_destroy(f->deploys);
     follower_destroy(f->follower);
+    notify_destroy(f);
     backups_destroy(f);
     front_cordons_destroy(f);
     steps_destroy(f->steps);
@@ -235,6 +238,7 @@ int64_t front_deadline(const struct front *f)
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
     due_ms = f->deploys->due_ms < due_ms ? f->deploys->due_ms : due_ms;
     due_ms = follower_deadline(f) < due_ms ? follower_deadline(f) : due_ms;
+    due_ms = notify_deadline(f) < due_ms ? notify_deadline(f) : due_ms;
     due_ms = backups_deadline(f) < due_ms ? backups_deadline(f) : due_ms;
     due_ms = front_cordons_deadline(f) < due_ms ? front_cordons_deadline(f) : due_ms;
     due_ms = front_figures_deadline(f) < due_ms ? front_figures_deadline(f) : due_ms;
@@ -258,6 +262,7 @@ void front_turn(struct front *f, struct owner_now now)
     deploy_jobs_turn(f, now.boot_ms);
     follower_turn(f, now);
     backups_turn(f, now);
+    notify_turn(f, now);
     front_settings_turn(f);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);

@@ -19,6 +19,7 @@
 #include "fly/v1/join.rpc.h"
 #include "fly/v1/keys.rpc.h"
 #include "fly/v1/metrics.rpc.h"
+#include "fly/v1/notifications.rpc.h"
 #include "fly/v1/reflection.rpc.h"
 #include "fly/v1/sign_in_codes.rpc.h"
 #include "fly/v1/slice.rpc.h"
@@ -78,6 +79,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_app_metrics_serve(NULL, NULL));
     describe(b, rpc_backup_nodes_serve(NULL, NULL));
     describe(b, rpc_backups_serve(NULL, NULL));
+    describe(b, rpc_checks_serve(NULL, NULL));
+    describe(b, rpc_notifications_serve(NULL, NULL));
     describe(b, rpc_sign_in_codes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());

@@ -182,7 +182,8 @@ void alerts_sent(struct alerts *t, const char *key, uint32_t number)
     }
 }
 
-/* What the webhook was told counts first: a lost decision is made again by the next observations. */
+/* What the webhook was told counts first: a lost decision is made again by the next observations.
+ */
 static bool prevails(const struct alert *a, const struct alert *b)
 {
     if (a->sent != b->sent) {

@@ -71,11 +71,11 @@ static json_t *chat_text(const char *text, bool entities)
     char *at = out;
 
     for (; *text != '\0'; text++) {
-        const char *other = *text == '@'                ? "@\u200b"
+        const char *other = *text == '@'               ? "@\u200b"
                             : entities && *text == '<' ? "&lt;"
                             : entities && *text == '>' ? "&gt;"
                             : entities && *text == '&' ? "&amp;"
-                                                        : NULL;
+                                                       : NULL;
         at = mempcpy(at, other != NULL ? other : text, other != NULL ? strlen(other) : 1);
     }
     return json_stringn(out, (size_t)(at - out));
@@ -90,7 +90,8 @@ static json_t *id_of(const struct webhook_event *event)
     char hex[2 * ID_BYTES + 1];
 
     (void)snprintf(text, sizeof text, "%.64s %" PRId64 " %" PRId64 " %s", event->cluster,
-                   event->set_ms, a != NULL ? a->sent + 1 : event->test_ms, a != NULL ? a->key : "");
+                   event->set_ms, a != NULL ? a->sent + 1 : event->test_ms,
+                   a != NULL ? a->key : "");
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)text, strlen(text), NULL, 0);
     return json_string(sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
 }

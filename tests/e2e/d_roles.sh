@@ -66,7 +66,8 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Volumes]=read [Edge/ChangeVolume]=run
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
-    [Edge/Candidates]=read [Edge/Events]=watch [SignInCodes/Create]=read
+    [Edge/Candidates]=read [Edge/Events]=watch [SignInCodes/Create]=read [Checks/Get]=read
+    [Notifications/Get]=admin [Notifications/Set]=admin [Notifications/Test]=admin
     [Backups/Status]="read admin" [Backups/Start]=admin [Backups/Job]=admin [BackupNodes/ReadFile]=admin
     [BackupNodes/RestoreDomain]=admin
     [Domains/List]="read run" [Domains/Change]=run
@@ -82,7 +83,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
     [Edge/MoveSlice]=admin [Edge/Quotas]=read [Edge/Set]=admin)
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
-    [Work/Plans]=peer
+    [Work/Plans]=peer [Notifications/Exchange]="edge peer"
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer

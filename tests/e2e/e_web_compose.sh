@@ -43,8 +43,9 @@ cp "$manifest" "${manifest%1}sha256:$(sha256sum <"$manifest" | cut -d' ' -f1)"
 
 step "a node with the dashboard"
 free_port
-start_node a --host --host-cores 12 --region SIN --http "127.0.0.1:$port" --names "$at"
-export DASH_URL=http://127.0.0.1:$port DASH_IMAGE=$git_host/nginx:1 DASH_NAMES=$at
+http=127.0.0.1:$port
+start_node a --host --host-cores 12 --region SIN --http "$http" --names "$at"
+export DASH_URL=http://$http DASH_IMAGE=$git_host/nginx:1 DASH_NAMES=$at
 use a regions,launch,run,read,destroy,watch,exec,admin
 DASH_READER=$(flyrpc token create --state "$tmp/a/state" --subject eve --scope regions,read,watch)
 export DASH_READER

@@ -39,7 +39,8 @@ static void check_volume(struct findings *f, const char *owner, const char *name
     f->report(f->user, text,
               !f->status->enabled            ? "flyrpc backup setup REPOSITORY"
               : strcmp(state, "failed") == 0 ? "fix the cause, then run flyrpc backup now"
-                                             : "flyrpc backup now");
+                                             : "flyrpc backup now",
+              NULL);
 }
 
 static const Fly__V1__VolumeBackup *find_backup(const Fly__V1__BackupStatus *status,
@@ -88,16 +89,17 @@ static void check_schedule(struct findings *f)
 
     if (s->last != NULL && s->last->failures > 0) {
         (void)snprintf(text, sizeof text, "the last backup failed: %s", s->last->error);
-        f->report(f->user, text, "fix the cause, then run flyrpc backup now");
+        f->report(f->user, text, "fix the cause, then run flyrpc backup now", "backup:cluster");
     } else if (s->running_on[0] == '\0' && s->now_ms > s->next_ms + OVERDUE_MS) {
         command_age_text((uint64_t)(s->now_ms - s->next_ms), age);
         (void)snprintf(text, sizeof text, "a backup has been due for %s", age);
-        f->report(f->user, text, "start the repository's node, then run flyrpc backup now");
+        f->report(f->user, text, "start the repository's node, then run flyrpc backup now",
+                  "backup:cluster");
     } else if (f->problems == 0) {
         const int64_t age_ms = s->last != NULL ? s->now_ms - s->last->started_ms : 0;
         command_age_text(age_ms > 0 ? (uint64_t)age_ms : 0, age);
         (void)snprintf(text, sizeof text, "the last backup is complete, and %s old", age);
-        f->report(f->user, s->last != NULL ? text : "the first backup is scheduled", NULL);
+        f->report(f->user, s->last != NULL ? text : "the first backup is scheduled", NULL, NULL);
     }
 }
 
@@ -121,10 +123,10 @@ void backup_findings(struct command *command, backup_finding *report, void *user
         if (f.status->enabled) {
             check_schedule(&f);
         }
-    } else if (listed && found->n_volumes > 0 && failure.status != FLY_UNIMPLEMENTED) {
+    } else if (failure.status != FLY_UNIMPLEMENTED) {
         (void)snprintf(text, sizeof text, "cannot read the state of the backups: %.400s",
                        failure.message);
-        report(user, text, "start a node that holds the cluster's keys");
+        report(user, text, "start a node that holds the cluster's keys", "?backup:");
     }
     failure_fini(&failure);
     rpc_reply_fini(&status);

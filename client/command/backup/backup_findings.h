@@ -4,8 +4,9 @@
 
 #include "client/cli/command.h"
 
-/* `fix` NULL: all is well. */
-typedef void backup_finding(void *user, const char *text, const char *fix);
+/* `fix` NULL: all is well. `key` is that of an alert (proto/model/check_worker.h), or NULL; after
+ * a ?, that alert could not be checked. */
+typedef void backup_finding(void *user, const char *text, const char *fix, const char *key);
 
 /* Reports nothing for a cluster that has neither volumes nor backups, or is too old for them. */
 void backup_findings(struct command *command, backup_finding *report, void *user);

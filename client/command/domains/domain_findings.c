@@ -12,6 +12,7 @@ struct findings {
     domain_finding *report;
     void *user;
     size_t problems;
+    char key[TEXT_SIZE]; /* of the next problem; "": none */
 };
 
 __attribute__((format(printf, 3, 4))) static void problem(struct findings *f, const char *fix,
@@ -24,7 +25,8 @@ __attribute__((format(printf, 3, 4))) static void problem(struct findings *f, co
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     f->problems++;
-    f->report(f->user, text, fix);
+    f->report(f->user, text, fix, f->key[0] != '\0' ? f->key : NULL);
+    f->key[0] = '\0';
 }
 
 /* Within 14 days, or in the last quarter of a short lifetime. An ACME certificate should have been
@@ -56,6 +58,9 @@ static void check_domain(struct findings *f, const Fly__V1__Domain *d, int64_t n
     } else if (d->certificate != NULL &&
                (d->error[0] != '\0' || expires_soon(d->certificate, now_ms))) {
         domain_when(d->certificate->not_after_ms, now_ms, when);
+        if (expires_soon(d->certificate, now_ms)) {
+            (void)snprintf(f->key, sizeof f->key, "certificate:domain/%s", d->name);
+        }
         problem(f, fix, "the certificate of %s %s %s%s%s", d->name,
                 d->certificate->not_after_ms > now_ms ? "expires" : "expired", when,
                 d->error[0] != '\0' ? ", and its renewal failed: " : "", d->error);
@@ -112,7 +117,7 @@ static void check_all(struct findings *f, const struct domain_list *list)
         (void)snprintf(text + used, sizeof text - used, "; the first certificate expires %s (%s)",
                        when, first->name);
     }
-    f->report(f->user, text, NULL);
+    f->report(f->user, text, NULL, NULL);
 }
 
 void domain_findings(struct command *command, domain_finding *report, void *user)
@@ -125,6 +130,7 @@ void domain_findings(struct command *command, domain_finding *report, void *user
     if (status == FLY_OK) {
         check_all(&f, &list);
     } else if (status != FLY_UNIMPLEMENTED) { /* an older edge has no domains */
+        (void)snprintf(f.key, sizeof f.key, "?certificate:domain/");
         problem(&f, "fix any unreachable nodes, then run flyrpc domains list",
                 "cannot list the domains: %s", failure.message);
     }

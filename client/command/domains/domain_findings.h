@@ -6,8 +6,9 @@
 
 #include "client/cli/command.h"
 
-/* `fix` NULL: all is well. */
-typedef void domain_finding(void *user, const char *text, const char *fix);
+/* `fix` NULL: all is well. `key` is that of an alert (proto/model/check_worker.h), or NULL; after
+ * a ?, that alert could not be checked. */
+typedef void domain_finding(void *user, const char *text, const char *fix, const char *key);
 
 /* Reports nothing if the user can see no domain. */
 void domain_findings(struct command *command, domain_finding *report, void *user);

@@ -88,7 +88,7 @@ static int run(struct command_spec spec, enum action action, int argc, char **ar
     command_begin(&command, &spec, argc, argv);
     const char *url = action == SET ? url_of(command.words[0]) : "";
     const enum fly_status status =
-        action == SHOW   ? command_try(&command, &rpc_notifications_get, &get.base, &reply, &failure)
+        action == SHOW ? command_try(&command, &rpc_notifications_get, &get.base, &reply, &failure)
         : action == TEST ? webhook_test(&command.session, &reply, &failure)
                          : webhook_set(&command.session, url, &reply, &failure);
     const Fly__V1__WebhookStatus *s = (const Fly__V1__WebhookStatus *)reply.message;
@@ -151,7 +151,7 @@ COMMAND_MAIN(command_notify)
         {"off", notify_off, "Turn notifications off", NULL},
     };
 
-    return command_dispatch("flyrpc notify",
-                            "Manages the webhook that hears of failures and recoveries. For admins.",
-                            commands, FLY_ARRAY_COUNT(commands), argc, argv);
+    return command_dispatch(
+        "flyrpc notify", "Manages the webhook that hears of failures and recoveries. For admins.",
+        commands, FLY_ARRAY_COUNT(commands), argc, argv);
 }

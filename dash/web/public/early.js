@@ -1,13 +1,13 @@
 /*
  * early - asks for what the page shows first while the page's own script is still on its way: the live
- * socket, the fleet, the apps, the VMs, and the numbers of as many machines as are shown by name.
+ * socket, the fleet, the apps, the checks, the VMs, and the numbers of as many machines as are shown by name.
  * src/core/early.ts takes the answers; what is not there by then is waited for.
  */
 const LOOK_MAX = 512
 const socket = new WebSocket(`${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}/v1/live`)
 const heard = []
 const ask = (path) => [path, fetch(path, { cache: 'no-store', signal: AbortSignal.timeout(15000) })]
-const answers = new Map([ask('/v1/vms?limit=500'), ask('/v1/apps')])
+const answers = new Map([ask('/v1/vms?limit=500'), ask('/v1/apps'), ask('/v1/checks')])
 socket.binaryType = 'arraybuffer'
 socket.onmessage = ({ data }) => {
   // the fleet is asked for after the hello: no frame is lost between them

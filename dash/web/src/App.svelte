@@ -10,18 +10,18 @@
   import NavIcon from './parts/NavIcon.svelte'
   import Shape from './parts/Shape.svelte'
   import { apps } from './lib/apps.svelte'
+  import { checks } from './lib/checks.svelte'
   import { count } from './lib/format'
   import { listen } from './lib/keys'
   import { fleet, live } from './lib/live.svelte'
   import { PLACES, route, type View } from './lib/route.svelte'
   import { theme } from './lib/theme.svelte'
-  import { verdict, worst } from './lib/trouble'
+  import { worst } from './lib/trouble'
   import { trouble } from './lib/unwell.svelte'
   import { later } from './lib/views'
   import { vms } from './lib/vms.svelte'
   import { watchVms } from './lib/watch.svelte'
   import Overview from './views/Overview.svelte'
-  import SignIn from './views/SignIn.svelte'
 
   let help: Help
   let more: More | undefined = $state()
@@ -64,6 +64,7 @@
       await load(view)
     }
     await import('./views/Table.svelte').catch(() => null) // of the dots
+    await import('./views/SignIn.svelte').catch(() => null)
   }
 
   /** The entry of the menu under which each page stands. */
@@ -120,6 +121,7 @@
   })
   // the menu shows the number of apps and their trouble in every view; views that list apps ask more often
   $effect(() => (live.link === 'live' ? untrack(() => apps.watch(MENU_MS)) : undefined))
+  $effect(() => (live.link === 'live' ? untrack(() => checks.watch()) : undefined))
   /** On a small screen these are tabs, and the others stand behind "More". */
   const TABS: readonly View[] = ['overview', 'apps', 'vms', 'machines']
 </script>
@@ -139,13 +141,15 @@
 <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
 <div class="frame" class:door={signedOut} data-link={live.link} onclick={(event) => route.onclick(event)}>
   {#if signedOut}
-    <main id="main" bind:this={main}><SignIn /></main>
+    <main id="main" bind:this={main}>
+      {#await import('./views/SignIn.svelte') then { default: SignIn }}<SignIn />{:catch}<p>The sign-in page could not be loaded. Reload the page.</p>{/await}
+    </main>
   {:else}
     <a class="skip button main" href="#main">Skip to the content</a>
     <header class="side">
       <a class="brand" href="/"><Mark /> <span class="cut">{live.node.name || 'Flylight'}</span></a>
       {#if live.link === 'live'}
-        <a class="how tag small" href="/"><Shape tone={trouble.all[0]?.tone ?? 'ok'} /><span class="cut">{verdict(trouble.all)}</span></a>
+        <a class="how tag small" href="/"><Shape tone={trouble.tone} /><span class="cut">{trouble.verdict}</span></a>
       {/if}
       <nav aria-label="Views">
         {#each PLACES as place, i (place.view)}
@@ -164,7 +168,7 @@
         </button>
         <div class="who">
           <button class="go" data-who onclick={() => more?.open()}>
-            <NavIcon icon="who" /><span class="cut">{live.who?.subject ?? 'Settings'}</span>
+            <NavIcon icon="who" /><span class="cut">{live.who?.subject ?? 'Account'}</span>
           </button>
         </div>
       </div>
@@ -195,7 +199,7 @@
         >
       {/each}
       <button aria-current={TABS.includes(here) ? undefined : 'page'} onclick={() => more?.open()}>
-        <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members'))}</span>
+        <NavIcon icon="more" /><span>More</span><span class="count">{@render mark(worst(trouble.all, 'members') ?? worst(trouble.all, 'settings'))}</span>
       </button>
     </nav>
     <More bind:this={more} {here} onhelp={() => help.open()} />

@@ -5,6 +5,7 @@
 import { flushSync, mount } from 'svelte'
 import App from './App.svelte'
 import { apps } from './lib/apps.svelte'
+import { checks } from './lib/checks.svelte'
 import { fleet, live } from './lib/live.svelte'
 import { NAMED_MAX } from './lib/look.svelte'
 import { route } from './lib/route.svelte'
@@ -35,7 +36,7 @@ function named(): Promise<void> {
 async function show(target: HTMLElement): Promise<void> {
   // the numbers that came early are kept until a view looks at them
   fleet.look(FIRST, Array.from({ length: NAMED_MAX }, (_, i) => i))
-  const picture = Promise.all([live.start(), vms.begin(), apps.refresh(), named()])
+  const picture = Promise.all([live.start(), vms.begin(), apps.refresh(), checks.refresh(), named()])
   later[route.view]?.().catch(() => undefined) // the shell tells of it
   await Promise.race([picture, new Promise((resolve) => window.setTimeout(resolve, PATIENCE_MS))])
   vms.take(fleet.changes, fleet.resyncs)

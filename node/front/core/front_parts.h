@@ -93,8 +93,9 @@ struct front {
     uint64_t reader_next_id;
     struct front_work *work; /* queues */
     struct deploy_jobs *deploys;
-    struct reconciler *reconciler;   /* of apps */
-    struct domains *domains;         /* of apps */
+    struct reconciler *reconciler; /* of apps */
+    struct domains *domains;       /* of apps */
+    struct notify *notify;
     struct backups *backups;         /* of the whole cluster */
     struct standby *standby;         /* of volumes */
     struct follower *follower;       /* of git branches */

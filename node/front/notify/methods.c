@@ -43,7 +43,8 @@ static void set(struct front *f, const struct front_request *in)
     struct notify *n = f->notify;
     const int64_t wall_ms = front_wall_ms(f, in->now);
 
-    if (!front_may_be_in(in->call, in->user, "") || !front_hosts_agree(f, in->call, SOFTWARE_APPS)) {
+    if (!front_may_be_in(in->call, in->user, "") ||
+        !front_hosts_agree(f, in->call, SOFTWARE_APPS)) {
         return;
     }
     if (request->url[0] != '\0' && !webhook_url_ok(request->url)) {

@@ -69,7 +69,8 @@ static const char *text_in(const json_t *object, const char *name)
 static bool observe(struct notify *n, const json_t *alerts, const json_t *unknown)
 {
     struct pool pool = {0};
-    struct alert_problem *problems = pool_take(&pool, json_array_size(alerts) + 1, sizeof *problems);
+    struct alert_problem *problems =
+        pool_take(&pool, json_array_size(alerts) + 1, sizeof *problems);
     const char **keys = (const char **)pool_take(&pool, json_array_size(unknown) + 1, sizeof *keys);
     const struct alert_observation seen = {problems, json_array_size(alerts), keys,
                                            json_array_size(unknown), n->observation.began_ms};
@@ -162,7 +163,8 @@ static void end_delivery(struct notify *n, const char *status, int64_t now_ms)
     if (accepted) {
         error[0] = '\0';
     } else if (status != NULL && status[0] != '0') {
-        (void)snprintf(error, DEPLOY_LINE_SIZE, "the webhook answered with HTTP status %.3s", status);
+        (void)snprintf(error, DEPLOY_LINE_SIZE, "the webhook answered with HTTP status %.3s",
+                       status);
     }
     webhook_summary(&event, summary);
     if (accepted) {

@@ -90,7 +90,8 @@ static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
                        (other->changed_ms == n->changed_ms && strcmp(other->url, n->url) > 0);
     bool changed = newer;
 
-    if (other->changed_ms < n->changed_ms || (other->url[0] != '\0' && !webhook_url_ok(other->url))) {
+    if (other->changed_ms < n->changed_ms ||
+        (other->url[0] != '\0' && !webhook_url_ok(other->url))) {
         return false;
     }
     if (newer) {

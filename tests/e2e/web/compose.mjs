@@ -3,7 +3,7 @@
  * address that serves apps by name, and DASH_READER another user's token. With SHOTS, pictures go to that directory.
  */
 import { execFileSync } from 'node:child_process'
-import { get } from 'node:http'
+import { createServer, get } from 'node:http'
 import { browser, check, failed, lookAt, page, pressAt, signIn, tabTo, until, url, WAIT_MS } from './lib.mjs'
 
 const MARKUP = '<img src=x onerror=alert(1)><b>hi</b>'
@@ -196,7 +196,23 @@ try {
   await press('[data-take]')
   await shows('[data-snapshot]')
   await look('volumes')
+
+  step('an admin sets the webhook, and tests it')
+  const received = []
+  const hook = createServer((request, response) => request.on('data', (body) => received.push(JSON.parse(body))).on('end', () => response.end())).unref()
+  await new Promise((resolve) => hook.listen(0, '127.0.0.1', resolve))
+  await one.keyboard.press('9')
+  await press('[data-set]')
+  await fill('dialog[open] input', `http://127.0.0.1:${hook.address().port}/${SECRET}`)
+  await submit()
+  await press('[data-test]')
+  await shows('[data-delivery="Last test"]', 'delivered')
+  check(received.some((event) => event.event === 'test'), 'the webhook was not called')
+  await look('settings')
+
+  step('the overview shows the traffic, and what flyrpc doctor finds')
   await press('.tabs a[href="/"]')
+  await shows('[data-trouble]', /volume \S*stock of \S+ has no backup/)
   await shows('[data-app="shop"] [data-traffic]', /\d+ requests.*2\d errors/s)
   await look('overview')
   check(!(await Promise.all(answers)).join().includes(SECRET), 'the server sent the value of a secret')

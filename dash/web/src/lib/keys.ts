@@ -14,8 +14,8 @@ export const SHORTCUTS: readonly { readonly part: string; readonly all: readonly
   {
     part: 'Everywhere',
     all: [
-      { keys: '1 to 8', does: 'Overview, Apps, VMs, Machines, Members, History, Useless machine, Queues' },
-      { keys: 'g then o a v m e h u q', does: 'Go to overview, apps, VMs, machines, members (e), history, useless, queues' },
+      { keys: '1 to 9', does: 'Overview, Apps, VMs, Machines, Members, History, Useless machine, Queues, Settings' },
+      { keys: 'g then o a v m e h u q s', does: 'Go to overview, apps, VMs, machines, members (e), history, useless, queues, settings' },
       { keys: '/', does: 'Search this view' },
       { keys: 'Esc', does: 'Leave the field or close the dialog' },
       { keys: 't', does: 'Switch the theme: automatic, light or dark' },
@@ -41,6 +41,7 @@ const GO: Readonly<Record<string, string>> = {
   h: '/history',
   u: '/useless',
   q: '/work',
+  s: '/settings',
 }
 
 const AFTER_G_MS = 1500
@@ -67,7 +68,7 @@ export function listen(actions: KeyActions): () => void {
       event.target.blur()
       return
     }
-    if (typing(event.target) && !(event.target instanceof HTMLElement && event.target.closest('[role="grid"]') !== null && /^[1-8?/gtc]$/.test(event.key))) {
+    if (typing(event.target) && !(event.target instanceof HTMLElement && event.target.closest('[role="grid"]') !== null && /^[1-9?/gtc]$/.test(event.key))) {
       return
     }
     if (document.querySelector('dialog[open]') !== null || document.querySelector('[data-signin]') !== null) {

@@ -14,6 +14,7 @@ export type View =
   | 'history'
   | 'useless'
   | 'work'
+  | 'settings'
   | 'vm'
   | 'machine'
   | 'missing'
@@ -24,7 +25,7 @@ export interface Place {
   readonly title: string
 }
 
-/** In the order of the keys 1 to 8. */
+/** In the order of the keys 1 to 9. */
 export const PLACES: readonly Place[] = [
   { view: 'overview', path: '/', title: 'Overview' },
   { view: 'apps', path: '/apps', title: 'Apps' },
@@ -34,6 +35,7 @@ export const PLACES: readonly Place[] = [
   { view: 'history', path: '/history', title: 'History' },
   { view: 'useless', path: '/useless', title: 'Useless machine' },
   { view: 'work', path: '/work', title: 'Queues' },
+  { view: 'settings', path: '/settings', title: 'Settings' },
 ]
 
 /** Addresses that people have kept, and where the same is now. */

@@ -113,6 +113,24 @@ export function troubles(members: readonly Member[], regions: readonly Region[],
   return found.sort((a, b) => Number(a.tone === 'warn') - Number(b.tone === 'warn'))
 }
 
+/** A line of `flyrpc doctor --json`. */
+export interface Finding {
+  readonly about: string
+  readonly ok: boolean
+  readonly what: string
+  readonly mend: string | null
+}
+
+/** Adds the failed checks, except those about a node or an app whose trouble the live picture already shows. */
+export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
+  const names = (view: View): string[] => known.filter((one) => one.view === view).map((one) => one.href.split(/[/=]/).at(-1) ?? '')
+  const shown: Readonly<Record<string, readonly string[]>> = { apps: names('apps'), nodes: names('members') }
+  const repeats = ({ about, what }: Finding): boolean =>
+    shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
+  const failed = findings.filter((one) => !one.ok && !repeats(one))
+  return [...known, ...failed.map(({ what, mend }): Trouble => ({ tone: 'warn', view: 'settings', what, why: `Next step: ${mend}`, act: 'View checks', href: '/settings', ended: null }))]
+}
+
 /** The mark that a view's entry in the menu gets; null: none. */
 export function worst(all: readonly Trouble[], view: View): 'bad' | 'warn' | null {
   return all.find((one) => one.view === view)?.tone ?? null
@@ -129,5 +147,7 @@ export function verdict(all: readonly Trouble[]): string {
     ...(unwell > 0 ? [`${plural(unwell, 'VM')} ${unwell === 1 ? 'is' : 'are'} unhealthy`] : []),
     ...(nodes > 0 ? [`${plural(nodes, 'node')} ${nodes === 1 ? 'needs' : 'need'} attention`] : []),
   ]
-  return parts.join(', ') || (all[0]?.what ?? 'Cluster is healthy')
+  const checks = of('settings').length
+  const other = all[0]?.view === 'settings' ? `${plural(checks, 'check')} ${checks === 1 ? 'needs' : 'need'} attention` : all[0]?.what
+  return parts.join(', ') || (other ?? 'Cluster is healthy')
 }

@@ -15,6 +15,7 @@ export const later: Readonly<Partial<Record<View, () => Promise<{ default: Compo
   history: () => import('../views/Events.svelte'),
   useless: () => import('../views/Useless.svelte'),
   work: () => import('../views/Work.svelte'),
+  settings: () => import('../views/Settings.svelte'),
   vm: () => import('../views/VmPage.svelte'),
   machine: () => import('../views/MachinePage.svelte'),
 }

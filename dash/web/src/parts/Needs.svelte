@@ -36,7 +36,7 @@
 
 {#if all.length > 0}
   <ul class="panel">
-    {#each all.slice(0, SHOWN) as one (one.what + one.href)}
+    {#each all.slice(0, SHOWN) as one, i (i)}
       <li data-trouble>
         <Shape tone={one.tone} size={18} />
         <strong>{one.what}</strong>
@@ -55,7 +55,7 @@
         </span>
       </li>
     {/each}
-    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under Apps, VMs and Members</li>{/if}
+    {#if all.length > SHOWN}<li class="rest muted">and {count(all.length - SHOWN)} more, under Apps, VMs, Members and Settings</li>{/if}
   </ul>
 {/if}
 

@@ -9,7 +9,7 @@
   import { lookAtRegion, NAMED_MAX } from '../lib/look.svelte'
   import { apps } from '../lib/apps.svelte'
   import { news } from '../lib/news'
-  import { verdict, vmTrouble } from '../lib/trouble'
+  import { vmTrouble } from '../lib/trouble'
   import { trouble } from '../lib/unwell.svelte'
   import { vms } from '../lib/vms.svelte'
   import AppTable from '../parts/AppTable.svelte'
@@ -69,7 +69,7 @@
     void vms.all
     return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS, (name) => apps.all.some((app) => app.name === name))
   })
-  const tone = $derived(live.link === 'live' ? (trouble.all[0]?.tone ?? 'ok') : 'warn')
+  const tone = $derived(live.link === 'live' ? trouble.tone : 'warn')
   const mayRead = $derived(live.has('read'))
   /** A cluster that was just made. */
   const bare = $derived(live.link === 'live' && live.machines === 0 && trouble.all.length === 0)
@@ -91,7 +91,7 @@
           ? 'Cluster is unreachable'
           : bare
             ? 'Ready for the first machine'
-            : verdict(trouble.all)}
+            : trouble.verdict}
     </h1>
     <p class="numbers">
       {#if bare}<b>{live.node.name}</b> is running, but the cluster has no machines for VMs.

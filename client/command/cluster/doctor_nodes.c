@@ -1,0 +1,240 @@
+#include "client/command/cluster/doctor_nodes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { CONNECT_MS = 2000, CLOCK_MS = 500 };
+
+#define DAY_MS INT64_C(86400000)
+
+static bool lives(const Fly__V1__Member *m)
+{
+    return m->state == FLY__V1__MEMBER_STATE__MEMBER_ALIVE;
+}
+
+static bool admits(const Fly__V1__Member *m)
+{
+    for (size_t i = 0; i < m->n_roles; i++) {
+        if (strcmp(m->roles[i], "admit") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Member *m,
+                           char advice[static DOCTOR_TEXT_SIZE])
+{
+    bool has_only_keys = admits(m);
+    char slice[48] = "";
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        has_only_keys = has_only_keys && (all->members[i] == m || !admits(all->members[i]));
+    }
+    if (has_only_keys) {
+        (void)snprintf(advice, DOCTOR_TEXT_SIZE,
+                       "on %s: sudo systemctl restart flynode; if the node is permanently lost, "
+                       "restore it from a backup, because it holds the cluster's signing keys",
+                       m->name);
+        return;
+    }
+    if (m->n_slices > 0) {
+        (void)snprintf(slice, sizeof slice, "flyrpc slice forget %.6s, then ", m->slices[0]->slice);
+    }
+    (void)snprintf(advice, DOCTOR_TEXT_SIZE,
+                   "on %s: sudo systemctl restart flynode; if the node is permanently lost and has "
+                   "no backup: %sflyrpc members forget %s",
+                   m->name, slice, m->name);
+}
+
+/* The summary is that of node/council/replicas.c. */
+bool doctor_lacks_quorum(const Fly__V1__MembersReply *all)
+{
+    static const char start[] = "Slices are unavailable";
+
+    return strncmp(all->copies, start, strlen(start)) == 0;
+}
+
+static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    if (doctor_lacks_quorum(all)) {
+        doctor_put(
+            d, "store", doctor_text(d, "etcd has no quorum. %s", all->copies),
+            "start the unreachable nodes; running programs continue, unless they have a failover "
+            "time; if those nodes are permanently lost: flyrpc store rescue");
+    }
+}
+
+static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    char mend[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
+            m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
+            advise_on_loss(all, m, mend);
+            doctor_put(d, "nodes", doctor_text(d, "%s is unreachable", m->name), mend);
+            if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD) {
+                doctor_alert(d, "host:%s", m->name);
+            }
+        } else if (lives(m) && !m->serving && !doctor_lacks_quorum(all)) {
+            (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);
+            doctor_put(d, "nodes",
+                       doctor_text(d, "%s is alive but does not serve requests", m->name), mend);
+        }
+        if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && !(lives(m) && m->serving)) {
+            doctor_unknown(d, "host:%s", m->name);
+            doctor_unknown(d, "disk:host/%s", m->name);
+            doctor_unknown(d, "certificate:node/%s", m->name);
+        }
+        for (size_t j = 0; j < m->n_notes; j++) {
+            doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]),
+                       "flyrpc slice list");
+        }
+    }
+    if (d->wrong == before) {
+        doctor_put(d, "nodes",
+                   doctor_text(d, "all nodes are reachable and serving: %zu", all->n_members),
+                   NULL);
+    }
+}
+
+/* Each edge is called from here: a firewall between is seen by nobody else. */
+static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    size_t edges = 0;
+    char mend[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        struct session session;
+        struct failure failure = {0};
+        bool edge = false;
+        for (size_t j = 0; j < m->n_roles; j++) {
+            edge = edge || strcmp(m->roles[j], "edge") == 0;
+        }
+        if (!edge || !lives(m) || m->rpc[0] == '\0') {
+            continue;
+        }
+        edges++;
+        session_init(&session, m->rpc, d->command->settings.token);
+        session.ca_pem = d->command->session.ca_pem;
+        if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
+            (void)snprintf(mend, sizeof mend,
+                           "on %s: open the firewall from this machine to %s, for example with "
+                           "sudo ufw allow 7401/tcp",
+                           m->name, m->rpc);
+            doctor_put(d, "ports",
+                       doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
+                                   failure.message),
+                       mend);
+        }
+        failure_fini(&failure);
+        session_fini(&session);
+    }
+    if (d->wrong == before) {
+        doctor_put(d, "ports",
+                   doctor_text(d, "all edges are reachable from this machine: %zu", edges), NULL);
+    }
+}
+
+static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    char mend[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (lives(m) && m->clock_known &&
+            (m->clock_ahead_ms > CLOCK_MS || m->clock_ahead_ms < -CLOCK_MS)) {
+            (void)snprintf(mend, sizeof mend, "on %s: sudo timedatectl set-ntp true", m->name);
+            doctor_put(
+                d, "clocks",
+                doctor_text(
+                    d, "the clock of %s is %.1f s %s the other nodes", m->name,
+                    (double)(m->clock_ahead_ms < 0 ? -m->clock_ahead_ms : m->clock_ahead_ms) / 1000,
+                    m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
+                mend);
+        }
+    }
+    if (d->wrong == before) {
+        doctor_put(d, "clocks", "all clocks are in sync", NULL);
+    }
+}
+
+static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
+{
+    size_t before = d->wrong;
+    int64_t first_ms = INT64_MAX;
+    char mend[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        int64_t until_ms = m->credential_expires_at_ms;
+        if (!lives(m) || until_ms == 0) {
+            continue;
+        }
+        first_ms = until_ms < first_ms ? until_ms : first_ms;
+        if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
+            (void)snprintf(mend, sizeof mend,
+                           "start a node with the admit role, or on %s: sudo flynode join TOKEN, "
+                           "with a token from flyrpc join-token create",
+                           m->name);
+            doctor_put(d, "certificates",
+                       doctor_text(d,
+                                   "the certificate of %s expires in %lld days and was not renewed",
+                                   m->name, (long long)((until_ms - now_ms) / DAY_MS)),
+                       mend);
+            doctor_alert(d, "certificate:node/%s", m->name);
+        }
+    }
+    if (d->wrong == before) {
+        doctor_put(
+            d, "certificates",
+            doctor_text(d, "the next expiry is in %lld days; renewal is automatic",
+                        first_ms == INT64_MAX ? 0 : (long long)((first_ms - now_ms) / DAY_MS)),
+            NULL);
+    }
+}
+
+void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    size_t before = d->wrong;
+    const char *newest = FLY_VERSION;
+    char mend[DOCTOR_TEXT_SIZE];
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        const char *its = all->members[i]->version_text;
+        newest = lives(all->members[i]) && strverscmp(its, newest) > 0 ? its : newest;
+    }
+    for (size_t i = 0; i < all->n_members; i++) {
+        const Fly__V1__Member *m = all->members[i];
+        if (lives(m) && strcmp(m->version_text, newest) != 0) {
+            (void)snprintf(mend, sizeof mend, "on %s: ./deploy/install", m->name);
+            doctor_put(d, "versions",
+                       doctor_text(d, "%s runs %s, but the newest node runs %s", m->name,
+                                   m->version_text, newest),
+                       mend);
+        }
+    }
+    if (strcmp(newest, FLY_VERSION) != 0) {
+        doctor_put(d, "versions",
+                   doctor_text(d, "this flyrpc is %s, but nodes run %s", FLY_VERSION, newest),
+                   "on this machine: ./deploy/install");
+    }
+    if (d->wrong == before) {
+        doctor_put(d, "versions", doctor_text(d, "all nodes run %s", newest), NULL);
+    }
+}
+
+void doctor_check_nodes(struct doctor *d, const Fly__V1__MembersReply *all, int64_t now_ms)
+{
+    look_at_quorum(d, all);
+    look_at_life(d, all);
+    look_at_ports(d, all);
+    look_at_clocks(d, all);
+    look_at_certificates(d, all, now_ms);
+}

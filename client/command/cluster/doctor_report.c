@@ -1,0 +1,59 @@
+#include "client/command/cluster/doctor_report.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "client/lib/output/shape.h"
+#include "client/lib/output/text.h"
+#include "proto/base/check.h"
+
+const char *doctor_text(struct doctor *d, const char *format, ...)
+{
+    va_list values;
+
+    va_start(values, format);
+    (void)vsnprintf(d->text, sizeof d->text, format, values);
+    va_end(values);
+    return d->text;
+}
+
+void doctor_put(struct doctor *d, const char *about, const char *what, const char *fix)
+{
+    json_t *finding =
+        json_pack("{s:s,s:b,s:o,s:o}", "about", about, "ok", fix == NULL, "what", shape_text(what),
+                  "mend", fix != NULL ? shape_text(fix) : json_null());
+    char clean[DOCTOR_TEXT_SIZE];
+
+    FLY_CHECK(json_array_append_new(d->findings, finding) == 0);
+    d->wrong += fix != NULL;
+    if (d->command->json) {
+        return;
+    }
+    text_clean(what, clean, sizeof clean);
+    (void)printf("%-5s  %-12s  %s\n", fix == NULL ? "ok" : "WRONG", about, clean);
+    if (fix != NULL) {
+        text_clean(fix, clean, sizeof clean);
+        (void)printf("       %-12s  %s\n", "", clean);
+    }
+}
+
+void doctor_alert(struct doctor *d, const char *key, ...)
+{
+    const json_t *last = json_array_get(d->findings, json_array_size(d->findings) - 1);
+    va_list values;
+
+    va_start(values, key);
+    (void)json_array_append_new(
+        d->alerts, json_pack("{s:o,s:O,s:O}", "key", json_vsprintf(key, values), "summary",
+                             json_object_get(last, "what"), "fix", json_object_get(last, "mend")));
+    va_end(values);
+}
+
+void doctor_unknown(struct doctor *d, const char *key, ...)
+{
+    va_list values;
+
+    va_start(values, key);
+    (void)json_array_append_new(d->unknown, json_vsprintf(key, values));
+    va_end(values);
+}

@@ -1,0 +1,142 @@
+<!-- Settings - the cluster's checks, and the webhook that is told when one of them fails. -->
+<script lang="ts">
+  import { onMount } from 'svelte'
+  import { ask, reasonOf, type Json } from '../lib/api'
+  import { checks } from '../lib/checks.svelte'
+  import { dayClock } from '../lib/format'
+  import { live } from '../lib/live.svelte'
+  import { Resource } from '../lib/resource.svelte'
+  import { denial } from '../lib/rights'
+  import Act from '../parts/Act.svelte'
+  import Question from '../parts/Question.svelte'
+  import Shape from '../parts/Shape.svelte'
+
+  interface Delivery {
+    readonly time: string
+    readonly summary: string
+    readonly error: string | null
+  }
+  interface Webhook {
+    readonly origin: string | null
+    readonly by: string | null
+    readonly alerts: readonly { readonly key: string; readonly summary: string; readonly open: boolean; readonly delivered: boolean }[]
+    readonly last: Delivery | null
+    readonly test: Delivery | null
+    readonly check_error: string | null
+  }
+
+  const denied = $derived(denial(live.who, 'admin'))
+  const webhook = new Resource<Webhook>(() => (denied === '' ? '/v1/webhook' : ''))
+  const origin = $derived(webhook.value?.origin ?? null)
+  const findings = $derived([...(checks.findings ?? [])].sort((a, b) => Number(a.ok) - Number(b.ok)))
+  let setting: Question
+  let removing: Question
+  let url = $state('')
+  let testing = $state(false)
+  let failed = $state('')
+
+  onMount(() => webhook.watch(3000))
+
+  async function send(method: string, path: string, body?: Json): Promise<string> {
+    const error = await ask(method, path, body).then(() => '', reasonOf)
+    await webhook.refresh()
+    return error
+  }
+  async function test(): Promise<void> {
+    testing = true
+    failed = await send('POST', '/v1/webhook/test')
+    testing = false
+  }
+</script>
+
+{#snippet delivery(title: string, one: Delivery | null | undefined)}
+  {#if one}
+    <li data-delivery={title}>
+      <Shape tone={one.error === null ? 'ok' : 'bad'} />
+      <div class="what">
+        <span>{title}: {one.error ?? 'delivered'}</span>
+        <span class="muted small">{dayClock(Date.parse(one.time), true)}, “{one.summary}”</span>
+      </div>
+    </li>
+  {/if}
+{/snippet}
+
+<div class="head"><h1 tabindex="-1">Settings</h1></div>
+
+<section class="sect first" aria-labelledby="webhook-title">
+  <div class="bar">
+    <h2 id="webhook-title">Notifications</h2>
+    <span class="acts end">
+      {#if origin !== null}
+        <Act class="slim" denied={denied || (testing ? 'A test is in progress.' : '')} onpress={() => void test()} data-test>{testing ? 'Sending…' : 'Send a test'}</Act>
+        <Act class="slim" {denied} onpress={() => removing.open()} data-off>Turn off…</Act>
+      {/if}
+      <Act class="slim" {denied} onpress={() => setting.open()} data-set>{origin === null ? 'Set a webhook…' : 'Change…'}</Act>
+    </span>
+  </div>
+  <p class="muted about">
+    The cluster calls a webhook once when an app goes down, a host dies, a backup fails, or a disk or certificate nears its end. It calls the webhook once more on
+    recovery.
+  </p>
+  {#each [failed, webhook.error, webhook.value?.check_error ? `The checks cannot run: ${webhook.value.check_error}` : ''].filter((one) => one !== '') as error, i (i)}
+    <p class="note bad" role="alert">{error}</p>
+  {/each}
+  <ul class="items" aria-live="polite">
+    <li data-webhook>
+      {#if denied !== ''}<span class="muted">Only admins can see and set the webhook. {denied}</span>
+      {:else if webhook.value === null}<span class="muted">{webhook.error === '' ? 'Loading…' : 'The state is unknown.'}</span>
+      {:else if origin === null}<span class="muted">Notifications are off.</span>
+      {:else}<div class="what"><strong>{origin}/…</strong><span class="muted small">set by {webhook.value.by}; the rest of the URL is secret</span></div>{/if}
+    </li>
+    {@render delivery('Last notification', webhook.value?.last)}
+    {@render delivery('Last test', webhook.value?.test)}
+    {#each webhook.value?.alerts ?? [] as alert (alert.key)}
+      <li>
+        <Shape tone={alert.open ? 'bad' : 'ok'} />
+        <div class="what"><span>{alert.summary}</span><span class="muted small">{alert.open ? 'open' : 'resolved'}, {alert.delivered ? 'delivered' : 'not delivered yet'}</span></div>
+      </li>
+    {/each}
+  </ul>
+</section>
+
+<section class="sect" aria-labelledby="checks-title">
+  <div class="bar"><h2 id="checks-title">Checks</h2><span class="muted small">those of <code>flyrpc doctor</code>, run with your token</span></div>
+  <ul class="items">
+    {#each findings as finding, i (i)}
+      <li data-check={finding.about}>
+        <Shape tone={finding.ok ? 'ok' : 'warn'} />
+        <div class="what">
+          <span><strong>{finding.about}</strong><span class="hidden-text">{finding.ok ? ', passed' : ', failed'}</span>: {finding.what}</span>
+          {#if finding.mend !== null}<span class="muted small">Next step: {finding.mend}</span>{/if}
+        </div>
+      </li>
+    {:else}
+      <li class="muted">Checking the cluster…</li>
+    {/each}
+  </ul>
+</section>
+<p class="same">Command line: <code>flyrpc notify set URL</code>, <code>flyrpc doctor</code></p>
+
+<Question bind:this={setting} title="Set the webhook" verb="Save the webhook" submit={() => send('PUT', '/v1/webhook', { url: url.trim() })} onclose={() => (url = '')}>
+  <label>URL <input class="field" type="url" required pattern="https?://.+" placeholder="https://chat.example/hooks/…" autocomplete="off" spellcheck="false" bind:value={url} /></label>
+  <p class="muted small">The cluster posts JSON with the fields <code>text</code> and <code>content</code>, which chat services display.</p>
+</Question>
+<Question bind:this={removing} title="Turn notifications off?" verb="Turn off" danger submit={() => send('DELETE', '/v1/webhook')}>
+  <p>The cluster forgets the URL, and reports no further failure or recovery.</p>
+</Question>
+
+<style>
+  .first {
+    margin-top: 0;
+  }
+  .about {
+    max-width: 46rem;
+    padding-bottom: var(--s3);
+  }
+  .items > li {
+    column-gap: var(--s2);
+  }
+  li > :global(svg) {
+    margin-top: 3px;
+  }
+</style>
