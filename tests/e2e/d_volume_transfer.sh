@@ -100,7 +100,11 @@ flyrpc volume import shop_db.data --yes <"$tmp/slow" >/dev/null 2>&1 &
 importer=$!
 exec {slow}>"$tmp/slow"
 cat "$tmp/large.tar" >&"$slow"
-has_arrived() { ls /proc/[0-9]*/root/large 2>/dev/null | grep -q .; }
+has_arrived() {
+    local pid
+    for pid in $(pgrep -x flylayer); do cmp -s "/proc/$pid/root/large" "$tmp/other/large" && return; done
+    return 1
+}
 wait_for 60 "the files to arrive" has_arrived
 kill9_node b
 exec {slow}>&-

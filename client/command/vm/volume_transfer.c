@@ -193,7 +193,8 @@ int command_volume_export(int argc, char **argv)
     }
     int code = locate(&job);
     if (code == EXIT_DONE) {
-        (void)signal(SIGPIPE, SIG_IGN); /* the host should hear that the export is over */
+        /* the host should hear that the export is over */
+        (void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
         code = job.file != NULL ? export_to_file(&job) : run(&job);
     }
     return command_end(&job.command, code);

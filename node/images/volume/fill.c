@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/id.h"
 #include "proto/base/parent_death.h"
@@ -40,7 +40,7 @@ static void copy_source(void)
     }
     tool_check(pid > 0 && waitpid(pid, &status, 0) == pid, "cannot run cp");
     if (status != 0) {
-        files_remove_tree(COPY);
+        beneath_remove_tree(COPY);
         tool_fail("cannot copy the image's files: the volume or its host may be full");
     }
 }
@@ -71,7 +71,7 @@ static void move_entries(const char *ready, int target)
 void volume_fill(char **arguments)
 {
     const char *subpath = arguments[0];
-    const int target = files_make_directories(files_open_directory("data"), subpath);
+    const int target = beneath_make_directories(beneath_open_directory("data"), subpath);
     uint8_t hash[HASH_BYTES];
     char ready[sizeof READY + 2 * sizeof hash] = READY;
 
@@ -81,17 +81,17 @@ void volume_fill(char **arguments)
     tool_check(target >= 0, "cannot create the subpath");
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)subpath, strlen(subpath), NULL, 0);
     fly_hex_encode(hash, sizeof hash, ready + strlen(READY));
-    files_remove_tree(COPY);
+    beneath_remove_tree(COPY);
     if (access(ready, F_OK) != 0) {
-        if (!files_is_empty(target)) {
+        if (!beneath_is_empty(target)) {
             return;
         }
         copy_source();
-        files_sync();
+        beneath_sync();
         tool_check(rename(COPY, ready) == 0, "cannot fill the volume");
     }
     move_entries(ready, target);
     tool_check(rename(ready, COPY) == 0, "cannot fill the volume");
-    files_remove_tree(COPY);
-    files_sync();
+    beneath_remove_tree(COPY);
+    beneath_sync();
 }

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/check.h"
 #include "proto/base/parent_death.h"
@@ -19,7 +19,7 @@ enum { VOLUME_FD = 3, USER_NAMESPACE_FD = 4 };
 
 static void need_space(char **arguments)
 {
-    const int here = files_open_directory(".");
+    const int here = beneath_open_directory(".");
 
     tool_need_space(here, strtoull(arguments[0], NULL, 10));
 }

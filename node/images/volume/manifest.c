@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/check.h"
 
@@ -42,7 +42,7 @@ void manifest_fini(struct manifest *m)
 static void hash_file(int root, const char *path, uint8_t out[static MERGE_HASH_BYTES])
 {
     static uint8_t buffer[64 << 10];
-    const int fd = files_open(root, path, O_RDONLY | O_NONBLOCK);
+    const int fd = beneath_open(root, path, O_RDONLY | O_NONBLOCK);
     crypto_generichash_state state;
 
     tool_check(fd >= 0, path);
@@ -57,7 +57,7 @@ static void hash_file(int root, const char *path, uint8_t out[static MERGE_HASH_
 struct merge_version manifest_read_version(int root, const char *path, bool hashed)
 {
     struct merge_version version = {.kind = MERGE_ABSENT};
-    const int fd = files_open(root, path, O_PATH | O_NOFOLLOW);
+    const int fd = beneath_open(root, path, O_PATH | O_NOFOLLOW);
     char target[PATH_MAX];
     struct stat info;
 
@@ -85,7 +85,7 @@ struct merge_version manifest_read_version(int root, const char *path, bool hash
 
 static void add_directory(struct manifest *m, int root, const char *directory)
 {
-    DIR *list = fdopendir(files_open(root, directory, O_RDONLY | O_DIRECTORY));
+    DIR *list = fdopendir(beneath_open(root, directory, O_RDONLY | O_DIRECTORY));
     const struct dirent *entry = NULL;
     char path[PATH_MAX];
 

@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 #include "node/images/volume/manifest.h"
 #include "node/images/volume/tool.h"
 
@@ -51,7 +51,7 @@ static bool has_marker(int data, const char *path, size_t directory_size)
 
     for (const char *const *name = merge_database_markers; *name != NULL; name++) {
         (void)snprintf(marker, sizeof marker, "%.*s%s", (int)directory_size, path, *name);
-        const int fd = files_open(data, marker, O_PATH);
+        const int fd = beneath_open(data, marker, O_PATH);
         if (fd >= 0) {
             (void)close(fd);
             return true;
@@ -71,7 +71,7 @@ static bool is_in_database(int data, const char *path)
         }
     }
     (void)snprintf(main_file, sizeof main_file, "%.*s", (int)merge_main_file(path), path);
-    const int fd = files_open(data, main_file, O_RDONLY | O_NONBLOCK);
+    const int fd = beneath_open(data, main_file, O_RDONLY | O_NONBLOCK);
     if (fd < 0) {
         return false;
     }
@@ -82,7 +82,7 @@ static bool is_in_database(int data, const char *path)
 
 static void stage_file(const char *path, uint8_t kind, const char *staged)
 {
-    const int from = files_open(PROJECT, path, O_RDONLY);
+    const int from = beneath_open(PROJECT, path, O_RDONLY);
     const int to =
         open(staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kind == MERGE_PROGRAM ? 0755 : 0644);
     ssize_t sent = from >= 0 && to >= 0 ? 1 : -1;
@@ -144,7 +144,7 @@ static void plan(struct seed *s)
     manifest_save(&s->plan, NEW "/plan");
     manifest_save(&s->project, NEW "/manifest");
     manifest_fini(&s->plan);
-    files_sync();
+    beneath_sync();
     tool_check(rename(NEW, READY) == 0, "cannot write to the volume");
 }
 
@@ -162,7 +162,7 @@ static bool put_file(int directory, const char *name, const char *staged, uint8_
             chmod(staged, (old.st_mode & 0666) | executable) != 0) {
             return false;
         }
-    } else if (!files_inherit_owner(directory, AT_FDCWD, staged)) {
+    } else if (!beneath_inherit_owner(directory, AT_FDCWD, staged)) {
         return false;
     }
     if (exists && S_ISDIR(old.st_mode)) {
@@ -182,8 +182,9 @@ static bool apply_in(struct seed *s, const struct manifest_entry *e, int directo
     }
     if (e->version.kind == MERGE_DIRECTORY) {
         (void)unlinkat(directory, name, 0);
-        return mkdirat(directory, name, 0755) == 0 ? files_inherit_owner(directory, directory, name)
-                                                   : errno == EEXIST;
+        return mkdirat(directory, name, 0755) == 0
+                   ? beneath_inherit_owner(directory, directory, name)
+                   : errno == EEXIST;
     }
     if (faccessat(AT_FDCWD, staged, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
         return true;
@@ -209,8 +210,8 @@ static void apply_entry(struct seed *s, size_t index)
                    e->path);
     (void)snprintf(staged, sizeof staged, READY "/%zu", index);
     const int directory = e->action == MERGE_REMOVE
-                              ? files_open(s->data, parent, O_RDONLY | O_DIRECTORY)
-                              : files_make_directories(s->data, parent);
+                              ? beneath_open(s->data, parent, O_RDONLY | O_DIRECTORY)
+                              : beneath_make_directories(s->data, parent);
     if (directory < 0 || !apply_in(s, e, directory, slash != NULL ? slash + 1 : e->path, staged)) {
         tool_check(errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EISDIR ||
                        errno == ENAMETOOLONG,
@@ -236,8 +237,8 @@ static void apply(struct seed *s)
     tool_check((rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
                    rename(READY, NEW) == 0,
                "cannot write to the volume");
-    files_remove_tree(NEW);
-    files_sync();
+    beneath_remove_tree(NEW);
+    beneath_sync();
 }
 
 /* An unchanged project writes nothing, so a service with a full volume still starts. */
@@ -254,7 +255,7 @@ static bool differs(const struct seed *s)
 
 static void take_from_root(int data, const char *path, uid_t uid, gid_t gid)
 {
-    const int fd = files_open(data, path, O_PATH | O_NOFOLLOW);
+    const int fd = beneath_open(data, path, O_PATH | O_NOFOLLOW);
     struct stat info;
     const bool of_root = fd >= 0 && fstat(fd, &info) == 0 && info.st_uid == 0;
 
@@ -281,9 +282,9 @@ static void hand_over(const struct seed *s, uid_t uid, gid_t gid)
 
 void volume_seed(char **arguments)
 {
-    struct seed s = {.data = files_open_directory("data")};
+    struct seed s = {.data = beneath_open_directory("data")};
 
-    files_remove_tree(NEW);
+    beneath_remove_tree(NEW);
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "node/images/confine.h"
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 
 enum { BUFFER_BYTES = 256 << 10, TAR_BLOCK_BYTES = 512, ID_MAX = 65535 };
@@ -201,8 +201,8 @@ static void open_import(struct import *im)
 
 void volume_receive_tar(char **arguments)
 {
-    struct import im = {.host = files_open_directory("."),
-                        .volume = files_open_directory(arguments[0])};
+    struct import im = {.host = beneath_open_directory("."),
+                        .volume = beneath_open_directory(arguments[0])};
     struct archive_entry *entry = NULL;
     int result = ARCHIVE_OK;
 

@@ -1,4 +1,4 @@
-#include "node/images/volume/files.h"
+#include "node/images/volume/beneath.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -16,7 +16,7 @@
 
 enum { OPEN_DIRECTORIES_MAX = 16 };
 
-int files_open_directory(const char *path)
+int beneath_open_directory(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -24,7 +24,7 @@ int files_open_directory(const char *path)
     return fd;
 }
 
-int files_open(int root, const char *path, int flags)
+int beneath_open(int root, const char *path, int flags)
 {
     struct open_how how = {.flags = (unsigned)(flags | O_CLOEXEC),
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
@@ -32,7 +32,7 @@ int files_open(int root, const char *path, int flags)
     return (int)syscall(SYS_openat2, root, path[0] != '\0' ? path : ".", &how, sizeof how);
 }
 
-bool files_inherit_owner(int directory, int entry_directory, const char *name)
+bool beneath_inherit_owner(int directory, int entry_directory, const char *name)
 {
     struct stat info;
 
@@ -40,18 +40,18 @@ bool files_inherit_owner(int directory, int entry_directory, const char *name)
            fchownat(entry_directory, name, info.st_uid, info.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-int files_make_directories(int root, const char *path)
+int beneath_make_directories(int root, const char *path)
 {
     char name[NAME_MAX + 1];
-    int at = files_open(root, "", O_RDONLY | O_DIRECTORY);
+    int at = beneath_open(root, "", O_RDONLY | O_DIRECTORY);
 
     while (at >= 0 && *path != '\0') {
         const size_t size = strcspn(path, "/");
         (void)snprintf(name, sizeof name, "%.*s", (int)size, path);
         path += size + (path[size] == '/');
         const bool exists =
-            mkdirat(at, name, 0755) == 0 ? files_inherit_owner(at, at, name) : errno == EEXIST;
-        const int next = exists ? files_open(at, name, O_RDONLY | O_DIRECTORY) : -1;
+            mkdirat(at, name, 0755) == 0 ? beneath_inherit_owner(at, at, name) : errno == EEXIST;
+        const int next = exists ? beneath_open(at, name, O_RDONLY | O_DIRECTORY) : -1;
         const int error = errno;
         (void)close(at);
         errno = error;
@@ -60,9 +60,9 @@ int files_make_directories(int root, const char *path)
     return at;
 }
 
-bool files_is_empty(int directory)
+bool beneath_is_empty(int directory)
 {
-    DIR *list = fdopendir(files_open(directory, "", O_RDONLY | O_DIRECTORY));
+    DIR *list = fdopendir(beneath_open(directory, "", O_RDONLY | O_DIRECTORY));
     size_t count = 0;
 
     if (list == NULL) {
@@ -83,16 +83,16 @@ static int remove_entry(const char *path, const struct stat *info, int type, str
     return remove(path);
 }
 
-void files_remove_tree(const char *path)
+void beneath_remove_tree(const char *path)
 {
     tool_check(nftw(path, remove_entry, OPEN_DIRECTORIES_MAX, FTW_DEPTH | FTW_PHYS) == 0 ||
                    errno == ENOENT,
                "cannot remove temporary files");
 }
 
-void files_sync(void)
+void beneath_sync(void)
 {
-    const int here = files_open_directory(".");
+    const int here = beneath_open_directory(".");
 
     tool_check(syncfs(here) == 0, "cannot write to the volume");
     (void)close(here);
