@@ -52,9 +52,9 @@ refused "volumes: ['$media:/media:ro'], cap_add: [NET_ADMIN]" \
 expect_text "$err" ".json"
 refused "volumes: ['/var/run/docker.sock:/var/run/docker.sock']" "docker.sock"
 deploy "volumes: ['/etc/localtime:/etc/localtime', '/etc/timezone:/etc/timezone:ro', '/dev/urandom:/dev/random:ro'],
-    environment: [PORT=7, $(seq -s, -f 'V%g=v' 1000)]"
+    devices: ['/dev/urandom:/dev/noise'], environment: [PORT=7, $(seq -s, -f 'V%g=v' 1000)]"
 says "$(stat -Lc %s /etc/localtime) ro 1,9 7 v" 'echo $(stat -c %s /etc/localtime) \
-    $(grep -o " /etc/localtime [^ ]* r." /proc/mounts | sed "s/.* //") $(stat -c %t,%T /dev/random) $PORT $V1000'
+    $(grep -o " /etc/localtime [^ ]* r." /proc/mounts | sed "s/.* //") $(stat -c %t,%T /dev/noise) $PORT $V1000'
 
 step "the service moves to the host that lists its path, and owners are the same inside and outside"
 allow "{\"paths\": [\"$media\", \"/:ro\"]}"

@@ -181,6 +181,15 @@ static enum fly_status check_host_path(const char *key, const Fly__V1__HostPath 
                        "its socket would give the container root access to the host",
                        key, p->source);
     }
+    /* crun mounts the standard devices last. The two random devices are the same since Linux 5.6.
+     */
+    if (is_one_of(p->path, strlen(p->path),
+                  "/dev/null /dev/zero /dev/full /dev/tty /dev/random /dev/urandom") &&
+        strcmp(p->source, p->path) != 0 &&
+        !(strstr(p->path, "random") != NULL &&
+          is_one_of(p->source, strlen(p->source), "/dev/random /dev/urandom"))) {
+        return INVALID("%s: the standard device %s cannot be replaced", key, p->path);
+    }
     return check_target(key, p->path, error);
 }
 

@@ -79,7 +79,9 @@ static void test_settings(void **state)
     } rows[] = {
         {"ro", "/", "/rootfs", NULL},
         {"ro", "/sys", "/sys", NULL},
-        {"rw", "/srv/a..b", "/dev/random", NULL},
+        {"rw", "/srv/a..b", "/dev/a", NULL},
+        {"ro", "/dev/urandom", "/dev/random", NULL},
+        {"device", "/dev/ttyS0", "/dev/tty", "cannot be replaced"},
         {"rw", "/srv/media/../../etc", "/m", "without . or .."},
         {"rw", "/srv/media/..", "/m", "without . or .."},
         {"rw", "srv", "/m", "absolute"},
