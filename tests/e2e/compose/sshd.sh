@@ -73,7 +73,7 @@ wait_for 60 "a login" as_ada true
 stack_keeps_data "$project" write_word has_word edit_project
 
 step "without Compose, --pid1 makes runit process 1, and a later deploy keeps the option"
-expect_exit 0 fly deploy --image example/sshd:1 --name plain --pid1 --port 22 --health tcp --stop-timeout 1
-expect_exit 0 fly deploy --image example/sshd:1 --name plain --env A=b
+expect_exit 0 fly deploy example/sshd:1 --name plain --pid1 --port 22 --health tcp --stop-timeout 1
+expect_exit 0 fly deploy example/sshd:1 --name plain --env A=b
 expect_exit 0 fly exec plain -- sh -c 'echo $(cat /proc/1/comm) $A $PORT'
 expect_equal "$(cat "$out")" "runit b 22"
