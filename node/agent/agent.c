@@ -10,7 +10,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
 #include "node/agent/usage/usage.h"
@@ -125,15 +124,7 @@ static void do_job(struct agent *a, const struct job *job)
     struct fly_error error = {.status = FLY_OK};
 
     if (job->kind == JOB_STORE) {
-        const struct agent_upload *of = &job->upload;
-        if ((variables_have(a, of, "PATH") || programs_check(a, of->bytes, &error) == FLY_OK) &&
-            grant_check_packed(a->config.host_access, a->dir, of->bytes, &error) == FLY_OK &&
-            folders_check(a, of->subject, of->bytes, &error) == FLY_OK &&
-            layers_check(a, of->bytes, &error) == FLY_OK &&
-            volumes_check(a, of->subject, of->bytes, &error) == FLY_OK &&
-            variables_write(a, of, &error) == FLY_OK) {
-            (void)store_write(a, &of->digest, of->bytes, &error);
-        }
+        stage_launch(a, &job->upload, &error);
         a->hooks.stored(a->hooks.user, job->ticket, &error);
         return;
     }

@@ -274,6 +274,8 @@ void repack_close(struct agent *a);
 
 /* AGENT_STAGE: `question` is a packed fly.v1.StagedWorkload. */
 void stage_answer(struct agent *a, struct fly_bytes question, uint64_t ticket);
+/* The same for a launch. `error` is set only by a failure. */
+void stage_launch(struct agent *a, const struct agent_upload *of, struct fly_error *error);
 
 /* --- layers.c: what images are made of --- */
 
@@ -371,5 +373,10 @@ bool link_socket_open(struct agent *a);
 
 void agent_found(struct agent *a, uint64_t id, const struct agent_folder *folder);
 void agent_failed(struct agent *a, uint64_t id, const char *text);
+
+/* --- allot.c: both fill in l->file --- */
+
+enum fly_status allot_port(struct local *l, struct fly_error *error);
+void allot_ids(struct local *l);
 
 #endif

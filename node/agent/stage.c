@@ -1,4 +1,4 @@
-/* stage - stores the workload of a release without a VM, after the checks of a launch. */
+/* stage - checks and stores the workload of a launch, or that of a release without a VM. */
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
@@ -93,4 +93,16 @@ void stage_answer(struct agent *a, struct fly_bytes question, uint64_t ticket)
         fly__v1__staged_workload__free_unpacked(q, NULL);
     }
     a->hooks.told(a->hooks.user, ticket, &told);
+}
+
+void stage_launch(struct agent *a, const struct agent_upload *of, struct fly_error *error)
+{
+    if ((variables_have(a, of, "PATH") || programs_check(a, of->bytes, error) == FLY_OK) &&
+        grant_check_packed(a->config.host_access, a->dir, of->bytes, error) == FLY_OK &&
+        folders_check(a, of->subject, of->bytes, error) == FLY_OK &&
+        layers_check(a, of->bytes, error) == FLY_OK &&
+        volumes_check(a, of->subject, of->bytes, error) == FLY_OK &&
+        variables_write(a, of, error) == FLY_OK) {
+        (void)store_write(a, &of->digest, of->bytes, error);
+    }
 }
