@@ -219,8 +219,9 @@ bool deploy_spec_is_host_bound(const Fly__V1__Workload *w)
     }
     paths.host_paths = w->container->host_paths;
     paths.n_host_paths = w->container->n_host_paths;
-    return w->container->host_network || w->container->n_devices > 0 ||
-           deploy_spec_needs_permission(&paths);
+    paths.devices = w->container->devices;
+    paths.n_devices = w->container->n_devices;
+    return w->container->host_network || deploy_spec_needs_permission(&paths);
 }
 
 /* A rollout waits for a service as long as Docker would wait to call it unhealthy. */

@@ -96,6 +96,15 @@ static bool may_run(const struct deploy_process *p, const Fly__V1__AppHost *host
     return candidate && p->count > 0;
 }
 
+/* A host that names a fault, or that lacks fewer settings, is the one that the user has prepared. */
+static size_t distance(const struct failure *denial)
+{
+    const bool lacks_settings =
+        strstr(denial->message, ": add {") != NULL && strstr(denial->message, ", because ") == NULL;
+
+    return lacks_settings ? strcspn(strchr(denial->message, '{'), "}") : 0;
+}
+
 /* True: placement will avoid the host for this service. */
 static bool take_denial(const struct staging *s, struct deploy_process *p, uint32_t slice,
                         struct failure *failure)
@@ -106,7 +115,8 @@ static bool take_denial(const struct staging *s, struct deploy_process *p, uint3
     }
     p->refused_by[p->refusal_count++] = slice;
     s->staged->replans = true;
-    if (s->staged->denial.status == FLY_OK) {
+    if (s->staged->denial.status == FLY_OK || distance(failure) < distance(&s->staged->denial)) {
+        failure_fini(&s->staged->denial);
         s->staged->denial = *failure;
     } else {
         failure_fini(failure);

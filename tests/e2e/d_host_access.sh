@@ -6,9 +6,8 @@
 
 media=$tmp/media
 policy=$tmp/policy/host2.json
-mkdir -p "$tmp/policy" "$tmp/home2/.config/flylight" "$tmp/secret" "$tmp/app" "$media/films"
+mkdir -p "$tmp/policy" "$tmp/secret" "$tmp/app" "$media/films"
 chmod 755 "$tmp"
-echo "{\"host-access\": \"$policy\"}" >"$tmp/home2/.config/flylight/flynode.json"
 echo film >"$media/films/one"
 chown -R 1000:1000 "$media"
 chmod -R go= "$media"
@@ -42,6 +41,9 @@ says() {
 }
 
 stack_hosts_up
+sed -i "s,{,{\"host-access\": \"$policy\"\,," "$tmp/home2/.config/flylight/flynode.json"
+stop_node h2
+start_host 2
 image_begin box
 image_add /usr/bin/{head,ip,mknod,stat,unshare}
 image_push example/box:1 --config.cmd sh
@@ -52,14 +54,18 @@ refused "volumes: ['$media:/media:ro'], cap_add: [NET_ADMIN]" \
 expect_text "$err" ".json"
 refused "volumes: ['/var/run/docker.sock:/var/run/docker.sock']" "docker.sock"
 deploy "volumes: ['/etc/localtime:/etc/localtime', '/etc/timezone:/etc/timezone:ro', '/dev/urandom:/dev/random:ro'],
-    devices: ['/dev/urandom:/dev/noise'], environment: [PORT=7, $(seq -s, -f 'V%g=v' 1000)]"
-says "$(stat -Lc %s /etc/localtime) ro 1,9 7 v" 'echo $(stat -c %s /etc/localtime) \
-    $(grep -o " /etc/localtime [^ ]* r." /proc/mounts | sed "s/.* //") $(stat -c %t,%T /dev/noise) $PORT $V1000'
+    environment: [PORT=7, $(seq -s, -f 'V%g=v' 1000)]"
+says "$(stat -Lc %s /etc/localtime) ro 7 v" 'echo $(stat -c %s /etc/localtime) \
+    $(grep -o " /etc/localtime [^ ]* r." /proc/mounts | sed "s/.* //") $PORT $V1000'
+
+step "among hosts that all refuse, the one with a broken policy is named"
+allow '{"path": []}'
+refused "volumes: ['$media:/m']" "unknown setting 'path'"
 
 step "the service moves to the host that lists its path, and owners are the same inside and outside"
 allow "{\"paths\": [\"$media\", \"/:ro\"]}"
 deploy "user: '1000', volumes: ['$media/films:/films', '$media:/all:ro', '$media/new/dir:/new']"
-says "host2 film 1000" 'echo two >/films/two; echo $FLY_MACHINE $(cat /all/films/one) $(stat -c %u /films/one)'
+says "host2 film 1000" 'echo two >/films/two; echo ${FLY_MACHINE%-*} $(cat /all/films/one) $(stat -c %u /films/one)'
 expect_equal "$(stat -c %u "$media/films/two")" 1000
 [ -d "$media/new/dir" ] || fail "the missing directory was not created"
 says "touch: cannot touch '/all/x': Read-only file system" 'touch /all/x'
@@ -79,7 +85,7 @@ refused "volumes: ['$media:/m']" "{\"paths\": [\"$media\"]}"
 
 step "a policy that another user could write allows nothing"
 chown 1000 "$policy"
-refused "volumes: ['$media:/m:ro']" "does not allow"
+refused "volumes: ['$media:/m:ro']" "must belong to root"
 chown 0 "$policy"
 
 step "a listed device keeps its group, and a capability works"
