@@ -1,8 +1,8 @@
 /* check_end - what the cluster must reach once nothing new goes wrong. */
 #include <string.h>
 
-#include "node/apps/plan.h"
-#include "node/apps/status.h"
+#include "node/apps/decide/plan.h"
+#include "node/apps/decide/status.h"
 #include "tests/simapps/parts.h"
 
 enum { QUIET_MS = 20000 };

@@ -1,6 +1,6 @@
 /* coordinator - the shell around app_change and app_plan: gather, decide, commit and push. */
-#include "node/apps/plan.h"
-#include "node/apps/status.h"
+#include "node/apps/decide/plan.h"
+#include "node/apps/decide/status.h"
 #include "tests/simapps/parts.h"
 
 enum { PLAN_EVERY_MS = 200, PLAN_SLOWLY_MS = 1000 };

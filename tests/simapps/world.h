@@ -7,8 +7,8 @@
 #ifndef FLY_SIMAPPS_WORLD_H
 #define FLY_SIMAPPS_WORLD_H
 
-#include "node/apps/change.h"
-#include "node/apps/host.h"
+#include "node/apps/decide/change.h"
+#include "node/apps/decide/host.h"
 #include "node/apps/timers.h"
 #include "proto/base/arena.h"
 #include "proto/base/check.h"

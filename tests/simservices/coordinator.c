@@ -1,7 +1,7 @@
 /* coordinator - changes and plans the record, and advances the world. */
 #include <string.h>
 
-#include "node/apps/plan.h"
+#include "node/apps/decide/plan.h"
 #include "tests/simservices/world.h"
 
 enum { QUIET_MS = 4000, LIMIT_MS = 900000 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "tests/simservices/world.h"
 
 #define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name

@@ -94,7 +94,7 @@ void records_turn(struct world *w)
     }
 }
 
-/* --- the user, with the rules of node/apps/standby/change_standby.c --- */
+/* --- the user, with the rules of node/apps/decide/change_standby.c --- */
 
 static bool promote(struct world *w, struct gathering *g, const struct host *to)
 {

@@ -49,6 +49,9 @@ void service_file_add(json_t *vm, const Fly__V1__Workload *w)
                                         "replica", w->release != NULL, "max_restarts",
                                         (json_int_t)s->max_restarts, "networks", encode_networks(s),
                                         "links", links));
+    if (s->n_depends_on > 0) { /* for stop-vms */
+        (void)json_object_set_new(vm, "dependent", json_true());
+    }
     if (s->internal) {
         (void)json_object_set_new(vm, "out", json_false());
     }

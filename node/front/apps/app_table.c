@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "node/apps/merge.h"
 #include "node/folder/late_file.h"
 #include "node/front/core/pool.h"

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/apps/verdict.h"
+#include "node/apps/decide/verdict.h"
 #include "node/links/directory.h"
 
 enum { TIMEOUT_MS = 4000, POLL_MS = 5, PAUSE_MS = 250, READS_MAX = 64 };

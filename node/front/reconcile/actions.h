@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_FRONT_RECONCILE_ACTIONS_H
 #define FLY_NODE_FRONT_RECONCILE_ACTIONS_H
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "node/front/reconcile/parts.h"
 
 /* `host` may be NULL if the action is not a launch. False: too much is in flight. */

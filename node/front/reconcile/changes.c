@@ -6,7 +6,7 @@
 
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
-#include "node/apps/change.h"
+#include "node/apps/decide/change.h"
 #include "node/front/apps/apps.h"
 #include "node/front/core/forward.h"
 #include "node/front/reconcile/members.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/change.h"
+#include "node/apps/decide/change.h"
 #include "node/front/apps/schedules.h"
 #include "proto/model/service/service.h"
 

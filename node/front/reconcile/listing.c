@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
-#include "node/apps/status.h"
+#include "node/apps/decide/status.h"
 #include "node/front/apps/app_ports.h"
 #include "proto/base/check.h"
 

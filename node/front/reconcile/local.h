@@ -4,7 +4,7 @@
 #ifndef FLY_NODE_FRONT_RECONCILE_LOCAL_H
 #define FLY_NODE_FRONT_RECONCILE_LOCAL_H
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "node/front/reconcile/parts.h"
 
 /* Notices slices that this node has begun to lead, and asks for a round of syncs for each. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 

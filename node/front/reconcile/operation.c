@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/plan.h"
+#include "node/apps/decide/plan.h"
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/app_ports.h"

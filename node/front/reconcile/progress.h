@@ -5,7 +5,7 @@
 #ifndef FLY_NODE_FRONT_RECONCILE_PROGRESS_H
 #define FLY_NODE_FRONT_RECONCILE_PROGRESS_H
 
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "node/front/apps/probe.h"
 #include "node/front/reconcile/parts.h"
 

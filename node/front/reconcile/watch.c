@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
-#include "node/apps/plan.h"
+#include "node/apps/decide/plan.h"
 #include "node/apps/services/services.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/operation.h"

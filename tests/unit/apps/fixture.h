@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
-#include "node/apps/change.h"
-#include "node/apps/plan.h"
-#include "node/apps/rollout.h"
+#include "node/apps/decide/change.h"
+#include "node/apps/decide/plan.h"
+#include "node/apps/decide/rollout.h"
 #include "proto/base/check.h"
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))

@@ -1,5 +1,5 @@
 /* app_merge: which version prevails, what is reported as superseded, and that nodes converge. */
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 #include "node/apps/merge.h"
 #include "tests/unit/apps/fixture.h"
 

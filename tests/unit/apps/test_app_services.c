@@ -1,5 +1,5 @@
 /* Services: what is refused, and what sim_services does not reach. */
-#include "node/apps/status.h"
+#include "node/apps/decide/status.h"
 #include "tests/unit/apps/fixture.h"
 
 static Fly__V1__Service services[2];

@@ -1,8 +1,8 @@
 /*
  * change - applies a user's request to a record, or refuses it. Pure.
  */
-#ifndef FLY_NODE_APPS_CHANGE_H
-#define FLY_NODE_APPS_CHANGE_H
+#ifndef FLY_NODE_APPS_DECIDE_CHANGE_H
+#define FLY_NODE_APPS_DECIDE_CHANGE_H
 
 #include "node/apps/draft.h"
 #include "node/apps/place.h"

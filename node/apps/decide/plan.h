@@ -1,8 +1,8 @@
 /*
  * plan - the coordinator's next change to a record: rollouts, healing and adoption. Pure.
  */
-#ifndef FLY_NODE_APPS_PLAN_H
-#define FLY_NODE_APPS_PLAN_H
+#ifndef FLY_NODE_APPS_DECIDE_PLAN_H
+#define FLY_NODE_APPS_DECIDE_PLAN_H
 
 #include "node/apps/draft.h"
 #include "node/apps/timers.h"

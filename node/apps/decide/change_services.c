@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/change_parts.h"
+#include "node/apps/decide/change_parts.h"
 #include "node/apps/services/depends.h"
 #include "node/apps/services/services.h"
 

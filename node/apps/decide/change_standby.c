@@ -1,4 +1,4 @@
-#include "node/apps/standby/change_standby.h"
+#include "node/apps/decide/change_standby.h"
 
 #include <string.h>
 

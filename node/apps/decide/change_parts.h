@@ -1,10 +1,10 @@
 /*
  * change_parts - what the files that apply a change share.
  */
-#ifndef FLY_NODE_APPS_CHANGE_PARTS_H
-#define FLY_NODE_APPS_CHANGE_PARTS_H
+#ifndef FLY_NODE_APPS_DECIDE_CHANGE_PARTS_H
+#define FLY_NODE_APPS_DECIDE_CHANGE_PARTS_H
 
-#include "node/apps/change.h"
+#include "node/apps/decide/change.h"
 
 struct change {
     struct app_draft *d;

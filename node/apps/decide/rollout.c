@@ -1,13 +1,13 @@
-#include "node/apps/rollout.h"
+#include "node/apps/decide/rollout.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/decide/verdict.h"
 #include "node/apps/in_place.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/verdict_services.h"
 #include "node/apps/slots.h"
-#include "node/apps/verdict.h"
 
 #define PREPARE FLY__V1__APP_PHASE__APP_PHASE_PREPARE
 #define COMMAND FLY__V1__APP_PHASE__APP_PHASE_COMMAND

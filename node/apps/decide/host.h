@@ -1,8 +1,8 @@
 /*
  * host - what a host does so that its replicas of an app match its slots. Pure.
  */
-#ifndef FLY_NODE_APPS_HOST_H
-#define FLY_NODE_APPS_HOST_H
+#ifndef FLY_NODE_APPS_DECIDE_HOST_H
+#define FLY_NODE_APPS_DECIDE_HOST_H
 
 #include "node/apps/view.h"
 

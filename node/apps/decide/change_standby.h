@@ -1,10 +1,10 @@
 /*
  * change_standby - applies a user's fly.v1.StandbyChange to a record, or refuses it. Pure.
  */
-#ifndef FLY_NODE_APPS_STANDBY_CHANGE_STANDBY_H
-#define FLY_NODE_APPS_STANDBY_CHANGE_STANDBY_H
+#ifndef FLY_NODE_APPS_DECIDE_CHANGE_STANDBY_H
+#define FLY_NODE_APPS_DECIDE_CHANGE_STANDBY_H
 
-#include "node/apps/change_parts.h"
+#include "node/apps/decide/change_parts.h"
 
 /* These return false after a refusal. */
 bool change_standby(const struct change *c);

@@ -1,12 +1,12 @@
-#include "node/apps/change.h"
+#include "node/apps/decide/change.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "node/apps/adopt.h"
-#include "node/apps/change_parts.h"
-#include "node/apps/rollout.h"
-#include "node/apps/standby/change_standby.h"
+#include "node/apps/decide/change_parts.h"
+#include "node/apps/decide/change_standby.h"
+#include "node/apps/decide/rollout.h"
 #include "node/apps/standby/standbys.h"
 
 static Fly__V1__AppEvent *note(const struct change *c, Fly__V1__AppEventKind kind, const char *text)

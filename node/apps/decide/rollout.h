@@ -1,8 +1,8 @@
 /*
  * rollout - takes a release through its phases, until it is deployed or has failed. Pure.
  */
-#ifndef FLY_NODE_APPS_ROLLOUT_H
-#define FLY_NODE_APPS_ROLLOUT_H
+#ifndef FLY_NODE_APPS_DECIDE_ROLLOUT_H
+#define FLY_NODE_APPS_DECIDE_ROLLOUT_H
 
 #include "node/apps/draft.h"
 #include "node/apps/place.h"

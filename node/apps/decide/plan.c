@@ -1,7 +1,7 @@
-#include "node/apps/plan.h"
+#include "node/apps/decide/plan.h"
 
 #include "node/apps/adopt.h"
-#include "node/apps/rollout.h"
+#include "node/apps/decide/rollout.h"
 #include "node/apps/services/services.h"
 #include "node/apps/slots.h"
 #include "node/apps/standby/standbys.h"

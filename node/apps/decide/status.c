@@ -1,4 +1,4 @@
-#include "node/apps/status.h"
+#include "node/apps/decide/status.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * change_restore - makes a release from a backup current at once. A rollout would discard the
  * release if its replicas lacked capacity, or waited for an app that is restored later.
  */
-#include "node/apps/change_parts.h"
-#include "node/apps/rollout.h"
+#include "node/apps/decide/change_parts.h"
+#include "node/apps/decide/rollout.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/volume_group.h"
 #include "node/apps/slots.h"

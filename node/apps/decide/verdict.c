@@ -1,4 +1,4 @@
-#include "node/apps/verdict.h"
+#include "node/apps/decide/verdict.h"
 
 #include <stdio.h>
 #include <string.h>

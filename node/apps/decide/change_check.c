@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/apps/change.h"
+#include "node/apps/decide/change.h"
 #include "node/apps/services/depends.h"
 #include "proto/base/id.h"
 #include "proto/model/failover.h"

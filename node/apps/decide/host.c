@@ -1,4 +1,4 @@
-#include "node/apps/host.h"
+#include "node/apps/decide/host.h"
 
 #include "node/apps/adopt.h"
 #include "node/apps/standby/groups.h"

@@ -1,8 +1,8 @@
 /*
  * verdict - whether the new replicas of a rollout are good, bad, or not known yet. Pure.
  */
-#ifndef FLY_NODE_APPS_VERDICT_H
-#define FLY_NODE_APPS_VERDICT_H
+#ifndef FLY_NODE_APPS_DECIDE_VERDICT_H
+#define FLY_NODE_APPS_DECIDE_VERDICT_H
 
 #include "node/apps/draft.h"
 #include "node/apps/timers.h"

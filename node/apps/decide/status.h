@@ -1,8 +1,8 @@
 /*
  * status - an app's desired state against what was observed, with the cause. Pure.
  */
-#ifndef FLY_NODE_APPS_STATUS_H
-#define FLY_NODE_APPS_STATUS_H
+#ifndef FLY_NODE_APPS_DECIDE_STATUS_H
+#define FLY_NODE_APPS_DECIDE_STATUS_H
 
 #include "node/apps/view.h"
 

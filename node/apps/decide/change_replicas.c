@@ -3,9 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/apps/change_parts.h"
+#include "node/apps/decide/change_parts.h"
+#include "node/apps/decide/rollout.h"
 #include "node/apps/in_place.h"
-#include "node/apps/rollout.h"
 #include "node/apps/services/depends.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/volume_group.h"
