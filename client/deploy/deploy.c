@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
+#include "client/compose/compose.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
@@ -369,11 +370,16 @@ int deploy_app(struct deploy *d)
 {
     const json_t *env_files = json_object_get(d->compose, "env-file");
 
+    deploy_plan_make(&d->plan);
+    deploy_target_init(&d->target, &d->command, d->plan.input.name);
+    /* A Compose project reads these files in another way. */
+    if (env_files != NULL && d->plan.source.kind == DEPLOY_FOLDER &&
+        compose_find(d->plan.source.path) != NULL && deploy_look_up(d) && is_project(d)) {
+        return DEPLOY_OTHER_KIND;
+    }
     for (size_t i = 0; i < json_array_size(env_files); i++) {
         variables_take_file(&d->plan.input.program.variables,
                             json_string_value(json_array_get(env_files, i)));
     }
-    deploy_plan_make(&d->plan);
-    deploy_target_init(&d->target, &d->command, d->plan.input.name);
     return d->inherit.only_plan ? show_plan(d) : deploy(d);
 }

@@ -29,6 +29,10 @@ bool vm_stop_parse_signal(const char *text, uint32_t *out)
     const char *name = strncasecmp(text, "SIG", 3) == 0 ? text + 3 : text;
     uint32_t number = command_number(text, 2);
 
+    if (strncasecmp(name, "RTMIN+", strlen("RTMIN+")) == 0) { /* systemd stops at RTMIN+3 */
+        const uint32_t offset = command_number(name + strlen("RTMIN+"), 2);
+        number = offset != 0 ? (uint32_t)SIGRTMIN + offset : 0;
+    }
     for (int i = 1; i <= SIGSYS; i++) {
         if (strcasecmp(name, sigabbrev_np(i)) == 0) {
             number = (uint32_t)i;

@@ -90,25 +90,27 @@ int cluster_describe(struct stack *stack, const struct deploy_target *t)
 
 /* A VM's limit must fit its host. The smallest host sets the limit, so that every host can run the
  * service, but a host below SMALL_HOST_BYTES is left out if there is a larger one. */
-uint64_t cluster_memory_limit(const struct deploy_target *t)
+struct cluster_memory cluster_memory(const struct deploy_target *t)
 {
     Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    uint64_t limit = 0;
+    struct cluster_memory memory = {0, 0};
 
     request.limit = MACHINES_MAX;
     if (command_try(t->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
         for (size_t i = 0; i < list->n_machines; i++) {
             const Fly__V1__Machine *m = list->machines[i];
-            const bool better = limit < SMALL_HOST_BYTES ? m->memory_bytes > limit
-                                                         : m->memory_bytes >= SMALL_HOST_BYTES &&
-                                                               m->memory_bytes < limit;
-            if (m->programs && better && deploy_regions_allow(t->of.region, m->region)) {
-                limit = m->memory_bytes;
+            const uint64_t bytes =
+                m->programs && deploy_regions_allow(t->of.region, m->region) ? m->memory_bytes : 0;
+            if (memory.usual_bytes < SMALL_HOST_BYTES
+                    ? bytes > memory.usual_bytes
+                    : bytes >= SMALL_HOST_BYTES && bytes < memory.usual_bytes) {
+                memory.usual_bytes = bytes;
             }
+            memory.largest_bytes = bytes > memory.largest_bytes ? bytes : memory.largest_bytes;
         }
     }
     rpc_reply_fini(&reply);
-    return limit;
+    return memory;
 }

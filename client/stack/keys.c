@@ -223,11 +223,10 @@ static void check_mapping(struct pending *parent)
         const struct rule *rule = find_rule(parent->scope, name);
         struct pending child = *parent;
         child.key.path[child.depth++] = name;
-        if (strncmp(name, "x-", 2) == 0) {
-            if (parent->depth > 0) { /* at the top level, extensions hold anchors */
-                stack_note(child.key, "has no effect: it is an extension for another tool");
-            }
-        } else if (rule == NULL) {
+        if (strncmp(name, "x-", 2) == 0) { /* an extension, which usually holds anchors */
+            continue;
+        }
+        if (rule == NULL) {
             stack_refuse(child.key, "unknown key: check its spelling and indentation");
         } else if (rule->effect == GROUP || rule->effect == EACH) {
             child.scope = parent->depth > 0 ? stack_format("%s.%s", parent->scope, name) : name;

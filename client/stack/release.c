@@ -17,33 +17,45 @@ static bool stated(const json_t *earlier, const char *what, const char *service)
     return json_object_get(json_object_get(earlier, what), service) != NULL;
 }
 
+static void keep_size(struct stack_service *service, const Fly__V1__AppProcess *live,
+                      const json_t *earlier)
+{
+    struct deploy_process *p = &service->process;
+    const struct reservation reserved = VM_SIZE_RESERVED_OF(live);
+
+    p->cores = live->cores;
+    p->reserved.millicores = reserved.millicores;
+    if (!service->states_count && !stated(earlier, STATED_COUNT, p->name)) {
+        p->count = live->count;
+    }
+    if (!service->states_memory && !stated(earlier, STATED_MEMORY, p->name) &&
+        live->memory_bytes >= p->reserved.memory_bytes) {
+        p->memory_bytes = live->memory_bytes;
+        if (reserved.memory_bytes == 0) { /* `flyrpc scale --memory` reserves all of it */
+            p->reserved.memory_bytes = 0;
+        }
+    }
+}
+
 void release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier)
 {
-    const uint64_t limit = cluster_memory_limit(t);
+    const struct cluster_memory memory = cluster_memory(t);
 
     for (size_t i = 0; i < stack->count; i++) {
         struct stack_service *service = &stack->services[i];
         struct deploy_process *p = &service->process;
         const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
-        live = live != NULL && live->service != NULL ? live : NULL;
-        if (!service->states_memory && limit >= p->reserved.memory_bytes) {
-            p->memory_bytes = limit;
+        if (!service->states_memory && memory.usual_bytes >= p->reserved.memory_bytes) {
+            p->memory_bytes = memory.usual_bytes;
+        } else if (p->memory_bytes > memory.largest_bytes &&
+                   memory.largest_bytes > p->reserved.memory_bytes) {
+            p->memory_bytes = memory.largest_bytes; /* a higher limit would never be reached */
         }
-        if (live == NULL) {
-            continue;
+        if (live != NULL && live->service != NULL) {
+            keep_size(service, live, earlier);
         }
-        p->cores = live->cores;
-        p->reserved.millicores = VM_SIZE_RESERVED_OF(live).millicores;
-        if (!service->states_count && !stated(earlier, STATED_COUNT, p->name)) {
-            p->count = live->count;
-        }
-        if (!service->states_memory && !stated(earlier, STATED_MEMORY, p->name) &&
-            live->memory_bytes >= p->reserved.memory_bytes) {
-            p->memory_bytes = live->memory_bytes;
-            if (VM_SIZE_RESERVED_OF(live).memory_bytes == 0) { /* by `flyrpc scale --memory` */
-                p->reserved.memory_bytes = 0;
-            }
-        }
+        /* The digest depends on this form, which a size from the app's record also has. */
+        p->reserved = vm_size_reserved(p->reserved, p->memory_bytes);
     }
 }
 

@@ -320,9 +320,12 @@ static const struct deploy_release *find_service(struct deploy_target *t,
 static void keep_place(struct program *earlier, const struct program *now)
 {
     const Fly__V1__Variable *record = variables_get(&now->variables, RECORD_VARIABLE);
+    Fly__V1__Service *service = deploy_allocate(sizeof *service);
 
-    earlier->workload.service->depends_on = now->workload.service->depends_on;
-    earlier->workload.service->n_depends_on = now->workload.service->n_depends_on;
+    *service = *earlier->workload.service;
+    service->depends_on = now->workload.service->depends_on;
+    service->n_depends_on = now->workload.service->n_depends_on;
+    earlier->workload.service = service;
     (void)variables_drop(&earlier->variables, RECORD_VARIABLE);
     if (record != NULL) {
         variables_replace(&earlier->variables, record);

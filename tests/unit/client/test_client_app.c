@@ -223,9 +223,6 @@ static void test_manifests(void **state)
         {{{"Procfile", "web node\n"}},
          "Procfile:1: expected NAME: COMMAND, such as web: node server.js"},
         {{{"package.json", "{\n\"a\": }"}}, "package.json:2: unexpected token near '}'"},
-        {{{"compose.yaml", "services:"}},
-         "compose.yaml is not supported: add a Procfile with a line such as web: python3 app.py, "
-         "or deploy the app's image by name"},
     };
     char got[ROOM];
 
