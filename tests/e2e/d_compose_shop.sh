@@ -78,8 +78,8 @@ write_order first
 wait_for 60 "the worker to ship the order" has_order first
 
 step "unpublished ports stay private"
-expect_exit 0 fly ps shop --json
-expect_json 'map(select(.port > 0) | .process) == ["web"]'
+stack_is shop '[.replicas[] | select(.vm.port) | .process] == ["web"]' || fail "only web should have a host port"
+expect_json '[.status.app.current.processes[].publish // empty] == []'
 
 step "an unchanged project restarts nothing, and a changed file only its service"
 before=$(ids web worker db cache)
