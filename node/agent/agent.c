@@ -97,7 +97,10 @@ static void answer(struct agent *a, const struct job *job)
     if (job->question <= AGENT_LAYER_GET) {
         layers_answer(a, job->question, &job->upload, job->ticket);
     } else if (job->question == AGENT_USAGE) {
-        usage_answer(a->vms.fd, &a->hooks, job->upload.bytes, job->ticket);
+        const struct fly_writer used = usage_measure(a->vms.fd, job->upload.bytes, AGENT_USAGE_MAX);
+        a->hooks.told(a->hooks.user, job->ticket,
+                      &(struct agent_told){.bytes = {used.data, used.size}});
+        free(used.data);
     } else if (job->question == AGENT_LOGS) {
         retained_logs_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_VOLUMES || job->question == AGENT_TRANSFER) {

@@ -9,10 +9,9 @@
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
 
-void usage_answer(int vms_dir, const struct agent_hooks *hooks, struct fly_bytes ids,
-                  uint64_t ticket)
+struct fly_writer usage_measure(int vms_dir, struct fly_bytes ids, size_t max)
 {
-    const size_t count = ids.size / 8 < AGENT_USAGE_MAX ? ids.size / 8 : AGENT_USAGE_MAX;
+    const size_t count = ids.size / 8 < max ? ids.size / 8 : max;
     const enum cgroup_layout layout = cgroup_memory_layout();
     struct fly_reader in = fly_reader_over(ids.data, ids.size);
     struct fly_writer out = fly_writer_over(malloc(24 * count + 1), 24 * count);
@@ -29,6 +28,5 @@ void usage_answer(int vms_dir, const struct agent_hooks *hooks, struct fly_bytes
         fly_put_u64(&out,
                     fstatat(vms_dir, path, &disk, 0) == 0 ? 512 * (uint64_t)disk.st_blocks : 0);
     }
-    hooks->told(hooks->user, ticket, &(struct agent_told){.bytes = {out.data, out.size}});
-    free(out.data);
+    return out;
 }

@@ -2,9 +2,9 @@
 #ifndef FLY_NODE_AGENT_USAGE_USAGE_H
 #define FLY_NODE_AGENT_USAGE_USAGE_H
 
-#include "node/agent/agent.h"
+#include "proto/base/bytes.h"
 
-void usage_answer(int vms_dir, const struct agent_hooks *hooks, struct fly_bytes ids,
-                  uint64_t ticket);
+/* The answer to AGENT_USAGE for at most `max` VMs. The caller frees its data. */
+struct fly_writer usage_measure(int vms_dir, struct fly_bytes ids, size_t max);
 
 #endif
