@@ -38,12 +38,11 @@ enum {
 #define UNSET_OPTIONS RECORD_OPTIONS ", compose, file, env-file, profile"
 
 static const char doc[] =
-    "Deploys a directory (default: the current one), Compose project, git repository or image.\v"
+    "Deploys a directory (default: .), Compose project, git repository or image.\v"
     "A command after -- overrides the detected start command. The old release stops once the new "
     "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
     "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env, "
-    "--env-file and --build-arg. A Compose project also keeps --env-file, whose variables it "
-    "interpolates.";
+    "--build-arg and a program's --env-file.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",
@@ -184,7 +183,7 @@ static const struct argp_option *options(void)
 {
     static const struct argp_option own[] = {
         {"plan", KEY_PLAN, NULL, 0, "Show what would be deployed, without deploying", 0},
-        {"file", 'f', "FILE", 0, "Deploy this Compose file; further ones override it", 0},
+        {"file", 'f', "FILE", 0, "Deploy this Compose file; repeatable", 0},
         {"profile", KEY_PROFILE, "NAME", 0, "Activate a profile of the Compose file; repeatable",
          0},
         {"force-recreate", KEY_RECREATE, NULL, 0, "Restart unchanged Compose services too", 0},

@@ -17,6 +17,10 @@ services_are() {
     expect_exit 0 fly ps box --json
     expect_equal "$(jq -r 'map(.process) | sort | join(" ")' "$out")" "$*" "the replicas"
 }
+commit_all() {
+    git -C "$1" init -q -b main && git -C "$1" add . &&
+        git -C "$1" -c user.name=test -c user.email=test@example.com commit -qm first || fail "cannot commit"
+}
 edge_deploy_ended() {
     expect_exit 0 fly rpc call --json fly.v1.Deploys/Get "{\"id\":\"$1\",\"wait_ms\":2000}"
     jq -e '.state | test("SUCCEEDED|FAILED")' "$out" >/dev/null
@@ -35,6 +39,10 @@ plan_on_edge() {
 }
 
 stack_hosts_up
+power_off 3
+printf '{"state": "%s", "host-access": "%s"}\n' "$tmp/home3/state" "$tmp/access.json" \
+    >"$tmp/home3/.config/flylight/flynode.json"
+power_on 3
 image_begin idle
 image_push idle:latest --config.cmd sleep --config.cmd infinity
 mkdir -p "$box"/{data,idle}
@@ -124,13 +132,37 @@ run fly deploy "$box" -f compose.yaml -f host.yaml
 [ "$code" -ne 0 ] || fail "a host path was mounted without permission"
 expect_text "$err" '"paths"'
 
+step "a service runs on the one host that allows its path"
+printf '{"paths": ["%s"]}\n' "$tmp/images" >"$tmp/access.json"
+mkdir "$tmp/bound"
+printf 'services:\n  app: {image: idle, init: true, volumes: ["%s:/host:ro"], cpus: 0.5, ports: ["443:443"]}\n' \
+    "$tmp/images" >"$tmp/bound/compose.yaml"
+stack_deploy "$tmp/bound"
+expect_text "$err" "port 443 belongs to the edges' proxy"
+inside bound 'ls /host' idle
+inside bound 'cd /sys/fs/cgroup; cat cpu.max cpu/cpu.cfs_quota_us 2>/dev/null | sed "s/ .*//"' 50000
+expect_exit 0 fly ps bound --json
+expect_json '.[0].machine | startswith("host3")'
+
+step "an inline Dockerfile and a context in a git repository"
+mkdir -p "$tmp/library/sub" "$tmp/built"
+printf 'FROM idle\nCOPY word /word\n' >"$tmp/library/sub/Dockerfile"
+echo cloned >"$tmp/library/sub/word"
+commit_all "$tmp/library"
+cat >"$tmp/built/compose.yaml" <<YAML
+services:
+  cloned: {build: "file://$tmp/library#main:sub", init: true}
+  inline: {build: {dockerfile_inline: "FROM idle\\nENV WORD=inline"}, init: true}
+YAML
+stack_deploy "$tmp/built"
+inside built/cloned 'cat /word' cloned
+inside built/inline 'echo $WORD' inline
+
 step "a git repository, and an archive on an edge"
 mkdir "$tmp/notes"
 printf 'services:\n  app: {image: idle, init: true, volumes: ["./text:/text:ro"]}\n' >"$tmp/notes/compose.yaml"
 echo hello >"$tmp/notes/text"
-git -C "$tmp/notes" init -q
-git -C "$tmp/notes" add .
-git -C "$tmp/notes" -c user.name=test -c user.email=test@example.com commit -qm notes
+commit_all "$tmp/notes"
 stack_deploy "file://$tmp/notes"
 inside notes/app 'cat /text' hello
 printf 'name: pasted\nservices:\n  app: {build: ., environment: ["SEEN=${HOME:-nothing}"]}\n' >"$tmp/notes/compose.yaml"

@@ -3,7 +3,6 @@
 # services restart, and the data survives a redeploy, a rollback and a power cut.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/compose/stack.sh"
-command -v buildah >/dev/null || { echo "$script: skipped: needs buildah"; exit 77; }
 
 shop=$tmp/shop
 postgres_bin=/usr/lib/postgresql/15/bin
