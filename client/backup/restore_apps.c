@@ -214,9 +214,12 @@ static bool restore_record(struct app_restore *a)
         return false;
     }
     restore_done(a->r, "app", a->app->name, a->app->owner);
-    if (a->app->n_standbys > 0) {
-        command_say(job->command, "app %s had a standby: turn it on with `flyrpc volume standby`",
-                    a->app->name);
+    for (size_t i = 0; i < a->app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = a->app->standbys[i];
+        if (entry->standby != 0 && entry->n_volumes > 0) {
+            command_say(job->command, "to have a standby again, run `flyrpc volume standby %s`",
+                        entry->volumes[0]);
+        }
     }
     return lost == NULL ||
            backup_fail(job, FLY_DATA_LOSS,

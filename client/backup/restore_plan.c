@@ -167,6 +167,35 @@ static bool read_cluster(struct restoring *r)
     return r->queues != NULL;
 }
 
+static bool has_standby(const Fly__V1__App *app, const Fly__V1__SavedVolume *v)
+{
+    for (size_t i = 0; strcmp(app->owner, v->owner) == 0 && i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        for (size_t k = 0; entry->standby != 0 && k < entry->n_volumes; k++) {
+            if (strcmp(entry->volumes[k], v->name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool check_standbys(struct restoring *r)
+{
+    for (size_t i = 0; i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        for (size_t k = 0; k < r->apps->n_apps; k++) {
+            if (has_standby(r->apps->apps[k]->app, v)) {
+                return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                                   "volume %s has a standby, whose copy may be newer: promote it, "
+                                   "or run `flyrpc volume standby %s --off` first",
+                                   v->name, v->name);
+            }
+        }
+    }
+    return true;
+}
+
 /* A silent host may have a newer copy of a volume, and would bring it back. */
 static bool check_hosts(struct restoring *r)
 {
@@ -212,5 +241,5 @@ bool restore_plan(struct restoring *r)
     }
     select_all(r);
     r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
-    return check_hosts(r);
+    return check_standbys(r) && check_hosts(r);
 }

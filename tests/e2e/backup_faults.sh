@@ -191,3 +191,25 @@ json_get '.jobs[0].data' | base64 -d | cmp - "$tmp/large" || fail "the large job
 expect_exit 0 flyrpc quota --json
 expect_json 'any(.subject == "ada" and .max.vms == 7)'
 expect_exit 0 flyrpc backup check
+
+step "a stopped app moves off a host that was given up"
+cluster_join d --roles peer,edge --region NRT
+take_vm_ports
+ports[d]=$vm_ports
+host d
+wait_for 30 "both hosts" sh -c 'flyrpc machines --json | jq -e "length == 2" >/dev/null'
+expect_exit 0 flyrpc deploy "$tmp/app" --name lost --region NRT,any --volume lost:/var/db:20MB
+write_note lost one
+expect_exit 0 flyrpc stop lost --wait
+expect_exit 0 flyrpc backup now
+expect_exit 0 flyrpc slice list --json
+slice=$(json_get '.[] | select(.owner == "d") | .slice')
+stop_node d
+wait_for 30 "d to leave" members_are left d
+expect_exit 0 flyrpc slice forget "$slice" --yes
+expect_exit 0 flyrpc backup restore --app lost --yes
+expect_exit 0 flyrpc apps --json
+expect_json 'any(.name == "lost" and .state == "stopped")'
+expect_exit 0 flyrpc start lost
+expect_note lost one
+refused "several clusters" flyrpc backup restore --skip-existing

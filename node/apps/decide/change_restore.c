@@ -26,6 +26,21 @@ static void take_settings(const struct change *c)
     }
 }
 
+/* After a move, the record names the only host that may write. If that host was given up, the
+ * restored volumes begin without this history. */
+static void drop_lost_primaries(const struct change *c)
+{
+    struct app_draft *d = c->d;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < d->app.n_standbys; i++) {
+        if (d->standbys[i].standby != 0 || !view_host(c->v, d->standbys[i].primary)->forgotten) {
+            d->standbys[kept++] = d->standbys[i];
+        }
+    }
+    d->app.n_standbys = kept;
+}
+
 bool change_restore(const struct change *c)
 {
     const Fly__V1__App *saved = c->q->restore;
@@ -44,6 +59,7 @@ bool change_restore(const struct change *c)
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         d->next.processes[i].waiting = d->next.processes[i].completed = false;
     }
+    drop_lost_primaries(c);
     (void)volume_groups_place(d, c->v, &lack);
     (void)rollout_place(d, c->v, &lack);
     for (size_t i = 0; i < d->app.n_slots; i++) {
