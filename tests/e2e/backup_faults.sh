@@ -185,11 +185,11 @@ expect_note near one
 expect_note far two
 wait_for 60 "the old secret" has_key
 expect_exit 0 flyrpc work stats --json
-expect_json 'map([.name, .pending, .failed]) == [["mail", 1, 1], ["many", 1100, 0]]'
+expect_json 'map([.queue, .pending, .failed]) == [["mail", 1, 1], ["many", 1100, 0]]'
 expect_exit 0 flyrpc rpc call --json fly.v1.Work/Change '{"kind": "WORK_KIND_LEASE", "queue": "mail", "worker": "test"}'
 json_get '.jobs[0].data' | base64 -d | cmp - "$tmp/large" || fail "the large job changed"
 expect_exit 0 flyrpc quota --json
-expect_json 'any(.subject == "ada" and .max.vms == 7)'
+expect_json 'any(.subject == "ada" and .vms_max == 7)'
 expect_exit 0 flyrpc backup check
 
 step "a stopped app moves off a host that was given up"

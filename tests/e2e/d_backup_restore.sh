@@ -40,6 +40,9 @@ expect_exit 0 fly domains add shop shop.example.org --no-https
 expect_exit 0 fly work cron reports nightly '0 3 * * *' --data yesterday
 expect_exit 0 fly work put reports --data waiting
 port_before=$(stable_port)
+expect_exit 0 fly token create --scope regions,launch,read,destroy,watch,run,exec --ttl 1h
+token=$(cat "$out")
+cp "$tmp/home1/state/tls-ca.pem" "$tmp/ca"
 
 step "a backup during writes"
 mkdir "$tmp/disk"
@@ -75,8 +78,8 @@ join_token=$(json_get .join_token)
 start_host 5
 expect_exit 0 at 6 flynode join --host --region SIN "$join_token"
 start_host 6
-# the laptop keeps its old login, and needs only the new address
-fly() { at "$laptop" env FLYRPC_ADDR=tls+tcp://10.74.0.5:7401 flyrpc "$@"; }
+fly() { at "$laptop" env FLYRPC_ADDR=tls+tcp://10.74.0.5:7401 FLYRPC_TOKEN="$token" FLYRPC_CA="$tmp/ca" flyrpc "$@"; }
+expect_exit 0 fly members # with the token and the CA of the lost cluster
 wait_for 60 "2 hosts" has_hosts 2
 
 step "one command restores everything"
