@@ -188,6 +188,7 @@ static bool read_from(struct reading *r, Fly__V1__ReadReleaseFileRequest *q,
         progress_transfer(what, q->file->offset, part->size);
         rpc_reply_fini(&reply);
     }
+    progress_end();
     (void)(q->layer ? crypto_hash_sha256_final(&layer, digest)
                     : crypto_generichash_final(&directory, digest, sizeof digest));
     return memcmp(digest, file->digest.data, sizeof digest) == 0 ||

@@ -98,7 +98,7 @@ expect_equal "$(stable_port)" "$port_before" "the app's port"
 has_schedules() { fly work cron --json 2>"$err" | jq -e 'map(.plan // .name) | sort == ["clean", "nightly"]' >"$out"; }
 wait_for 60 "both schedules" has_schedules
 expect_exit 0 fly work list reports --json
-expect_json 'any(.state == "pending" and .user == "ada")'
+expect_json 'any(.status == "pending" and .user == "ada")'
 
 step "the earlier release is back too"
 expect_exit 0 fly rollback shop
