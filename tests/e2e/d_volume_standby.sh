@@ -35,6 +35,7 @@ is_direct() { ! mountpoint -q "$(image_on "$1" db)" && [ -f "$(image_on "$1" db)
 no_copies() { [ -z "$(ls "$tmp"/home*/state/standby/* 2>/dev/null)" ]; }
 
 step "PostgreSQL on three hosts"
+with_etcd
 app_hosts_up 3
 expect_mounts
 postgres_image "$tmp/postgres.tar"

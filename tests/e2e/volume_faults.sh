@@ -107,6 +107,7 @@ during_promotion() {
 }
 
 step "an app with two volumes and a standby (seed $seed)"
+with_etcd
 app_hosts_up 3
 expect_mounts
 mkdir "$tmp/app"

@@ -9,6 +9,7 @@
 #include "node/agent/standby/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/base/log.h"
 
 static size_t index_of(const struct id_set *set, uint64_t id)
 {
@@ -136,6 +137,9 @@ enum fly_status standbys_admit(struct agent *a, uint64_t vm, const Fly__V1__Work
     }
     (void)closedir(list);
     if (status == FLY_ABORTED) {
+        char id[VMID_TEXT_SIZE];
+        vmid_format(vm, id);
+        fly_log_info("agent.volume_waits", F_STR("vm", id));
         set_member(&standbys_of(a)->waiting, vm, true);
         FLY_CHECK(pthread_mutex_lock(&a->lock) == 0);
         agent_core_wait(a->core, vm, error->text, fly_clock_boot_ms());

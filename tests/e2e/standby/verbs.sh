@@ -2,11 +2,14 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 command -v qemu-storage-daemon >/dev/null || { echo "$script: skipped: needs qemu-storage-daemon"; exit 77; }
 . "$root/tests/unpacked.sh"
-unpacked etcd etcd-server
-PATH=$PATH:${program%/*}
 
 volumes=()
 
+# Call it before the hosts start.
+with_etcd() {
+    unpacked etcd etcd-server
+    PATH=$PATH:${program%/*}
+}
 has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
 await_quorum() {
     wait_for 300 "the hosts to form a quorum" has_quorum
@@ -50,10 +53,12 @@ await_current() { await_group '.state == "current" and .writable and .cause == n
 # daemon_of I - the process id of qemu-storage-daemon on that host
 daemon_of() { pgrep -P "$(cat "$tmp/home$1"/state/standby/[0-9a-f]*/tracker)"; }
 
+# Compares every byte, but need not read the holes of thin images.
 images_are_equal() {
     local volume
     for volume in "${volumes[@]}"; do
-        cmp "$(image_on "$primary" "$volume")" "$(group_get .copy.directory)/$volume/disk" >"$out" 2>&1 || return
+        qemu-img compare -U -f raw -F raw "$(image_on "$primary" "$volume")" \
+            "$(group_get .copy.directory)/$volume/disk" >"$out" 2>&1 || return
     done
 }
 
