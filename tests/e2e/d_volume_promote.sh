@@ -40,9 +40,9 @@ expect_text "$out" box_shared
 await_current
 wait_for 90 "a write" inside writer 'head -c 30000000 /dev/urandom >/own/big && sync -f /own'
 wait_for 120 "equal images" images_are_equal
-full=$(group_get .copy.size_bytes)
+await_group '.copy.size_bytes > 30000000'
 wait_for 90 "a deletion" inside writer 'rm /own/big && sync -f /own'
-await_group ".copy.size_bytes < $full - 20000000"
+await_group '.copy.size_bytes < 20000000'
 wait_for 120 "equal images" images_are_equal
 run fly volume restore box_own
 [ "$code" -ne 0 ] || fail "a volume with a standby was restored"

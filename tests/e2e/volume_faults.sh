@@ -114,7 +114,8 @@ mkdir "$tmp/app"
 cp "$root/tests/e2e/standby/writer.py" "$tmp/app"
 touch "$tmp/writes"
 python3 "$root/tests/e2e/standby/witness.py" "$tmp" &
-expect_exit 0 fly deploy "$tmp/app" --name writer --volume a:/a:24MB --volume b:/b:24MB -- python3 writer.py "$mark"
+expect_exit 0 fly deploy "$tmp/app" --name writer --worker --volume a:/a:24MB --volume b:/b:24MB \
+    -- python3 writer.py "$mark"
 await_quorum
 expect_exit 0 fly volume standby a --interval 1s --failover 10s
 settle
