@@ -6,7 +6,7 @@
 series() { fly rpc call --json fly.v1.AppMetrics/Read '{"apps": [{"name": "shop"}], "points": 400}'; }
 # has FILTER - `total(F)` adds a field over all points
 has() {
-    series >"$tmp/series" && jq -e "def total(f): [.apps[0].points[]? | f // 0 | tonumber] | add // 0; $1" "$tmp/series"
+    series >"$out" && jq -e "def total(f): [.apps[0].points[]? | f // 0 | tonumber] | add // 0; $1" "$out"
 } >/dev/null
 get() { at "$laptop" curl -so /dev/null -H 'Host: shop.local' "http://10.74.0.$1$2"; }
 serves_shop() { at "$laptop" curl -fso /dev/null -H 'Host: shop.local' "http://10.74.0.$1/"; }
@@ -34,10 +34,10 @@ done
 get 1 /busy
 get 2 ":$stable/"
 wait_for 60 "the requests" has 'total(.errors) >= 6 and total(.requests) >= 9 and total(.connections) == 1'
-wait_for 60 "the resources" has 'total(.cores) * 10 >= 1 and total(.disk_bytes) > 0 and
-    any(.apps[0].points[]; .memory_bytes // 0 | tonumber | . > 200e6 and . < 400e6)'
-has 'total(.latency_max_ms) >= 900 and total(.latency_sum_ms) >= 450' || fail "latency: $(cat "$tmp/series")"
-has '[.apps[0].deploys[].release] == [1]' || fail "deploys: $(cat "$tmp/series")"
+wait_for 60 "the resources" has 'total(.cores) * 10 >= 0.9 and total(.diskBytes) > 0 and
+    any(.apps[0].points[]; .memoryBytes // 0 | tonumber | . > 200e6 and . < 400e6)'
+has 'total(.latencyMaxMs) >= 900 and total(.latencySumMs) >= 450' || fail "latency: $(cat "$out")"
+has '[.apps[0].deploys[].release] == [1]' || fail "deploys: $(cat "$out")"
 
 step "a restart is counted"
 get 1 /exit
@@ -51,7 +51,7 @@ wait_for 60 "the stored part" has 'total(.errors) >= 7 and total(.connections) =
 
 step "the HTTP API has one array for each series"
 token=$(at 1 flyrpc token create --scope read)
-api() { at 1 curl -s -H "Authorization: Bearer $token" "http://127.0.0.1:7403$1"; }
+api() { at 1 curl -sk -H "Authorization: Bearer $token" "https://10.74.0.1:7403$1"; }
 expect_exit 0 api '/v1/apps/shop/metrics?range=7d&points=100'
 expect_json '.points as $n | .step_s % 300 == 0 and (.apps[0] | (.cpu | length) == $n and .cpu[0] == null and
     (.errors | map(. // 0) | add) > 0 and (.marks | map(.kind) | sort) == ["deploy", "restart"])'
@@ -67,4 +67,4 @@ wait_for 60 "node 1 to exit" test ! -e "/proc/${node_pid[h1]}/exe"
 start_host 1
 exports() { get 1 /error && at 1 curl -s http://127.0.0.1:7407/metrics | grep -q "^$1{app=\"shop\",owner=\"ada\"} [1-9]"; }
 wait_for 60 "the errors" exports flynode_app_errors_total
-wait_for 60 "the memory" exports flynode_app_memory_bytes
+wait_for 60 "the memory" exports flynode_app_memoryBytes

@@ -87,7 +87,7 @@ static int compare_vms(const void *a, const void *b)
 static void follow(const struct front *f, const struct vm *vm, struct usage_vm *out)
 {
     const struct usage *u = f->usage;
-    const bool is_new = u->sampled_ms != 0 && vm->created_ms >= u->sampled_ms - STEP_MS;
+    const bool is_new = vm->created_ms >= u->sampled_ms - STEP_MS;
 
     *out = (struct usage_vm){
         .id = vm->id, .restarts = vm->seen.restarts, .release = failover_release(vm->labels)};
@@ -294,6 +294,7 @@ void usage_create(struct front *f)
     f->usage = calloc(1, sizeof *f->usage);
     FLY_CHECK(f->usage != NULL);
     f->usage->store = usage_store_create(f->config.state);
+    f->usage->sampled_ms = fly_clock_wall_ms();
     front_timer_set(f, &f->usage->tick, STEP_MS - fly_clock_wall_ms() % STEP_MS + PROXY_LEAD_MS,
                     on_tick);
 }

@@ -29,7 +29,7 @@ struct usage {
     size_t app_count;
     struct usage_vm *vms; /* in the order of their ids */
     size_t vm_count;
-    int64_t sampled_ms; /* wall clock; 0: never */
+    int64_t sampled_ms; /* wall clock; at first, when the node started */
     int64_t step_s;     /* to which the sample in progress belongs */
     uint32_t samples;
     bool asking; /* the agent has yet to answer */
