@@ -124,16 +124,16 @@ cmp "$tmp/site/index.html" "$out" || fail "it is another one there"
 expect_exit 0 flyrpc destroy "$vm"
 
 step "volumes are kept there"
-expect_exit 0 flyrpc launch --region SIN --memory 50MB --cores 1 --volume data:/srv:20MB --wait --json -- sleep 1000
+expect_exit 0 flyrpc launch --region SIN --memory 50MB --cores 1 --volume data:/srv:20MB --wait --json -- \
+    sh -c 'seq 300000 >/srv/numbers; echo written; exec sleep 1000'
 vm=$(json_get .id)
 expect_exit 0 flyrpc volume snapshot data --json
 expect_json ".vm == \"$vm\" and (.snapshots | length) == 1"
-expect_exit 0 flyrpc exec "$vm" -- sh -c 'head -c 2000000 /dev/urandom >/srv/noise'
+wait_for 30 "the program to write" log_has written
 expect_exit 0 flyrpc volume export data "$tmp/data.tar"
 expect_exit 0 flyrpc volume import copy "$tmp/data.tar"
 expect_exit 0 flyrpc volume export copy "$tmp/copy.tar"
-expect_exit 0 flyrpc exec "$vm" -- sh -c 'cksum </srv/noise'
-expect_equal "$(tar -xOf "$tmp/copy.tar" ./noise | cksum)" "$(cat "$out")" "the file after an export and an import"
+cmp <(tar -xOf "$tmp/copy.tar" ./numbers) <(seq 300000) || fail "an export and an import have changed the file"
 expect_exit 0 flyrpc destroy "$vm"
 
 step "so do variables, as many as there may be"
