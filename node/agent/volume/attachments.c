@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "node/agent/volume/volume.h"
@@ -113,58 +112,6 @@ bool volumes_rival(struct agent *a, const char *owner, const Fly__V1__Volume *vo
     *out = (struct volume_holder){.vm = 0};
     volume_each_user(a, owner, volume->name, see_first, out);
     return out->vm != 0;
-}
-
-/* --- releasing it --- */
-
-struct release_round {
-    struct agent *agent;
-    bool ends; /* false: it only looks for a running VM */
-    struct fly_error *error;
-};
-
-/* A stopped VM's keeper has its volumes mounted. It ends, and the next start begins another. */
-static bool see_release(void *user, const struct volume_holder *holder)
-{
-    static const char end[] = "{\"do\":\"end\"}\n";
-    const struct release_round *round = user;
-    struct agent *a = round->agent;
-
-    for (struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
-        const struct local *l = FLY_CONTAINER(at, struct local, link);
-        if (l->id != holder->vm || !l->found.held) {
-            continue;
-        }
-        if (l->found.state != VM_STOPPED && l->found.state != VM_FAILED) {
-            (void)fly_error_set(round->error, FLY_FAILED_PRECONDITION,
-                                "in use by running VM %s: stop the VM first", holder->name);
-        } else if (round->ends) {
-            const int fd = local_dial(a, l->id);
-            if (fd < 0 || send(fd, end, sizeof end - 1, MSG_NOSIGNAL) <= 0) {
-                (void)fly_error_set(round->error, FLY_FAILED_PRECONDITION,
-                                    "attached to VM %s, which is not responding: try again",
-                                    holder->name);
-            }
-            if (fd >= 0) {
-                (void)close(fd);
-            }
-        }
-    }
-    return round->error->status == FLY_OK;
-}
-
-enum fly_status volume_release(struct agent *a, const char *owner, const char *name,
-                               struct fly_error *error)
-{
-    struct release_round round = {.agent = a, .error = error};
-
-    error->status = FLY_OK;
-    volume_each_user(a, owner, name, see_release, &round);
-    if (error->status == FLY_OK) {
-        round.ends = true;
-        volume_each_user(a, owner, name, see_release, &round);
-    }
-    return error->status;
 }
 
 /* --- whether a VM may have it --- */

@@ -54,6 +54,9 @@ void volume_each_user(struct agent *a, const char *owner, const char *name, volu
 /* Opens the volume's directory, and creates it within the user's limit. */
 enum fly_status volume_open(struct agent *a, const char *owner, const char *name,
                             struct folder *out, struct fly_error *error);
+
+/* --- release.c --- */
+
 /* Makes the keepers of stopped VMs unmount the volume. FAILED_PRECONDITION: a VM runs, and nothing
  * was done. */
 enum fly_status volume_release(struct agent *a, const char *owner, const char *name,

@@ -133,7 +133,7 @@ capture() {
         if can_reflink; then
             set -- copy disk
         else
-            "$@" || exit 1
+            "$@" && sync new || exit 1 # else the freeze would compete with the copy's writeback
             mounted sync -f mount 2>/dev/null
         fi
         : >frozen

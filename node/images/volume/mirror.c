@@ -19,6 +19,12 @@
 
 enum { CHUNK_BYTES = 256 << 10, THREADS = 4, SUM_BYTES = crypto_onetimeauth_BYTES };
 
+/* A file's next run of data. It is looked up once, because a lookup costs more than a chunk. */
+struct extent {
+    uint64_t start;
+    uint64_t end;
+};
+
 struct mirror {
     int image;
     int copy;
@@ -27,21 +33,27 @@ struct mirror {
     uint8_t key[crypto_onetimeauth_KEYBYTES];
     pthread_mutex_t lock; /* guards the rest */
     uint64_t cursor;
-    uint64_t image_data; /* the next data in each file, unless it is below the cursor */
-    uint64_t copy_data;
+    struct extent in_image;
+    struct extent in_copy;
 };
+
+static uint64_t next_data(const struct mirror *m, int fd, struct extent *extent)
+{
+    if (extent->end <= m->cursor) {
+        extent->start = tool_next_data(fd, m->cursor, m->size);
+        const off_t hole = lseek(fd, (off_t)extent->start, SEEK_HOLE);
+        extent->end = hole > 0 ? (uint64_t)hole : m->size;
+    }
+    return extent->start > m->cursor ? extent->start : m->cursor;
+}
 
 /* Chunks with data in the copy count too: the image may have discarded them since the last pass. */
 static bool claim_chunk(struct mirror *m, uint64_t *at)
 {
     FLY_CHECK(pthread_mutex_lock(&m->lock) == 0);
-    if (m->image_data <= m->cursor) {
-        m->image_data = tool_next_data(m->image, m->cursor, m->size);
-    }
-    if (m->copy_data <= m->cursor) {
-        m->copy_data = tool_next_data(m->copy, m->cursor, m->size);
-    }
-    const uint64_t next = m->image_data < m->copy_data ? m->image_data : m->copy_data;
+    const uint64_t in_image = next_data(m, m->image, &m->in_image);
+    const uint64_t in_copy = next_data(m, m->copy, &m->in_copy);
+    const uint64_t next = in_image < in_copy ? in_image : in_copy;
     const bool found = next < m->size;
     if (found) {
         *at = next - next % CHUNK_BYTES;
