@@ -164,7 +164,7 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_gossip(n, error);
     }
-    node_keys_start(n);
+    node_keys_start(n, status == FLY_OK);
     if (status == FLY_OK && n->run != NULL) {
         status = node_open_admission(n, error);
     }

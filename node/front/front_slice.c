@@ -388,15 +388,18 @@ static void front_slice_list(struct front *f, const struct front_request *in)
 }
 
 const struct front_method slice_methods[] = {
-    /* A peer with issuer.key presents a token to mark an invite as used. */
-    {&rpc_slice_present, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER, .handle = front_present},
-    {&rpc_slice_call, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER, .handle = front_slice_call},
+    /* A key holder presents a token to mark an invite as used. */
+    {&rpc_slice_present, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_ADMIT,
+     .handle = front_present},
+    {&rpc_slice_call, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_ADMIT,
+     .handle = front_slice_call},
     {&rpc_slice_run, .roles = NODE_ROLE_EDGE, .handle = front_slice_run},
     {&rpc_slice_replay, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
      .handle = front_replay},
     {&rpc_slice_machines, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
      .handle = front_machines},
-    {&rpc_slice_host, .roles = NODE_ROLE_EDGE | NODE_ROLE_DASH, .handle = front_slice_host},
+    {&rpc_slice_host, .roles = NODE_ROLE_EDGE | NODE_ROLE_DASH | NODE_ROLE_ADMIT,
+     .handle = front_slice_host},
     {&rpc_slice_list, .roles = NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH,
      .handle = front_slice_list},
     {.method = NULL},

@@ -43,19 +43,6 @@ struct node_dash {
 
 /* --- making --- */
 
-static void update_issuers(struct node_dash *d)
-{
-    const uint64_t version = key_store_version(d->node->keys.store);
-    struct key_view view;
-
-    if (version != d->keys_version) {
-        d->keys_version = version;
-        key_store_view(d->node->keys.store, &view);
-        gate_set_issuers(&d->gate, view.issuers, view.issuer_count);
-        explicit_bzero(&view, sizeof view);
-    }
-}
-
 /* On the dash's thread. The cluster's time judges; the dash goes by this node's clock, so it is
  * told the end by that one. */
 static enum fly_status verify(void *user, const char *token, size_t size, int64_t wall_ms,
@@ -69,7 +56,7 @@ static enum fly_status verify(void *user, const char *token, size_t size, int64_
     if (ahead_ms < GOSSIP_CLOCK_STEP_MS && ahead_ms > -GOSSIP_CLOCK_STEP_MS) {
         ahead_ms = 0;
     }
-    update_issuers(d);
+    node_keys_update_gate(d->node->keys.store, &d->gate, &d->keys_version);
     enum fly_status status = gate_admit(&d->gate, wall_ms + ahead_ms, token, size, &peer, &why);
 
     if (status != FLY_OK) {

@@ -108,6 +108,19 @@ bool node_keys_refuses(void *store, const struct node_id *id)
     return !key_store_accepts(store, id);
 }
 
+void node_keys_update_gate(struct key_store *store, struct gate *gate, uint64_t *version)
+{
+    const uint64_t current = key_store_version(store);
+    struct key_view view;
+
+    if (current != *version) {
+        *version = current;
+        key_store_view(store, &view);
+        gate_set_issuers(gate, view.issuers, view.issuer_count);
+        sodium_memzero(&view, sizeof view);
+    }
+}
+
 static void on_changed(void *user)
 {
     struct node *n = user;
@@ -135,13 +148,15 @@ static void run_call(void *store, struct rpc_call *call, const void *change)
 
 /* --- the loop --- */
 
-void node_keys_start(struct node *n)
+void node_keys_start(struct node *n, bool opened)
 {
     struct node_keyring *k = &n->keys;
 
     key_store_listen(k->store, on_changed, n);
     k->worker = worker_create(run_call, k->store, "too many nodes are asking for keys: try again");
-    key_sync_start(k->sync, n->gossip, on_revoked, n);
+    if (opened) {
+        key_sync_start(k->sync, n->gossip, on_revoked, n);
+    }
 }
 
 void node_keys_stop(struct node *n)

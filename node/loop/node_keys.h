@@ -9,6 +9,7 @@
 #include "node/keys/sync.h"
 #include "node/keys/worker.h"
 
+struct gate;
 struct node;
 
 struct node_keyring {
@@ -25,12 +26,15 @@ struct node_keyring {
 /* After the identity, before all else. In a cluster, it first learns what this node missed, and
  * gets the roles of a key holder if an admin has granted them. UNAUTHENTICATED: revoked. */
 enum fly_status node_keys_open(struct node *n, struct fly_error *error);
-/* After gossip has started, if there is any. */
-void node_keys_start(struct node *n);
+/* After gossip has started, if there is any. `opened` false: the node has failed to start, so it
+ * knows no members and must not advance a rotation. */
+void node_keys_start(struct node *n, bool opened);
 void node_keys_turn(struct node *n);
 /* Before gossip stops. */
 void node_keys_stop(struct node *n);
 void node_keys_close(struct node *n);
+/* For a gate on another thread. *version is that of the keys in the gate; 0 at first. */
+void node_keys_update_gate(struct key_store *store, struct gate *gate, uint64_t *version);
 /* gossip_config.refuses */
 bool node_keys_refuses(void *store, const struct node_id *id);
 

@@ -165,19 +165,15 @@ static bool take_message(struct feed_subscriber *s, struct tap *tap, const uint8
     size_t plain_size = 0;
 
     lock(s);
-    struct seal_ring ring = s->ring;
+    const bool opened = seal_open(&s->ring, sealed, size, s->plain, &plain_size);
+    bool wanted = tap->followed && !tap->moved && !s->stopping;
+    uint64_t source = tap->source;
+    tap->away_ms = opened ? INT64_MAX : tap->away_ms;
     unlock(s);
-    const bool opened = seal_open(&ring, sealed, size, s->plain, &plain_size);
-    seal_ring_wipe(&ring);
     if (!opened) {
         feed_count(&s->counts.refused, 1);
         return false;
     }
-    lock(s);
-    bool wanted = tap->followed && !tap->moved && !s->stopping;
-    uint64_t source = tap->source;
-    tap->away_ms = INT64_MAX;
-    unlock(s);
     if (!wanted) {
         return true;
     }

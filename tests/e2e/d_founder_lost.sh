@@ -35,6 +35,7 @@ load() {
         echo >>"$tmp/rounds"
     done >"$tmp/failures" 2>&1
 }
+is_well() { fly doctor >"$out" 2>"$err"; }
 made_rounds() { [ "$(wc -l <"$tmp/rounds")" -ge "$1" ]; }
 
 step "a laptop signs in while the cluster has one host"
@@ -50,6 +51,7 @@ for i in 2 3; do
     start_host "$i"
 done
 wait_for 60 "3 hosts" has_hosts 3
+expect_exit 0 at 1 flyrpc store together # the cluster would do this by itself after a minute
 wait_for 120 "copies of the cluster's state" tolerates_loss
 mkdir "$tmp/site"
 echo hello >"$tmp/site/index.html"
@@ -95,6 +97,7 @@ done
 
 step "the old token key is retired"
 expect_exit 0 fly keys retire
+wait_for 120 "doctor to find nothing wrong" is_well
 expect_equal "$(dashboard 4 "$token")" 401 "the dashboard with a retired token"
 
 step "after a power cut, the cluster still works without its founder"

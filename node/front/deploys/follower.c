@@ -146,7 +146,7 @@ static void on_probed(void *front, uint64_t context, struct rpc_reply *reply)
     rpc_reply_fini(reply);
 }
 
-/* Asks the nodes with lower ids whether they hold the key. */
+/* Asks the nodes with lower ids whether they hold the key. Only peers and edges know the apps. */
 static void probe(struct front *f, int64_t now_ms)
 {
     const struct directory *d = f->config.directory;
@@ -163,6 +163,7 @@ static void probe(struct front *f, int64_t now_ms)
         uint64_t context = 0;
         memcpy(&context, m->credential.id.bytes, sizeof context);
         if (directory_serves(m) && m->meta.software >= SOFTWARE_APPS &&
+            (m->credential.roles & m->meta.roles & (NODE_ROLE_PEER | NODE_ROLE_EDGE)) != 0 &&
             memcmp(m->credential.id.bytes, own->bytes, sizeof own->bytes) < 0 &&
             front_send(f, &remote, on_probed, f, context) && first) {
             follower->yield_ms = now_ms + PROBE_MS;
