@@ -94,14 +94,16 @@ wait_for 90 "db" is_up
 
 step "after a power cut the services return in order, and the migration stays completed"
 stack_power_cut
-wait_for 240 "the web service" stack_get shop / -o /dev/null
+wait_for 240 "the web service" stack_get shop / -o /dev/null --no-show-error
 wait_for 120 "the services" is_up
 expect_migrations 2
 
 step "so they do after the hosts have shut down cleanly"
 for i in 1 2 3; do expect_exit 0 "$root/deploy/stop-vms" "$tmp/home$i/state"; done
-stack_power_cut
-for i in 1 2 3; do expect_exit 0 "$root/deploy/stop-vms" --resume "$tmp/home$i/state"; done
-wait_for 240 "the web service" stack_get shop / -o /dev/null
+for i in 1 2 3; do cut "$i"; done
+for i in 1 2 3; do power_off "$i"; done
+for i in 1 2 3; do expect_exit 0 "$root/deploy/stop-vms" --resume "$tmp/home$i/state"; done # the boot id is the same
+for i in 1 2 3; do power_on "$i"; done
+wait_for 240 "the web service" stack_get shop / -o /dev/null --no-show-error
 wait_for 120 "the services" is_up
 expect_migrations 2

@@ -137,12 +137,31 @@ static void test_deploy_of_one_service_leaves_a_stopped_one(void **state)
     assert_ptr_equal(app_process_stored(x.app, 2, "bb"), x.app->current->processes[1]);
 }
 
+static void test_no_restart_during_a_shutdown(void **state)
+{
+    (void)state;
+    reset();
+    prepare_services();
+    give_volume(&x.web);
+    give_volume(&x.worker);
+    services[0].n_depends_on = 0;
+    deploy();
+    x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_FAILED;
+    x.vms[0].reason = FLY__V1__VM_REASON__VM_REASON_LOST;
+    x.up[x.replicas[0].slice - 1].evacuating = true;
+    assert_false(plan());
+    x.up[x.replicas[0].slice - 1].evacuating = false;
+    assert_true(plan());
+    assert_int_equal(x.app->n_restarts, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_projects),
         cmocka_unit_test(test_status_names_the_dependency),
         cmocka_unit_test(test_host_access),
+        cmocka_unit_test(test_no_restart_during_a_shutdown),
         cmocka_unit_test(test_group_goes_where_all_of_it_fits),
         cmocka_unit_test(test_services_stay_together_but_leave_room),
         cmocka_unit_test(test_deploy_of_one_service_leaves_a_stopped_one),
