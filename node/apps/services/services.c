@@ -99,8 +99,10 @@ static bool is_spent(const Fly__V1__App *app, const struct app_view *v,
                      const Fly__V1__AppRestart *restart)
 {
     for (size_t i = 0; i < v->replica_count; i++) {
-        if (strcmp(v->replicas[i]->vm->id, restart->vm) == 0) {
-            return v->replicas[i]->vm->turn > restart->turn;
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (strcmp(r->vm->id, restart->vm) == 0) {
+            const Fly__V1__AppProcess *p = app_process_of(app, r->release, r->digest);
+            return r->vm->turn > restart->turn || p == NULL || app_is_stopped(app, p);
         }
     }
     for (size_t i = 0; i < v->host_count; i++) {
@@ -130,7 +132,6 @@ void services_start(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
 {
     bool starts = d->app.stopped || p->stopped || p->completed || view_replicas(v, p, 0) < p->count;
 
-    drop_spent_restarts(d, v);
     for (size_t i = 0; i < v->replica_count; i++) {
         const Fly__V1__AppReplica *r = v->replicas[i];
         const enum app_replica_state state = app_vm_state(r->vm);
@@ -168,7 +169,6 @@ static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
         /* A restart that is granted during a shutdown would happen at boot, out of order. */
         if (app_vm_interrupted(r->vm) && !app_restarts_vm(&d->app, r->vm) &&
             !view_host(v, r->slice)->up->evacuating) {
-            drop_spent_restarts(d, v);
             draft_add_restart(d, r->vm);
             services_hold(d, p);
         }
@@ -213,6 +213,7 @@ void services_step(struct app_draft *d, const struct app_view *v, struct app_tim
     bool ready[2 * APP_PROCESSES_MAX] = {false};
     uint64_t recovering = 0;
 
+    drop_spent_restarts(d, v);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(ready); i++) {
         Fly__V1__AppProcess *p = service_at(d, i);
         const bool was_completed = p != NULL && p->completed;
@@ -243,5 +244,5 @@ bool services_wait(const Fly__V1__App *app)
             return true;
         }
     }
-    return false;
+    return app->n_restarts > 0;
 }
