@@ -65,6 +65,10 @@ printf '{"state": "%s", "status": "127.0.0.1:7407"}\n' "$tmp/home1/state" >"$tmp
 kill "${node_pid[h1]}"
 wait_for 60 "node 1 to exit" test ! -e "/proc/${node_pid[h1]}/exe"
 start_host 1
-exports() { get 1 /error && at 1 curl -s http://127.0.0.1:7407/metrics | grep -q "^$1{app=\"shop\",owner=\"ada\"} [1-9]"; }
+exports() {
+    get 1 /error
+    at 1 curl -sS http://127.0.0.1:7407/metrics 2>&1 | grep -e ^flynode_app -e ^curl >"$out"
+    grep -q "^$1{app=\"shop\",owner=\"ada\"} [1-9]" "$out"
+}
 wait_for 60 "the errors" exports flynode_app_errors_total
-wait_for 60 "the memory" exports flynode_app_memoryBytes
+wait_for 60 "the memory" exports flynode_app_memory_bytes
