@@ -27,7 +27,7 @@ target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sa
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c agent/standby/*.c standby/files/layout.c folder/folder.c
+fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c standby/files/layout.c folder/folder.c
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
     LINK fly_agent_core fly_keeper Threads::Threads)
 fly_library(fly_node

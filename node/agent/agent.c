@@ -12,8 +12,8 @@
 
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
+#include "node/agent/standbys.h"
 #include "node/agent/usage/usage.h"
-#include "node/agent/standby/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 

@@ -13,7 +13,7 @@
 
 #include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
-#include "node/agent/standby/standbys.h"
+#include "node/agent/standbys.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"

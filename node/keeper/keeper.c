@@ -359,8 +359,7 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     }
     if (info.ssi_signo == SIGCHLD) {
         children_reap(&k->children);
-    } else if (info.ssi_signo ==
-               SIGURG) { /* its volume moves, so a drain only prolongs the outage */
+    } else if (info.ssi_signo == SIGURG) { /* from flyvolume: the drain must end now */
         relay_close(&k->relay);
         obey(k, life_drained(&k->life, fly_clock_boot_ms()));
     } else {
@@ -372,15 +371,8 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
 
 static bool open_signals(struct keeper *k)
 {
-    sigset_t mask;
+    const int fd = loop_open_signals((const int[]){SIGCHLD, SIGTERM, SIGINT, SIGURG, 0});
 
-    (void)sigemptyset(&mask);
-    (void)sigaddset(&mask, SIGCHLD);
-    (void)sigaddset(&mask, SIGTERM);
-    (void)sigaddset(&mask, SIGINT);
-    (void)sigaddset(&mask, SIGURG);
-    (void)sigprocmask(SIG_SETMASK, &mask, NULL);
-    int fd = signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
     k->signals.ready = on_signal;
     return fd >= 0 && loop_watch(&k->loop, &k->signals, fd, EPOLLIN);
 }

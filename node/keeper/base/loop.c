@@ -1,7 +1,9 @@
 #include "node/keeper/base/loop.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stddef.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "proto/base/check.h"
@@ -122,4 +124,16 @@ void loop_unset(struct loop_timer *timer)
     if (timer->link.next != NULL) {
         fly_list_drop(&timer->link);
     }
+}
+
+int loop_open_signals(const int *numbers)
+{
+    sigset_t mask;
+
+    (void)sigemptyset(&mask);
+    for (; *numbers != 0; numbers++) {
+        (void)sigaddset(&mask, *numbers);
+    }
+    (void)sigprocmask(SIG_SETMASK, &mask, NULL);
+    return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }

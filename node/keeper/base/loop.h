@@ -50,6 +50,9 @@ void loop_close(struct loop *loop, struct loop_watch *watch);
 /* Gives the descriptor back, open. */
 int loop_release(struct loop *loop, struct loop_watch *watch);
 
+/* Blocks these signals, up to a 0, and no others. Returns their signalfd(2), or -1 with errno. */
+int loop_open_signals(const int *numbers);
+
 /* Once, `delay_ms` from now; a timer that runs already is set anew. */
 void loop_set(struct loop *loop, struct loop_timer *timer, int64_t delay_ms);
 /* One that was never set may be all zero. */

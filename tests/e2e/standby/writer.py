@@ -7,6 +7,7 @@ import sys
 import time
 
 BLOCK = 4096
+SECTOR = 512
 SLOTS = 1999
 
 
@@ -19,12 +20,13 @@ def content(number):
 
 
 def last_number(fd):
+    """Of the last whole block. The write that a crash interrupted may have reached only some sectors."""
     data = os.pread(fd, SLOTS * BLOCK, 0).ljust(SLOTS * BLOCK, b"\0")
-    last = max(int.from_bytes(data[at:at + 8], "little") for at in range(0, len(data), BLOCK))
-    for number in range(last - SLOTS + 1, last + 1):
+    last = max(int.from_bytes(data[at:at + 8], "little") for at in range(0, len(data), SECTOR))
+    for number in range(last - SLOTS + 1, last):
         if data[offset(number):offset(number) + BLOCK] != content(max(number, 0)):
             sys.exit(f"torn: the block of {number} is wrong, and the last one is {last}")
-    return last
+    return last if data[offset(last):offset(last) + BLOCK] == content(last) else last - 1
 
 
 files = [os.open(f"/{name}/blocks", os.O_RDWR | os.O_CREAT) for name in "ab"]

@@ -6,8 +6,8 @@
  * A VM with a volume of a group starts only while the node has permitted that group. Permits are
  * in memory, so a host that boots has none.
  */
-#ifndef FLY_NODE_AGENT_STANDBY_STANDBYS_H
-#define FLY_NODE_AGENT_STANDBY_STANDBYS_H
+#ifndef FLY_NODE_AGENT_STANDBYS_H
+#define FLY_NODE_AGENT_STANDBYS_H
 
 #include "fly/v1/common.pb-c.h"
 #include "node/agent/agent.h"

@@ -1,12 +1,12 @@
-/* permits - decides whether a VM may start with volumes that belong to a group. */
+/* standby_permits - decides whether a VM may start with volumes that belong to a group. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "node/agent/standby/parts.h"
-#include "node/agent/standby/standbys.h"
+#include "node/agent/standby_parts.h"
+#include "node/agent/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

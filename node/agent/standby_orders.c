@@ -1,4 +1,5 @@
-/* orders - carries out the node's fly.v1.StandbyOrder: quick ones here, the others by flyvolume. */
+/* standby_orders - carries out the node's fly.v1.StandbyOrder: quick ones here, the others by
+ * flyvolume. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -8,8 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "node/agent/standby/parts.h"
-#include "node/agent/standby/standbys.h"
+#include "node/agent/standby_parts.h"
+#include "node/agent/standbys.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 

@@ -1,5 +1,5 @@
 /*
- * parts - what the files of the agent's standbys share.
+ * standby_parts - what the files of the agent's standbys share.
  */
 #ifndef FLY_NODE_AGENT_STANDBY_PARTS_H
 #define FLY_NODE_AGENT_STANDBY_PARTS_H
