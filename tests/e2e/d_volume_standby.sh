@@ -11,6 +11,10 @@ call_s=$((3 * call_s))
 password=correct-horse
 volumes=(db extra)
 
+deploy() {
+    expect_exit 0 fly deploy "$tmp/postgres.tar" --name db --volume db:/data:300MB --volume extra:/extra:20MB \
+        --secret "POSTGRES_PASSWORD=$password" "$@"
+}
 row_count() { wc -l <"$tmp/rows"; }
 rows_over() { [ "$(row_count)" -gt "$1" ]; }
 more_rows() { wait_for 120 "more rows" rows_over "$(($(row_count) + 5))"; }
@@ -39,8 +43,7 @@ with_etcd
 app_hosts_up 3
 expect_mounts
 postgres_image "$tmp/postgres.tar"
-expect_exit 0 fly deploy "$tmp/postgres.tar" --name db --volume db:/data:300MB --volume extra:/extra:20MB \
-    --secret "POSTGRES_PASSWORD=$password"
+deploy
 postgres_at db
 wait_for 60 "the database" answers
 expect_exit 0 query 'create table rows (id bigint primary key)'
@@ -82,6 +85,14 @@ expect_exit 0 fly volume move db
 expect_all_rows
 await_current
 expect_equal "$standby" "$from" "the standby after a move"
+
+step "a deploy, a snapshot and a growth work as without a standby"
+deploy --env RELEASE=2
+expect_exit 0 fly volume snapshot extra
+run fly volume grow extra 40MB
+[ "$code" -eq 0 ] || expect_text "$err" "--off first" # without CAP_SYS_RESOURCE, only a stopped volume can grow
+expect_exit 0 fly volume remove extra 1
+expect_all_rows
 
 step "the daemon is killed"
 kill -KILL "$(daemon_of "$primary")"

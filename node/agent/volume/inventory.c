@@ -62,6 +62,14 @@ static void add_snapshot(struct volume *v, uint32_t number, const struct stat *i
     v->snapshots[at].bytes = (uint64_t)info->st_blocks * STAT_BLOCK_BYTES;
 }
 
+/* qemu-storage-daemon, and so every standby, rounds an image up to whole sectors. */
+static uint64_t stated_size(uint64_t bytes)
+{
+    const uint64_t excess = bytes % 1000000;
+
+    return excess < STAT_BLOCK_BYTES ? bytes - excess : bytes;
+}
+
 static void read_files(struct volume *v, DIR *list)
 {
     const struct dirent *entry = NULL;
@@ -74,7 +82,7 @@ static void read_files(struct volume *v, DIR *list)
         }
         const uint64_t stored = (uint64_t)info.st_blocks * STAT_BLOCK_BYTES;
         if (strcmp(entry->d_name, "disk") == 0) {
-            v->pb.size_bytes = (uint64_t)info.st_size;
+            v->pb.size_bytes = stated_size((uint64_t)info.st_size);
             v->stored_bytes = stored < v->pb.size_bytes ? stored : v->pb.size_bytes;
         } else if (strcmp(entry->d_name, "new") == 0) {
             done = stored;

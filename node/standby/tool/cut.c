@@ -7,6 +7,7 @@
 
 #include "node/standby/files/round_file.h"
 #include "node/standby/tool/hashes.h"
+#include "node/standby/tool/keepers.h"
 #include "node/standby/tool/snapshot.h"
 #include "proto/base/clock.h"
 
@@ -147,21 +148,21 @@ static uint64_t add_first(struct cut *c, uint64_t start, uint64_t size)
     return end;
 }
 
-static void add_volumes(struct cut *c, size_t count, bool tracked)
+static void add_volumes(struct cut *c, const struct group *g, bool tracked)
 {
     Fly__V1__StandbyRound *round = c->round;
     Fly__V1__StandbyCursor *cursor = round->cursor;
     uint64_t done = 0;
     uint64_t all = 0;
 
-    for (c->volume = 0; c->volume < count; c->volume++) {
+    for (c->volume = 0; c->volume < g->copy->n_volumes; c->volume++) {
         const uint64_t size = round->sizes[c->volume];
         all += size;
         if (c->volume > cursor->volume) {
             continue;
         }
         uint64_t limit = c->volume < cursor->volume ? size : least(cursor->offset, size);
-        snapshot_select(c->volume);
+        snapshot_select(g, c->volume);
         if (limit > 0) {
             (tracked ? add_changed : add_different)(c, limit);
         }
@@ -222,8 +223,9 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     c.budget = FIRST_TRANSFER_BYTES;
     c.writer = round_writer_create(fd);
     round->time_ms = fly_clock_wall_ms();
+    keepers_sync(g);
     snapshot_take(g, volumes, tracked ? round->base_round : 0, round->id);
-    add_volumes(&c, count, tracked);
+    add_volumes(&c, g, tracked);
     snapshot_release();
     require(round_writer_finish(c.writer) && round_file_digest(fd, digest, &round->file_bytes),
             "write the round");

@@ -19,6 +19,7 @@
 #include "proto/base/clock.h"
 
 #define VM_FILES "../../vms/*/vm.json"
+#define VOLUME_MOUNTS "bundle/mounts/disk-*"
 
 enum {
     DRAIN_MS = 400, /* for requests that are in progress; the app is unavailable meanwhile */
@@ -26,6 +27,7 @@ enum {
 };
 
 struct keeper {
+    pid_t pid;
     int pidfd;
     int dir;
     int64_t stop_timeout_ms;
@@ -49,7 +51,7 @@ static bool uses_group(const struct group *g, const json_t *vm)
 }
 
 /* The lock file outlives its keeper, so another process may have that id now. -1: none runs. */
-static int open_keeper(int dir)
+static int open_keeper(int dir, pid_t *out)
 {
     char text[32] = "";
     char path[32];
@@ -62,6 +64,7 @@ static int open_keeper(int dir)
     }
     const pid_t pid = read(lock, text, sizeof text - 1) > 0 ? (pid_t)strtol(text, NULL, 10) : 0;
     (void)close(lock);
+    *out = pid;
     const int pidfd = pid > 0 ? pidfd_open(pid, 0) : -1;
     (void)snprintf(path, sizeof path, "/proc/%d/cwd", pid);
     if (pidfd >= 0 && (fstat(dir, &own) != 0 || stat(path, &its) != 0 || own.st_dev != its.st_dev ||
@@ -82,7 +85,7 @@ static bool find(const struct group *g, const char *file, struct keeper *out)
     json_decref(vm);
     (void)snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(file, '/') - file), file);
     out->dir = uses ? open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-    out->pidfd = out->dir >= 0 ? open_keeper(out->dir) : -1;
+    out->pidfd = out->dir >= 0 ? open_keeper(out->dir, &out->pid) : -1;
     out->stop_timeout_ms = timeout_ms > 0 ? timeout_ms : VM_STOP_TIMEOUT_MS;
     if (out->pidfd < 0 && out->dir >= 0) {
         (void)close(out->dir);
@@ -141,21 +144,64 @@ static void end_all(const struct keeper *all, size_t count, bool gracefully)
     }
 }
 
-void keepers_end(const struct group *g, bool gracefully)
+/* Returns how many there are. The caller frees *out. */
+static size_t find_all(const struct group *g, struct keeper **out)
 {
     glob_t files;
     size_t count = 0;
 
+    *out = NULL;
     if (glob(VM_FILES, GLOB_NOSORT, NULL, &files) != 0) {
-        return;
+        return 0;
     }
-    struct keeper *all = calloc(files.gl_pathc, sizeof *all);
-    FLY_CHECK(all != NULL);
+    *out = calloc(files.gl_pathc, sizeof **out);
+    FLY_CHECK(*out != NULL);
     for (size_t i = 0; i < files.gl_pathc; i++) {
-        count += find(g, files.gl_pathv[i], &all[count]);
+        count += find(g, files.gl_pathv[i], &(*out)[count]);
     }
     globfree(&files);
+    return count;
+}
+
+void keepers_end(const struct group *g, bool gracefully)
+{
+    struct keeper *all = NULL;
+    const size_t count = find_all(g, &all);
+
     end_all(all, count, gracefully);
+    free(all);
+}
+
+/* A keeper's working directory leads into its mount namespace. */
+static void sync_mounts(const struct keeper *k)
+{
+    char pattern[64];
+    glob_t mounts;
+
+    (void)snprintf(pattern, sizeof pattern, "/proc/%d/cwd/" VOLUME_MOUNTS, k->pid);
+    if (glob(pattern, GLOB_NOSORT, NULL, &mounts) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < mounts.gl_pathc; i++) {
+        const int fd = open(mounts.gl_pathv[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0) {
+            (void)syncfs(fd);
+            (void)close(fd);
+        }
+    }
+    globfree(&mounts);
+}
+
+void keepers_sync(const struct group *g)
+{
+    struct keeper *all = NULL;
+    const size_t count = find_all(g, &all);
+
+    for (size_t i = 0; i < count; i++) {
+        sync_mounts(&all[i]);
+        (void)close(all[i].pidfd);
+        (void)close(all[i].dir);
+    }
     free(all);
 }
 

@@ -1,6 +1,6 @@
 /*
- * keepers - ends the keepers of the VMs that use a group's volumes. The agent starts new ones when
- * the group is permitted again.
+ * keepers - the keepers of the VMs that use a group's volumes. If they are ended, the agent starts
+ * new ones when the group is permitted again.
  */
 #ifndef FLY_NODE_STANDBY_TOOL_KEEPERS_H
 #define FLY_NODE_STANDBY_TOOL_KEEPERS_H
@@ -9,6 +9,8 @@
 
 /* Returns when they have exited. `gracefully`: each program gets its stop signal and timeout. */
 void keepers_end(const struct group *g, bool gracefully);
+/* Flushes what the programs have written to the volumes without syncing it. */
+void keepers_sync(const struct group *g);
 /* Whether a VM of this host names one of the volumes, running or not. */
 bool keepers_any(const struct group *g);
 

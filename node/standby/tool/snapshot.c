@@ -26,6 +26,7 @@ struct map {
 static struct map maps[2];
 static size_t volume_count;
 static bool incremental;
+static int sealed_image = -1; /* nothing can write to it, so it is read without the daemon */
 
 /* --- the daemon's nodes --- */
 
@@ -50,6 +51,10 @@ static void delete_nodes(const char *kind)
 
 static void disconnect(void)
 {
+    if (sealed_image >= 0) {
+        (void)close(sealed_image);
+    }
+    sealed_image = -1;
     for (size_t i = 0; i < 2; i++) {
         if (maps[i].nbd != NULL) {
             nbd_close(maps[i].nbd);
@@ -211,9 +216,15 @@ static void connect_map(struct map *map, size_t volume, const char *context)
           nbd_add_meta_context(map->nbd, context) == 0 && nbd_connect_unix(map->nbd, "nbd") == 0);
 }
 
-void snapshot_select(size_t volume)
+void snapshot_select(const struct group *g, size_t volume)
 {
+    char path[PATH_MAX];
+
     disconnect();
+    if (!qmp_has_export("fuse")) {
+        sealed_image =
+            open(group_path(g, volume, PLACE_PARKED, "disk", path), O_RDONLY | O_CLOEXEC);
+    }
     connect_map(&maps[SNAPSHOT_ALLOCATED], volume, LIBNBD_CONTEXT_BASE_ALLOCATION);
     if (incremental) {
         connect_map(&maps[SNAPSHOT_CHANGED], volume, "qemu:dirty-bitmap:" FROZEN);
@@ -274,5 +285,13 @@ bool snapshot_next(enum snapshot_map kind, uint64_t *start, uint64_t *end, uint6
 
 void snapshot_read(uint8_t *data, uint64_t offset, size_t size)
 {
+    if (sealed_image >= 0) {
+        /* the daemon rounds an image's size up to whole sectors */
+        const ssize_t got = pread(sealed_image, data, size, (off_t)offset);
+        require(got >= 0, "read a volume's image");
+        if ((size_t)got == size) {
+            return;
+        }
+    }
     check(nbd_pread(maps[SNAPSHOT_ALLOCATED].nbd, data, size, offset, 0) == 0);
 }

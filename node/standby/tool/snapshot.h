@@ -26,7 +26,7 @@ void snapshot_release(void);
 enum snapshot_map { SNAPSHOT_ALLOCATED, SNAPSHOT_CHANGED };
 
 /* The following functions read this volume. */
-void snapshot_select(size_t volume);
+void snapshot_select(const struct group *g, size_t volume);
 /* The first run of such bytes in [*start, limit). False: there is none. */
 bool snapshot_next(enum snapshot_map map, uint64_t *start, uint64_t *end, uint64_t limit);
 void snapshot_read(uint8_t *data, uint64_t offset, size_t size);
