@@ -73,14 +73,14 @@ COMMAND("slice", command_slice, "List, move or forget slices (shards of cluster 
 COMMAND("cordon", command_cordon, "Stop placing new VMs on a node or machine", "beta")
 COMMAND("uncordon", command_uncordon, "Allow new VMs on a node or machine again", "beta")
 COMMAND("drain", command_drain, "Cordon a node or machine and move its VMs elsewhere", "beta")
-COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
-COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
 
-HEADING("Signing in:")
+HEADING("Access:")
 COMMAND("login", command_login, "Sign in with an invite code", "fly-invite-1.…")
 COMMAND("context", command_context, "Manage the clusters that you are signed in to", NULL)
 COMMAND("invite", command_invite, "Create a one-time invite code for a user", "ada")
 COMMAND("token", command_token, "Manage access tokens", NULL)
+COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
+COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
 
 HEADING("Other:")
 COMMAND("rpc", command_rpc, "List, describe and call RPC methods; show metrics and health", NULL)
