@@ -87,7 +87,7 @@ try {
   await press('.verdict a[href="/deploy"]')
   await tabTo(one, '[value="git"]')
   await one.keyboard.press('ArrowLeft')
-  await fill('#compose', compose.replace('    depends_on', '    build: .\n    depends_on'))
+  await fill('#compose', compose.replace(/image: .*/, 'build: .'))
   for (const [i, [path, text]] of Object.entries(files).entries()) {
     await press('[data-add-file]')
     await fill(`[data-path="${i}"]`, path)

@@ -129,6 +129,10 @@ export async function lookAt(one, name) {
   check(!small, `${name} has a field that a phone would zoom in on`)
   for (const colorScheme of ['light', 'dark']) {
     await one.emulateMedia({ colorScheme })
+    await one.evaluate(async () => {
+      await new Promise(requestAnimationFrame)
+      await Promise.allSettled(document.getAnimations().flatMap((change) => (change instanceof CSSTransition ? change.finished : [])))
+    })
     const { serious } = await axe(one)
     check(serious.length === 0, `${name}, ${colorScheme}: ${JSON.stringify(serious)}`)
     if (process.env.SHOTS !== undefined) {

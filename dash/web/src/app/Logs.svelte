@@ -193,7 +193,7 @@
 
 <style>
   section {
-    scroll-margin: var(--s4) 0 5rem;
+    scroll-margin: var(--s4) 0;
   }
   .filters {
     display: flex;

@@ -35,7 +35,12 @@
     const [since, until] = [parseTime(route.get('since')), parseTime(route.get('until'))]
     return since === 0 ? null : ([since, until || Infinity] as const)
   })
-  const memoryLimit = $derived(page.detail?.processes.reduce((total, one) => total + one.count * one.memory_bytes, 0) ?? 0)
+  /** The limit of a process that shares memory may be the whole host, which would flatten the chart. */
+  const memoryLimit = $derived(
+    page.detail?.processes.every((one) => (one.reserved_memory_bytes ?? one.memory_bytes) === one.memory_bytes)
+      ? page.detail.processes.reduce((total, one) => total + one.count * one.memory_bytes, 0)
+      : 0,
+  )
   let cursor = $state(-1)
 
   $effect(() => {

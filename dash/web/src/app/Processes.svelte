@@ -48,7 +48,7 @@
         <div class="what">
           <strong>{process.name}</strong>
           <span class="muted small cut" title={runs}>{runs}</span>
-          <span class="small numbers" class:muted={!short}>{process.healthy ?? 0} of {process.desired ?? 0} healthy, {bytes(process.memory_bytes)} each</span>
+          <span class="small numbers" class:muted={!short}>{process.healthy ?? 0} of {process.desired ?? 0} healthy, up to {bytes(process.memory_bytes)} each</span>
           {#if process.cause}<span class="small">{process.cause}</span>{/if}
         </div>
         <ul class="replicas">

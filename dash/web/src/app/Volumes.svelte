@@ -61,7 +61,7 @@
 </section>
 
 <Question bind:this={mounting} title="Mount a volume" verb="Mount and deploy" submit={(more) => page.change(`Mounting ${name}…`, 'POST', `${page.path}/mounts`, { mount: [`${name}:${path}`], process, ...more })}>
-  <label>Volume name <input class="field" required pattern="[a-z0-9\-]+" maxlength="63" title="Lower-case letters, digits and -" placeholder="{page.name}-data" autocapitalize="off" spellcheck="false" bind:value={name} /></label>
+  <label>Volume name <input class="field" required pattern="[^: ]+" maxlength="63" title="A name without spaces or colons" placeholder="{page.name}-data" autocapitalize="off" spellcheck="false" bind:value={name} /></label>
   <label>Path in the container <input class="field mono" required pattern="/[^:]*" title="An absolute path without a colon" placeholder="/var/lib/data" autocapitalize="off" spellcheck="false" bind:value={path} /></label>
   <ProcessSelect {page} bind:value={process} />
   <p class="muted small">The cluster creates the volume if it does not exist.</p>

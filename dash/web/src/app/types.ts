@@ -6,6 +6,8 @@ export interface Process {
   readonly name: string
   readonly count: number
   readonly memory_bytes: number
+  /** Present if the process shares memory, so that `memory_bytes` is only a limit. */
+  readonly reserved_memory_bytes?: number
   readonly desired?: number
   readonly healthy?: number
   readonly cause?: string | null

@@ -153,8 +153,18 @@
       order: 0;
     }
     .subjects {
-      justify-content: space-between;
-      gap: 0 6px;
+      display: grid;
+      grid-template-columns: repeat(3, 1fr);
+      gap: 0;
+      border-bottom: 0;
+      text-align: center;
+    }
+    .subjects a {
+      border-bottom: 1px solid var(--line);
+    }
+    .tools > :global(.button) {
+      flex: 1;
+      padding: 0 6px;
       font-size: var(--t-small);
     }
   }
