@@ -146,7 +146,7 @@ char *webhook_curl_config(const char *url, const struct webhook_event *event)
     put_option(out, "header", "Expect:");
     put_option(out, "data-raw", body);
     put_option(out, "output", "/dev/null");
-    put_option(out, "write-out", "\"%{response_code}\"");
+    put_option(out, "write-out", "{\"status\":\"%{response_code}\"}");
     FLY_CHECK(fclose(out) == 0);
     free(body);
     return config;

@@ -50,7 +50,8 @@ disown
 expect_exit 64 fly notify set "file://$tmp/events"
 expect_exit 0 fly notify set "http://10.74.0.$laptop:9000/hunter2" --json
 expect_json ".origin == \"http://10.74.0.$laptop:9000\""
-wait_for 60 "a test" fly notify test
+wait_for 60 "the webhook" at "$laptop" curl -s -o /dev/null http://127.0.0.1:9000/
+expect_exit 0 fly notify test
 touch "$tmp/refuse"
 expect_exit 1 fly notify test
 expect_text "$out" "HTTP status 503"
@@ -65,6 +66,7 @@ rm "$tmp/refuse"
 for event in app_down backup_failed disk_low certificate_expiring; do
     wait_for 180 "$event" has_heard "$event" firing
 done
+# shellcheck disable=SC2016
 expect_exit 0 jq -se --slurpfile refused "$tmp/refused" \
     '($refused | map(select(.event != "test").id)) - map(.id) == []' "$tmp/events"
 
@@ -79,7 +81,8 @@ step "everything recovers"
 repairs() { fly exec shop -- sh -c 'rm -f /stock/large; sync; touch /stock/ok' >"$out" 2>"$err" </dev/null; }
 wait_for 120 "the app's replica" repairs
 mv "$tmp/elsewhere" "$tmp/repository"
-wait_for 120 "a backup" fly backup now
+backs_up() { fly backup now >"$out" 2>"$err" </dev/null; }
+wait_for 120 "a backup" backs_up
 certificate new '1 day ago' '80 days'
 wait_for 240 "all recoveries" all_delivered '.alerts == []'
 for event in app_down host_down backup_failed disk_low certificate_expiring; do

@@ -30,8 +30,7 @@ bool notify_run_poll(struct notify_run *run, json_t **result)
         return false;
     }
     deploy_output_finish(&run->output, run->error);
-    *result =
-        run->output.result != NULL ? json_loads(run->output.result, JSON_DECODE_ANY, NULL) : NULL;
+    *result = run->output.result != NULL ? json_loads(run->output.result, 0, NULL) : NULL;
     deploy_output_fini(&run->output);
     run->output = (struct deploy_output){.line_count = 0};
     return true;

@@ -246,7 +246,7 @@ void notify_turn(struct front *f, struct owner_now now)
         end_observation(n, printed);
     }
     if (notify_run_poll(&n->delivery, &printed)) {
-        end_delivery(n, json_string_value(printed), now.boot_ms);
+        end_delivery(n, json_string_value(json_object_get(printed, "status")), now.boot_ms);
         json_decref(printed);
     }
     if (f->issues && f->open && !f->stopping) {
