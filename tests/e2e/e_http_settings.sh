@@ -74,6 +74,7 @@ http_is 200
 wait_for 60 "the snapshot" has volumes '.volumes[0].disk | (.busy | not) and (.snapshots | length) == 1'
 
 step "a rollback restores variables only on request, and never secrets"
+change 422 env '{"set":{"URL":"bad"},"process":"worker"}' # only Compose services have their own
 change 200 env '{"set":{"URL":"bad"}}'
 change 200 rollback '{"release":6}'
 shows config '.processes[0].env | any(.value == "bad")'

@@ -31,7 +31,9 @@
 #include "proto/model/check_worker.h"
 #include "proto/model/edge_worker.h"
 
-enum { DISK_PERCENT_MIN = 10, VOLUME_PERCENT_MAX = 90 };
+enum { DISK_PERCENT_MIN = 10 };
+/* A small file system cannot use about 15% of its volume. */
+enum { VOLUME_PERCENT_MAX = 90, SMALL_VOLUME_PERCENT_MAX = 75, SMALL_VOLUME_BYTES = 1000000000 };
 
 #define DAY_MS INT64_C(86400000)
 
@@ -170,9 +172,11 @@ static void look_at_app(struct doctor *d, const Fly__V1__AppStatus *status)
 
 static void look_at_volume(struct doctor *d, const Fly__V1__HostVolume *v)
 {
+    const unsigned percent =
+        v->size_bytes < SMALL_VOLUME_BYTES ? SMALL_VOLUME_PERCENT_MAX : VOLUME_PERCENT_MAX;
     char fix[DOCTOR_TEXT_SIZE];
 
-    if (v->size_bytes > 0 && v->used_bytes >= v->size_bytes / 100 * VOLUME_PERCENT_MAX) {
+    if (v->size_bytes > 0 && v->used_bytes >= v->size_bytes / 100 * percent) {
         (void)snprintf(fix, sizeof fix, "delete files, or run flyrpc volume grow %s SIZE", v->name);
         doctor_put(d, "volumes",
                    doctor_text(d, "volume %s of %s is nearly full: %llu MB of %llu MB are used",

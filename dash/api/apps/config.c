@@ -51,6 +51,12 @@ static bool stored_open(struct stored *s, struct task *task, struct session *ses
         return false;
     }
     rpc_reply_move(&s->record, &task->reply);
+    if (!((const Fly__V1__GetAppReply *)s->record.message)->may_change) {
+        task->status =
+            failure_set(&task->failure, FLY_PERMISSION_DENIED,
+                        "only the app's owner, its collaborators and admins can read its settings");
+        return false;
+    }
     FLY_CHECK(crypto_box_keypair(s->public_key, s->secret_key) == 0);
     const Fly__V1__ReleasesRequest request = request_of(s);
     const bool listed = reading_call(task, session, &rpc_edge_releases, &request.base);
@@ -215,7 +221,10 @@ static void read_config(struct task *task, struct session *session)
 
     if (stored_open(&s, task, session) &&
         read_release(&s, shape_app_release(s.app)->number, &view)) {
-        reading->result = release_view_config(&view);
+        const Fly__V1__AppRelease *release = shape_app_release(s.app);
+        const bool compose = release->n_processes > 0 && release->processes[0]->service != NULL;
+        reading->result =
+            api_merge(release_view_config(&view), json_pack("{s:b}", "compose", compose));
     }
     view_free(&view);
     stored_close(&s);

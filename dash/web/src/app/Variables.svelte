@@ -19,6 +19,7 @@
   const NOUN = { env: 'variable', secrets: 'secret' }
 
   const processes = $derived(page.config.value?.processes ?? [])
+  const compose = $derived(page.config.value?.compose ?? false)
   const blocked = $derived(page.blocked('change'))
   let setting: Question
   let pasting: Question
@@ -44,7 +45,7 @@
     known = row !== undefined
     name = row?.name ?? ''
     value = row?.value ?? ''
-    process = row === undefined || row.processes.length === processes.length ? '' : (row.processes[0] ?? '')
+    process = !compose || row === undefined || row.processes.length === processes.length ? '' : (row.processes[0] ?? '')
     question.open()
   }
   function send(body: object): Promise<string> {
@@ -100,17 +101,17 @@
     {known && kind === 'secrets' ? 'New value' : 'Value'}
     <textarea class="field mono" rows="2" required={kind === 'secrets'} autocomplete="off" autocapitalize="off" spellcheck="false" bind:value data-value></textarea>
   </label>
-  <ProcessSelect {page} bind:value={process} all="All processes" />
+  {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
   <p class="muted small">Later deploys keep this value.</p>
 </Question>
 <Question bind:this={pasting} title="Set several {NOUN[kind]}s" verb="Save and deploy" submit={async (more) => send({ set: variablesOf('The list', value), ...more })} onclose={() => (value = '')}>
   <label>One NAME=value per line <textarea class="field mono" rows="8" required autocomplete="off" autocapitalize="off" spellcheck="false" bind:value></textarea></label>
-  <ProcessSelect {page} bind:value={process} all="All processes" />
+  {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
   <p class="muted small">Everything after the = is the value, including quotes.</p>
 </Question>
 <Question bind:this={removing} title="Remove {name}?" verb="Remove and deploy" danger submit={(more) => send({ unset: [name], ...more })}>
   <p>{kind === 'env' ? "If the app's files or image set this variable, the next deploy sets it again." : 'A rollback does not restore a secret.'}</p>
-  <ProcessSelect {page} bind:value={process} all="All processes" />
+  {#if compose}<ProcessSelect {page} bind:value={process} all="All processes" />{/if}
 </Question>
 
 <style>

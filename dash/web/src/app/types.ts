@@ -67,6 +67,8 @@ export interface ProcessConfig {
 
 export interface Config {
   readonly release: number
+  /** Only the services of a Compose project have variables of their own. */
+  readonly compose: boolean
   readonly processes: readonly ProcessConfig[]
   readonly schedules: readonly { readonly name: string; readonly times: string; readonly command: string | null }[]
 }

@@ -16,6 +16,7 @@
 
   const KINDS = { git: 'Git repository', image: 'Image', compose: 'Compose file' } as const
   const READS = { git: 'Clone the repository', image: 'Check the image name', compose: 'Read the Compose file' } as const
+  const COMPOSE_EXAMPLE = 'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]'
   /** The app that the user came from. */
   const target = untrack(() => (/^[a-z0-9][a-z0-9-]{0,62}$/.test(route.get('app')) ? route.get('app') : ''))
 
@@ -147,7 +148,7 @@
   </fieldset>
   {#if kind === 'compose'}
     <label for="compose">Contents of compose.yaml</label>
-    <textarea id="compose" class="field mono" rows="12" required placeholder={'services:\n  web:\n    image: nginx:1.27\n    ports: ["8080:80"]'} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={compose} oninput={forget}></textarea>
+    <textarea id="compose" class="field mono" rows="12" required placeholder={COMPOSE_EXAMPLE} autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={compose} oninput={forget}></textarea>
     {#each files as file, i (file)}
       <div class="line file">
         <input class="field mono" required aria-label="Path of file {i + 1}" placeholder="conf/nginx.conf" autocomplete="off" autocapitalize="off" spellcheck="false" readonly={busy} bind:value={file.path} oninput={forget} data-path={i} />
