@@ -1,10 +1,43 @@
 #include "client/standby/vacate.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/machine_list.h"
 #include "client/standby/group.h"
 #include "fly/v1/standby.rpc.h"
+
+/* A node and its machine may have different names. */
+struct host {
+    const char *name;
+    uint32_t slice; /* 0: no machine has that name */
+};
+
+static int find_host(struct command *command, struct host *host)
+{
+    struct machine_list list = {0};
+    const int code = machine_list_fetch(command, "", host->name, 0, &list);
+
+    for (size_t i = 0; code == EXIT_DONE && i < list.count; i++) {
+        if (strcmp(list.machines[i]->name, host->name) == 0) {
+            host->slice = (uint32_t)strtoul(list.machines[i]->slice, NULL, 16);
+        }
+    }
+    machine_list_fini(&list);
+    return code;
+}
+
+static bool has_primary(const struct host *host, const Fly__V1__VolumeGroup *g)
+{
+    return g->reachable && (g->slice == host->slice || strcmp(g->machine, host->name) == 0);
+}
+
+static bool has_standby(const struct host *host, const Fly__V1__VolumeGroup *g)
+{
+    return g->interval_ms != 0 && (strcmp(g->standby_machine, host->name) == 0 ||
+                                   (g->standby != NULL && g->standby->slice == host->slice));
+}
 
 static int conclude(struct group_view *view, int code, char why[static RPC_TEXT_SIZE])
 {
@@ -34,16 +67,15 @@ int vacate_volume(struct command *command, const char *owner, const char *volume
 }
 
 /* The cluster chooses another host, since the present one is cordoned. */
-static int vacate_standby(struct command *command, const Fly__V1__VolumeGroup *g, const char *host,
-                          char why[static RPC_TEXT_SIZE])
+static int vacate_standby(struct command *command, const Fly__V1__VolumeGroup *g,
+                          const struct host *host, char why[static RPC_TEXT_SIZE])
 {
     struct group_view view = {.command = command, .volume = g->volumes[0], .owner = g->owner};
     Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
     int code = group_read(&view);
 
     change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON;
-    if (code == EXIT_DONE && view.group->interval_ms != 0 &&
-        strcmp(view.group->standby_machine, host) == 0) {
+    if (code == EXIT_DONE && has_standby(host, view.group)) {
         command_say(command, "moving the standby of volume '%.63s'", view.volume);
         code = group_change(&view, &change);
         code = code == EXIT_DONE ? group_await_standby(&view) : code;
@@ -51,8 +83,9 @@ static int vacate_standby(struct command *command, const Fly__V1__VolumeGroup *g
     return conclude(&view, code, why);
 }
 
-int vacate_host(struct command *command, const char *host, bool *stays)
+int vacate_host(struct command *command, const char *name, bool *stays)
 {
+    struct host host = {.name = name};
     const Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
     struct rpc_reply reply = {0};
     struct failure failure = {0};
@@ -63,16 +96,16 @@ int vacate_host(struct command *command, const char *host, bool *stays)
                                                                : command_fail(command, &failure);
     const Fly__V1__ListStandbysReply *list = (const Fly__V1__ListStandbysReply *)reply.message;
 
+    code = status == FLY_OK && list->n_groups > 0 ? find_host(command, &host) : code;
     for (size_t i = 0; status == FLY_OK && code == EXIT_DONE && i < list->n_groups; i++) {
         const Fly__V1__VolumeGroup *g = list->groups[i];
-        const bool primary = strcmp(g->machine, host) == 0 && g->reachable;
+        const bool primary = has_primary(&host, g);
         why[0] = '\0';
         if (primary) {
             code = vacate_volume(command, g->owner, g->volumes[0], g->slice, why);
         }
-        if (code == EXIT_DONE && why[0] == '\0' &&
-            (primary || strcmp(g->standby_machine, host) == 0)) {
-            code = vacate_standby(command, g, host, why);
+        if (code == EXIT_DONE && why[0] == '\0' && (primary || has_standby(&host, g))) {
+            code = vacate_standby(command, g, &host, why);
         }
         if (why[0] != '\0') {
             command_say(command, "%s", why);

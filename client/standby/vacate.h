@@ -13,6 +13,6 @@ int vacate_volume(struct command *command, const char *owner, const char *volume
                   char why[static RPC_TEXT_SIZE]);
 /* The same for every app's volumes and standbys that are still on the host with this name. Says
  * what it does. *stays is set if something remains. */
-int vacate_host(struct command *command, const char *host, bool *stays);
+int vacate_host(struct command *command, const char *name, bool *stays);
 
 #endif

@@ -54,6 +54,13 @@ expect_word one
 await_current
 expect_equal "$primary" "$third" "the primary"
 
+step "a drain takes the standby elsewhere"
+drained=$standby
+expect_exit 0 at 1 flyrpc drain "host$drained"
+await_current
+expect_equal "$standby" "$((6 - primary - drained))" "the standby"
+expect_exit 0 at 1 flyrpc uncordon "host$drained"
+
 step "a dead standby blocks nothing"
 away=$standby
 power_off "$away"

@@ -22,8 +22,8 @@ has_written() { [ "$(written "$1")" -gt "$2" ]; }
 # tools_of I - the flyvolume processes of that host, except its tracker
 tools_of() { pgrep -f "flyvolume $tmp/home$1/state "; }
 kill_a_tool() {
-    local pids
-    for _ in {1..100}; do
+    local pids until_s=$((SECONDS + 3))
+    while [ "$SECONDS" -lt "$until_s" ]; do
         pids=$(tools_of "$1") && xargs kill -KILL <<<"$pids" 2>/dev/null && break
     done
 }
