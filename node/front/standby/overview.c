@@ -44,6 +44,17 @@ static bool is_about(const Fly__V1__VolumeGroup *g, const Fly__V1__StandbyCopy *
     return shares && strcmp(copy->owner, g->owner) == 0 && strcmp(copy->app, g->app) == 0;
 }
 
+/* Without a standby, the volumes are ready once the primary has returned them to the direct path.
+ */
+static bool is_writable(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyCopy *copy)
+{
+    if (copy->role != ROLE_PRIMARY) {
+        return entry->standby == 0 && copy->role != ROLE_STANDBY;
+    }
+    return copy->permitted && copy->tracked && !copy->sealed &&
+           (entry->standby != 0 || entry->failure[0] != '\0');
+}
+
 static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry,
                      uint32_t slice, const Fly__V1__StandbyHostGroup *told)
 {
@@ -55,8 +66,7 @@ static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
         g->round_ms = told->round_ms;
         g->round_bytes = told->round_bytes;
         g->round_sent_bytes = told->round_sent_bytes;
-        g->writable =
-            copy->role == ROLE_PRIMARY && copy->permitted && copy->tracked && !copy->sealed;
+        g->writable = is_writable(entry, copy);
     } else if (current && slice == entry->standby && copy->role == ROLE_STANDBY) {
         g->standby = overview_copy(o, slice, told);
     } else if ((copy->role == ROLE_OLD || copy->role == ROLE_STANDBY) && g->n_others < OTHERS_MAX) {
