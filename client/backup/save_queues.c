@@ -34,16 +34,21 @@ static bool add_job(struct saving *s, Fly__V1__WorkJob *listed)
     if (queue != NULL && listed->data.len != listed->size) {
         request.kind = FLY__V1__WORK_KIND__WORK_KIND_GET;
         request.id = listed->id;
+        request.with_data = true;
         const Fly__V1__WorkReply *whole = backup_call(s->job, &rpc_work_read, &request.base);
         if (whole == NULL) {
             return s->job->error.status == FLY_NOT_FOUND; /* it has just ended */
         }
         listed = whole->n_jobs == 1 ? whole->jobs[0] : NULL;
     }
-    if (queue != NULL && listed != NULL &&
-        listed->state != FLY__V1__WORK_STATE__WORK_STATE_WORKED) {
-        BACKUP_APPEND(s->job, queue, jobs, listed);
+    if (queue == NULL || listed == NULL ||
+        listed->state == FLY__V1__WORK_STATE__WORK_STATE_WORKED) {
+        return true;
     }
+    if (listed->data.len != listed->size) {
+        return backup_fail(s->job, FLY_DATA_LOSS, "job %s came without its data", listed->id);
+    }
+    BACKUP_APPEND(s->job, queue, jobs, listed);
     return true;
 }
 

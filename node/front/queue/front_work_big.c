@@ -201,7 +201,7 @@ void work_big_tell(struct front_work *w, struct rpc_call *call, struct owner *ow
     big->replayed = a->code == WORK_REPLAYED;
     work_job_fill(&big->job, owner, a->slot, now, true);
     big->job.pb.lease = a->lease;
-    if (a->lease == 0 &&
+    if (a->lease == 0 && (big->job.result_away || !work_request_of(call)->with_data) &&
         big->job.data_away) { /* who only looks gets the result: a frame has an end */
         big->job.data_away = false;
         big->job.pb.data.len = 0;
