@@ -150,7 +150,11 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
     r->volume_tried[index] = true;
     import.slice = import.slice != 0 ? import.slice : choose_host(r, v);
     const Fly__V1__Machine *host = restore_find_host(r, import.slice);
-    bool ok = host != NULL || backup_fail(job, FLY_UNAVAILABLE, "no host is available");
+    if (host == NULL) {
+        (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
+        return restore_problem(r, "volume", v->name, v->owner);
+    }
+    bool ok = true;
     for (size_t i = 0; ok && old != NULL && i < r->apps->n_apps; i++) {
         ok = !runs_with(r->apps->apps[i]->app, v) || stop_app(job, r->apps->apps[i]->app);
     }
