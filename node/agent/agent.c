@@ -129,24 +129,20 @@ static void do_job(struct agent *a, const struct job *job)
     if (job->kind == JOB_STORE) {
         stage_launch(a, &job->upload, &error);
         a->hooks.stored(a->hooks.user, job->ticket, &error);
-        return;
-    }
-    if (job->kind == JOB_UPLOAD) {
+    } else if (job->kind == JOB_UPLOAD) {
         uint64_t have = 0;
         (void)folders_take(a, &job->upload, &have, &error);
         a->hooks.uploaded(a->hooks.user, job->ticket, have, &error);
-        return;
-    }
-    if (job->kind == JOB_ASK) {
+    } else if (job->kind == JOB_ASK) {
         answer(a, job);
-        return;
+    } else {
+        int fd = local_dial(a, job->vm);
+        if (fd < 0) {
+            (void)fly_error_set(&error, FLY_UNAVAILABLE,
+                                "this VM has no running keeper on its host: %s", strerror(errno));
+        }
+        a->hooks.opened(a->hooks.user, job->ticket, fd, &error);
     }
-    int fd = local_dial(a, job->vm);
-    if (fd < 0) {
-        (void)fly_error_set(&error, FLY_UNAVAILABLE,
-                            "this VM has no running keeper on its host: %s", strerror(errno));
-    }
-    a->hooks.opened(a->hooks.user, job->ticket, fd, &error);
 }
 
 static struct job *take_job(struct agent *a)

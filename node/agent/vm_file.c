@@ -122,20 +122,14 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
                                             (json_int_t)vm->reservation.millicores, "memory_bytes",
                                             (json_int_t)vm->reservation.memory_bytes));
     }
-    if (config->bind != NULL) {
-        (void)json_object_set_new(all, "bind", json_string(config->bind));
-    }
-    if (config->runtime != NULL) {
-        (void)json_object_set_new(all, "runtime", json_string(config->runtime));
-    }
+    (void)json_object_update_new(all,
+                                 json_pack("{s:s*, s:s*, s:O*}", "bind", config->bind, "runtime",
+                                           config->runtime, "container", file->container));
     if (file->env_file[0] != '\0') {
         (void)json_object_set_new(all, "env_file", json_string(file->env_file));
     }
     if (w->image != NULL) {
         (void)json_object_set_new(all, "image", encode_image(dir, w->image));
-    }
-    if (file->container != NULL) {
-        (void)json_object_set(all, "container", file->container);
     }
     if (w->n_volumes + w->n_files > 0) {
         (void)json_object_set_new(all, "volumes", volumes_encode(dir, w));
