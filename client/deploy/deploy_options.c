@@ -39,10 +39,9 @@ enum {
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
-    "A command after -- overrides the detected start command. The old release stops once the new "
-    "release is healthy; a failed deploy changes nothing. Ctrl-C cancels the rollout; "
-    "if flyrpc is killed, the cluster finishes it. Later deploys keep all settings except --env, "
-    "--build-arg and a program's --env-file.";
+    "A command after -- overrides the detected one. A failed deploy changes nothing. Ctrl-C "
+    "cancels the rollout; if flyrpc is killed, the cluster finishes it. Later deploys keep all "
+    "settings except --env, --build-arg and a program's --env-file.";
 
 /* Options of launch that a release can have. */
 static const char *const taken[] = {"name",

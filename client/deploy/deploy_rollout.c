@@ -51,6 +51,14 @@ static int submit(struct deploy_target *t, Fly__V1__ChangeAppRequest *request,
     return code;
 }
 
+/* The counterpart of a wanted process. The order of services matters only for the first one. */
+static const Fly__V1__AppProcess *find_live(const struct deploy_target *t, size_t index)
+{
+    return index > 0 && app_service_is_project(t->live)
+               ? deploy_target_live(t, t->processes[index].name)
+               : t->live->processes[index];
+}
+
 /* Such a service runs again at each deploy, as with `docker compose up`. */
 static bool has_completed_service(const struct deploy_target *t)
 {
@@ -73,10 +81,10 @@ static int scale(struct deploy_target *t)
 
     request.counts = list;
     for (size_t i = 0; i < t->process_count; i++) {
-        if (t->processes[i].count != t->live->processes[i]->count) {
+        if (t->processes[i].count != find_live(t, i)->count) {
             Fly__V1__AppCount *count = &counts[request.n_counts];
             fly__v1__app_count__init(count);
-            count->process = t->live->processes[i]->name;
+            count->process = find_live(t, i)->name;
             count->count = t->processes[i].count;
             scaled[request.n_counts] = count->process;
             list[request.n_counts++] = count;
@@ -233,9 +241,10 @@ static bool is_live(struct deploy_target *t)
     deploy_spec_digests(t);
     bool same = t->live != NULL && t->current != NULL && t->live->n_processes == t->process_count;
     for (size_t i = 0; same && i < t->process_count; i++) {
-        same = strcmp(t->live->processes[i]->digest, t->processes[i].digest) == 0 &&
-               same_dependencies(t->live->processes[i]->service,
-                                 t->processes[i].program->workload.service);
+        const struct deploy_process *p = &t->processes[i];
+        const Fly__V1__AppProcess *live = find_live(t, i);
+        same = live != NULL && strcmp(live->digest, p->digest) == 0 &&
+               same_dependencies(live->service, p->program->workload.service);
     }
     return same && !t->recreates;
 }

@@ -96,7 +96,8 @@ static bool may_run(const struct deploy_process *p, const Fly__V1__AppHost *host
     return candidate && p->count > 0;
 }
 
-/* A host that names a fault, or that lacks fewer settings, is the one that the user has prepared. */
+/* A host that names a fault, or that lacks fewer settings, is the one that the user has prepared.
+ */
 static size_t distance(const struct failure *denial)
 {
     const bool lacks_settings =

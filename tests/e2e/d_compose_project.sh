@@ -125,6 +125,8 @@ step "a rollback keeps each service's secrets"
 expect_exit 0 fly rollback box
 inside box/app 'echo $(cat /etc/app.conf /data/from-docker /data/written) ${KEY-none}' "one old new none"
 inside box/Side.car 'echo $KEY' side
+expect_exit 0 fly releases box --json
+expect_json '.[0].copies == 3 and ([.[1:][].copies] | add) == 0'
 
 step "a host's refusal names the setting"
 printf 'services:\n  app:\n    volumes: [%s:/host]\n' "$tmp/images" >"$box/host.yaml"

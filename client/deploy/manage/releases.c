@@ -18,10 +18,19 @@
 
 enum { CHANGE_SIZE = 64 };
 
-static uint32_t count_replicas(const struct deploy_releases *of, const struct deploy_release *one)
+static uint32_t count_replicas(const struct deploy_target *t, const struct deploy_release *one)
 {
-    uint32_t count = one->vms;
+    const struct deploy_releases *of = &t->releases;
+    uint32_t count = app_service_is_project(t->live) ? 0 : one->vms;
 
+    if (app_service_is_project(t->live)) { /* unchanged services have older replicas */
+        for (size_t i = 0; i < t->view.status->n_replicas; i++) {
+            const Fly__V1__AppReplica *r = t->view.status->replicas[i];
+            count +=
+                one->number == (app_service_has_replica(t->live, r) ? t->live->number : r->release);
+        }
+        return count;
+    }
     for (size_t i = 0; i < of->other_count; i++) {
         count += deploy_release_has(one, &of->others[i]) ? of->others[i].vms : 0;
     }
@@ -46,8 +55,9 @@ static void find_change(const Fly__V1__App *app, uint32_t number, char out[stati
     }
 }
 
-static void put_table(const struct deploy_releases *of, const Fly__V1__App *app)
+static void put_table(const struct deploy_target *t)
 {
+    const struct deploy_releases *of = &t->releases;
     static const struct table_column columns[] = {{"RELEASE", true},
                                                   {"DEPLOYED", false},
                                                   {"FROM", false},
@@ -62,17 +72,18 @@ static void put_table(const struct deploy_releases *of, const Fly__V1__App *app)
     for (size_t i = 0; i < of->count; i++) {
         const struct deploy_release *one = &of->list[i];
         (void)snprintf(number, sizeof number, "%u", one->number);
-        (void)snprintf(copies, sizeof copies, "%u", count_replicas(of, one));
+        (void)snprintf(copies, sizeof copies, "%u", count_replicas(t, one));
         fly_time_format(one->time_ms, time);
-        find_change(app, one->number, change);
+        find_change(t->view.app, one->number, change);
         FLY_CHECK(
             table_add(table, (const char *const[]){number, time, one->source, copies, change}));
     }
     table_finish(table, stdout);
 }
 
-static void put_json(const struct deploy_releases *of)
+static void put_json(const struct deploy_target *t)
 {
+    const struct deploy_releases *of = &t->releases;
     char time[FLY_TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < of->count; i++) {
@@ -80,7 +91,7 @@ static void put_json(const struct deploy_releases *of)
         fly_time_format(one->time_ms, time);
         command_put_json_element(
             json_pack("{s:i,s:s,s:s,s:i,s:s?,s:s?}", "release", (int)one->number, "deployed_at",
-                      time, "from", one->source, "copies", (int)count_replicas(of, one),
+                      time, "from", one->source, "copies", (int)count_replicas(t, one),
                       "repository", one->address[0] != '\0' ? one->address : NULL, "branch",
                       one->branch[0] != '\0' ? one->branch : NULL),
             i);
@@ -109,7 +120,7 @@ COMMAND_MAIN(command_releases)
         code = command_fail_text(
             &command, "no host stores a release of this app: 'flyrpc apps' lists the running apps");
     } else if (code == EXIT_DONE) {
-        command.json ? put_json(releases) : put_table(releases, target.view.app);
+        command.json ? put_json(&target) : put_table(&target);
     }
     if (code == EXIT_DONE && releases->missing[0] != '\0') {
         command_say(&command, "incomplete result: %s does not answer", releases->missing);
