@@ -69,7 +69,7 @@ done <"$tmp/names"
 
 step "a volume without a backup"
 expect_equal "$(asks "$(rule FlylightVolumeBackup)")" 0 "FlylightVolumeBackup without volumes"
-expect_exit 0 flyrpc deploy "$tmp/site" --name keeper --volume files:/data:10MB -- sleep 1000
+expect_exit 0 flyrpc deploy "$tmp/site" --name keeper --worker --volume files:/data:10MB -- sleep 1000
 wait_for 30 "FlylightVolumeBackup" gives "$(rule FlylightVolumeBackup)"
 gives 'flynode_volume_backup_age_seconds{volume="files",state="missing"}' || fail "the metric does not name the volume"
 
