@@ -54,7 +54,7 @@ struct backups {
     int64_t due_ms;
 };
 
-/* record.c */
+/* record_file.c */
 void backup_record_open(struct backups *b);
 void backup_record_close(struct backups *b);
 /* Stores copies of the versions that prevail, and tells the other holders. Both may be NULL. */

@@ -1,5 +1,5 @@
 /*
- * record - this node's copy of the backup record. The file `backups` has "flyback1", a packed
+ * record_file - this node's copy of the backup record. The file `backups` has "flyback1", a packed
  * fly.v1.BackupRecord, and the BLAKE2b-256 of both.
  */
 #include <fcntl.h>
