@@ -6,6 +6,7 @@
 
 #include "node/folder/identity_parts.h"
 #include "proto/base/check.h"
+#include "proto/base/log.h"
 #include "proto/base/time.h"
 
 /* A folder that had an identity has slices: a missing cluster.json is then a loss, not a start. */
@@ -404,7 +405,12 @@ static enum fly_status keep_fresh(struct identity *id, int64_t now_ms, struct fl
     char roles[NODE_ROLES_TEXT_SIZE];
 
     if ((half_over || early) && id->has_admission && now_ms < id->admission.record.expires_ms) {
-        return identity_renew(id, now_ms, error);
+        const enum fly_status status = identity_renew(id, now_ms, error);
+        if (status == FLY_OK) {
+            fly_time_format(c->expires_ms, when);
+            fly_log_info("node.credential_renewed", F_STR("until", when));
+        }
+        return status;
     }
     if (now_ms >= c->expires_ms) {
         fly_time_format(c->expires_ms, when);

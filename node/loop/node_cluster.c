@@ -650,7 +650,6 @@ bool node_knows_cluster(const struct node *n, int64_t now_ms)
 void node_cluster_turn(struct node *n, struct owner_now now)
 {
     atomic_fetch_add(&n->beat, 1);
-    node_keys_turn(n);
     if (n->run == NULL) {
         bound_slice(n);
         return;

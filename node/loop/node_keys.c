@@ -195,7 +195,7 @@ static void apply(struct node *n)
     front_issuer_load(n->front);
 }
 
-void node_keys_turn(struct node *n)
+bool node_keys_turn(struct node *n)
 {
     struct node_keyring *k = &n->keys;
     const uint64_t version = key_store_version(k->store);
@@ -206,15 +206,16 @@ void node_keys_turn(struct node *n)
         apply(n);
     }
     if (n->phase >= DRAINING) {
-        return;
+        return false;
     }
     if (atomic_exchange(&k->told_revoked, false) && key_sync_is_revoked(k->sync)) {
         fly_log_error("node.revoked", F_STR("error", revoked_text));
         n->exit_code = 1;
-        node_begin_drain(n);
-    } else if (k->view.promoted_ms > k->promoted_ms && lacks_granted_roles(n)) {
+        return true;
+    }
+    if (k->view.promoted_ms > k->promoted_ms && lacks_granted_roles(n)) {
         fly_log_info("node.restarting", F_STR("reason", "an admin made this node a key holder"));
         k->restart = true;
-        node_begin_drain(n);
     }
+    return k->restart;
 }

@@ -29,7 +29,8 @@ enum fly_status node_keys_open(struct node *n, struct fly_error *error);
 /* After gossip has started, if there is any. `opened` false: the node has failed to start, so it
  * knows no members and must not advance a rotation. */
 void node_keys_start(struct node *n, bool opened);
-void node_keys_turn(struct node *n);
+/* True: the node must stop, because it is revoked or restarts. */
+bool node_keys_turn(struct node *n);
 /* Before gossip stops. */
 void node_keys_stop(struct node *n);
 void node_keys_close(struct node *n);

@@ -186,6 +186,9 @@ static void turn(struct node *n)
     rpc_batch_begin();
     host_step(n, now);
     bool more = node_take_mail(n, now);
+    if (node_keys_turn(n)) {
+        node_begin_drain(n);
+    }
     node_cluster_turn(n, now);
     registry_tick(n->registry, now.boot_ms);
     ingress_tick(n->ingress, now.boot_ms);
