@@ -354,6 +354,8 @@ enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
 /* The VM has them from now on, whether they were made yet or not. */
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error);
+/* For vm.json: the workload's volumes, and then its file mounts. `dir` is the state directory. */
+struct json_t *volumes_encode(const char *dir, const Fly__V1__Workload *w);
 
 void volumes_init(struct agent *a);
 /* Ends what an agent left that was killed. */

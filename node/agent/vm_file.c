@@ -3,7 +3,6 @@
 
 #include "node/agent/agent_parts.h"
 #include "node/agent/service/service_file.h"
-#include "node/agent/volume/entries.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"

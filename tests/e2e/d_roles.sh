@@ -151,7 +151,9 @@ for role in edge peer dash; do
     step "a node that is $role"
     called --state "$tmp/$role/state" --server "$tmp/server"
     for method in "${!roles_of[@]}"; do
-        if [[ " ${roles_of[$method]} " == *" $role "* ]]; then
+        if [[ $role = edge && $method = StandbyNodes/Copies ]]; then
+            answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge asks on behalf of a user
+        elif [[ " ${roles_of[$method]} " == *" $role "* ]]; then
             answers "$role" '*' '*' "$method"
         else
             answers "$role" 7 ROLE "$method"

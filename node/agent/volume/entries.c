@@ -1,5 +1,9 @@
-#include "node/agent/volume/entries.h"
+/*
+ * entries - the member "volumes" of vm.json (node/keeper/fs/volume_mounts.h).
+ */
+#include <jansson.h>
 
+#include "node/agent/agent_parts.h"
 #include "proto/base/id.h"
 #include "proto/model/key.h"
 
