@@ -121,5 +121,5 @@ expect_equal "$(json_get .token)" "$FLYRPC_TOKEN" "the token"
 call POST /v1/login --json "{\"code\":\"${opened#*=}\"}"
 http_error 404 NOT_FOUND
 refuse_text "$tmp/a/log" hunter2
-expect_exit 0 flyrpc apps destroy shop --yes
+expect_exit 0 flyrpc apps destroy shop
 stop_node a

@@ -56,5 +56,5 @@ chmod +x "$tmp/path/xdg-open"
 
 step "in the browser"
 PATH=$tmp/path:$PATH browse compose 900
-expect_exit 0 flyrpc apps destroy shop --yes
+expect_exit 0 flyrpc apps destroy shop
 stop_node a
