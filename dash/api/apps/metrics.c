@@ -43,10 +43,26 @@ static void add_mark(json_t *marks, int64_t time_ms, const char *kind, uint32_t 
                                           api_number(count), "text", shape_text(text)));
 }
 
+/* Rates times the step would overcount a step that was observed only in part. */
+static json_t *totals_json(const Fly__V1__AppSeries *series)
+{
+    uint64_t requests = 0;
+    uint64_t errors = 0;
+    uint64_t connections = 0;
+
+    for (size_t i = 0; i < series->n_points; i++) {
+        requests += series->points[i]->requests;
+        errors += series->points[i]->errors;
+        connections += series->points[i]->connections;
+    }
+    return json_pack("{s:o,s:o,s:o}", "requests", api_number(requests), "errors",
+                     api_number(errors), "connections", api_number(connections));
+}
+
 static json_t *series_json(const Fly__V1__AppMetricsReply *reply, const Fly__V1__AppSeries *series)
 {
-    json_t *app = json_pack("{s:o,s:o,s:[]}", "name", shape_text(series->name), "owner",
-                            shape_text(series->owner), "marks");
+    json_t *app = json_pack("{s:o,s:o,s:o,s:[]}", "name", shape_text(series->name), "owner",
+                            shape_text(series->owner), "totals", totals_json(series), "marks");
     json_t *marks = json_object_get(app, "marks");
 
     for (size_t i = 0; i < SERIES; i++) {

@@ -29,10 +29,11 @@ test('a chart shows gaps, and starts at 0', () => {
 })
 
 test('traffic is requests, or else connections, and unknown is not 0', () => {
-  const app = (requests: (number | null)[], connections: (number | null)[]) => ({ requests, connections, errors: [0.1] }) as unknown as AppMetrics
-  expect(trafficOf(app([1, null, 2], [9]), 10)).toMatchObject({ amount: 30, unit: 'request', errors: 1 })
-  expect(trafficOf(app([0], [2]), 10)).toMatchObject({ amount: 20, unit: 'connection' })
-  expect(trafficOf(app([null], [null]), 10)).toBeNull()
+  const app = (values: (number | null)[], requests: number, connections: number) =>
+    ({ requests: values, connections: values, totals: { requests, connections, errors: 1 } }) as unknown as AppMetrics
+  expect(trafficOf(app([1, null, 2], 30, 9))).toMatchObject({ amount: 30, unit: 'request', errors: 1 })
+  expect(trafficOf(app([2], 0, 20))).toMatchObject({ amount: 20, unit: 'connection' })
+  expect(trafficOf(app([null], 0, 0))).toBeNull()
 })
 
 test('a denial names what is missing', () => {

@@ -212,7 +212,7 @@
     flex: 1 1 12rem;
   }
   .time {
-    flex-basis: 13.5rem;
+    flex-basis: 14.5rem;
   }
   .log {
     height: 24rem;

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { bytes, plural } from '../lib/format'
-  import { peak, short, sum, trafficOf, type Metrics, type Values } from '../lib/metrics'
+  import { peak, short, trafficOf, type Metrics, type Values } from '../lib/metrics'
   import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import type { Page } from './page.svelte'
@@ -72,11 +72,11 @@
   {#if metrics.value !== null && app !== undefined}
     {@const { from_ms: fromMs, step_s: stepS, unreachable } = metrics.value}
     {@const common = { fromMs, stepMs: stepS * 1000, marks: app.marks ?? [], selected, onselect }}
-    {@const traffic = trafficOf(app, stepS)}
+    {@const traffic = trafficOf(app)}
     {#if unreachable.length > 0}<p class="note warn">The charts lack the data of {unreachable.join(', ')}, which did not answer.</p>{/if}
     <div class="charts">
       <TimeChart {...common} bind:cursor title={traffic?.unit === 'connection' ? 'Connections' : 'Requests'} values={traffic?.values ?? app.requests} format={perSecond} least={1} summary={traffic === null ? 'no data' : plural(traffic.amount, traffic.unit)} />
-      <TimeChart {...common} bind:cursor title="Errors" values={app.errors} bad={sum(app.errors) > 0} format={perSecond} least={1} summary={peak(app.errors) < 0 ? 'no data' : `${plural(traffic?.errors ?? 0, 'response')} with 5xx`} />
+      <TimeChart {...common} bind:cursor title="Errors" values={app.errors} bad={app.totals.errors > 0} format={perSecond} least={1} summary={peak(app.errors) < 0 ? 'no data' : `${plural(app.totals.errors, 'response')} with 5xx`} />
       <TimeChart {...common} bind:cursor title="Latency" values={app.latency} second={{ name: 'slowest', values: app.latency_max }} format={millis} least={100} summary={peak(app.latency) < 0 ? 'no requests' : `mean, ${highest(app.latency, millis)}`} />
       <TimeChart {...common} bind:cursor title="CPU" values={app.cpu} format={percent} least={1} summary={highest(app.cpu, (cores) => `${percent(cores)} of a core`)} />
       <TimeChart {...common} bind:cursor title="Memory" values={app.memory} format={whole} least={1e8} limit={memoryLimit} summary={highest(app.memory, whole)} />

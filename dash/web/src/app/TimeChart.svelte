@@ -3,7 +3,7 @@
   click, a drag or Enter selects it.
 -->
 <script lang="ts">
-  import { dayClock } from '../lib/format'
+  import { dayClock, plural } from '../lib/format'
   import { ceiling, pathOf, peak, type Mark, type Values } from '../lib/metrics'
 
   interface Props {
@@ -32,6 +32,7 @@
 
   /** A label needs this share of the width. */
   const LABEL_SHARE = 0.1
+  const MARGIN_MS = 10_000
   const size = $derived(values.length)
   const all = $derived([...values, ...(second?.values ?? [])])
   const top = $derived(limit > 0 && (all[peak(all)] ?? 0) <= limit ? limit : ceiling(all, least))
@@ -51,17 +52,17 @@
     return value === null ? 'no data' : format(value) + (other === null ? '' : `, ${second?.name} ${format(other)}`)
   }
   function textAt(i: number): string {
-    const events = marks.filter((mark) => indexOf(mark.time_ms) === i).map((mark) => mark.text)
+    const events = marks.filter((mark) => indexOf(mark.time_ms) === i).map((mark) => (mark.kind === 'restart' ? plural(mark.count, 'restart') : mark.text))
     return [dayClock(fromMs + i * stepMs, stepMs < 60_000), valueAt(i), ...events].join(', ')
   }
   function pointAt(event: PointerEvent & { currentTarget: HTMLElement }): void {
     const box = event.currentTarget.getBoundingClientRect()
     cursor = Math.min(size - 1, Math.max(0, Math.floor((size * (event.clientX - box.left)) / box.width)))
   }
-  /** A counter is read after the requests that it counts, so the period includes a step on each side. */
+  /** A counter is read after the requests that it counts, so the period has a margin on each side. */
   function select(from: number, to: number): void {
     anchor = -1
-    onselect(fromMs + (Math.min(from, to) - 1) * stepMs, fromMs + (Math.max(from, to) + 2) * stepMs)
+    onselect(fromMs + Math.min(from, to) * stepMs - MARGIN_MS, fromMs + (Math.max(from, to) + 1) * stepMs + MARGIN_MS)
   }
   function onkeydown(event: KeyboardEvent): void {
     const at = cursor < 0 ? size - 1 : cursor

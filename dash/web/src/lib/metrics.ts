@@ -17,6 +17,7 @@ export type Series = 'cpu' | 'memory' | 'disk' | 'requests' | 'errors' | 'latenc
 export type AppMetrics = Readonly<Record<Series, Values>> & {
   readonly name: string
   readonly owner: string
+  readonly totals: { readonly requests: number; readonly errors: number; readonly connections: number }
   readonly marks?: readonly Mark[]
 }
 
@@ -26,10 +27,6 @@ export interface Metrics {
   readonly points: number
   readonly unreachable: readonly string[]
   readonly apps: readonly AppMetrics[]
-}
-
-export function sum(values: Values): number {
-  return values.reduce<number>((total, value) => total + (value ?? 0), 0)
 }
 
 /** The index of the newest of the highest values. -1: there is no value. */
@@ -71,11 +68,12 @@ export interface Traffic {
 }
 
 /** Ports carry plain TCP, so an app without HTTP requests shows its connections. null: nothing was observed. */
-export function trafficOf(app: AppMetrics, stepS: number): Traffic | null {
-  const tcp = sum(app.requests) === 0 && sum(app.connections) > 0
+export function trafficOf(app: AppMetrics): Traffic | null {
+  const { requests, errors, connections } = app.totals
+  const tcp = requests === 0 && connections > 0
   const values = tcp ? app.connections : app.requests
   if (peak(values) < 0) {
     return null
   }
-  return { values, amount: Math.round(sum(values) * stepS), unit: tcp ? 'connection' : 'request', errors: Math.round(sum(app.errors) * stepS) }
+  return { values, amount: tcp ? connections : requests, unit: tcp ? 'connection' : 'request', errors }
 }

@@ -32,7 +32,7 @@
       for (let i = 0; i < wanted.length; i += BATCH) {
         const names = wanted.slice(i, i + BATCH).map(encodeURIComponent).join()
         const metrics = await get<Metrics>(`/v1/metrics?apps=${names}&range=1h&points=${POINTS}`)
-        traffic = { ...traffic, ...Object.fromEntries(metrics.apps.map((app) => [keyOf(app), trafficOf(app, metrics.step_s)])) }
+        traffic = { ...traffic, ...Object.fromEntries(metrics.apps.map((app) => [keyOf(app), trafficOf(app)])) }
       }
       error = ''
     } catch (thrown) {
