@@ -59,7 +59,7 @@ target_link_options(flyinit PRIVATE -static-pie)
 # Unpacks the layers of images: no other program reads archives of strangers.
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
-fly_library(fly_volume_tool GLOB images/volume/*.c images/confine.c
+fly_library(fly_volume_tool GLOB images/volume/*.c images/confine/confine.c
     LINK fly_wire PkgConfig::ARCHIVE Threads::Threads)
 add_executable(flylayer images/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE

@@ -37,7 +37,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "node/images/confine.h"
+#include "node/images/confine/confine.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/bytes.h"
 #include "proto/base/disk_space.h"

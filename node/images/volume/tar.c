@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/images/confine.h"
+#include "node/images/confine/confine.h"
 #include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 

@@ -1,4 +1,4 @@
-#include "node/images/confine.h"
+#include "node/images/confine/confine.h"
 
 #include <errno.h>
 #include <linux/audit.h>
