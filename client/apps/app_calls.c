@@ -291,7 +291,8 @@ void app_say_killed(struct command *command, const Fly__V1__Vm *before)
             vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY) {
             command_say(command,
                         "replica %s did not exit within its stop timeout and was killed; `flyrpc "
-                        "deploy --stop-timeout` gives it more time",
+                        "deploy --stop-timeout`, or stop_grace_period in a Compose file, gives it "
+                        "more time",
                         vm->id);
         }
     }

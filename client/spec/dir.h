@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/status.h"
 
 enum { DIR_DIGEST_SIZE = 32 };
@@ -36,6 +37,8 @@ struct dir_part {
     const char *path;    /* of a file or directory; NULL: `content` */
     const char *content; /* of a file; NULL: an empty directory */
     const char *inner;   /* not NULL: the entry is a directory with only the file, by this name */
+    const char *extra_name; /* not NULL: the directory also has this file, with the bytes `extra` */
+    struct fly_bytes extra;
 };
 
 /* False for special files, and for symlinks that point outside the directory that is walked. */

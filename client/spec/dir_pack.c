@@ -16,7 +16,8 @@ struct packing {
     struct dir *dir;
     crypto_generichash_state hash;
     uint32_t entries;
-    const char *top_name; /* of the part that is being packed */
+    const struct dir_part *part; /* that is being packed */
+    const char *top_name;
     struct fly_error *error;
 };
 
@@ -212,6 +213,18 @@ bool dir_can_hold(const FTSENT *entry)
            archive_link_ok(target, (uint32_t)entry->fts_level - 1);
 }
 
+static enum fly_status end_part_directory(struct packing *p)
+{
+    const struct dir_part *part = p->part;
+    enum fly_status status = FLY_OK;
+
+    if (part->extra_name != NULL) {
+        status = put_entry(p, ARCHIVE_FILE, part->extra_name, part->extra.size);
+        status = status == FLY_OK ? put(p, part->extra.data, part->extra.size) : status;
+    }
+    return status == FLY_OK ? put_entry(p, ARCHIVE_UP, "", 0) : status;
+}
+
 static enum fly_status put_part_entry(void *user, const FTSENT *entry, const char *path)
 {
     struct packing *p = user;
@@ -220,7 +233,7 @@ static enum fly_status put_part_entry(void *user, const FTSENT *entry, const cha
         return dir_can_hold(entry) ? put_any(p, entry, path) : FLY_OK;
     }
     return entry->fts_info == FTS_D    ? put_entry(p, ARCHIVE_FOLDER, p->top_name, 0)
-           : entry->fts_info == FTS_DP ? put_entry(p, ARCHIVE_UP, "", 0)
+           : entry->fts_info == FTS_DP ? end_part_directory(p)
                                        : put_file(p, entry, p->top_name);
 }
 
@@ -230,6 +243,7 @@ static enum fly_status put_part(struct packing *p, const struct dir_part *part)
     const bool wraps = part->inner != NULL || (part->path == NULL && part->content == NULL);
     enum fly_status status = wraps ? put_entry(p, ARCHIVE_FOLDER, part->name, 0) : FLY_OK;
 
+    p->part = part;
     p->top_name = part->inner != NULL ? part->inner : part->name;
     if (status == FLY_OK && part->path != NULL) {
         status = context_walk(&context, put_part_entry, p, p->error);
@@ -237,7 +251,7 @@ static enum fly_status put_part(struct packing *p, const struct dir_part *part)
         status = put_entry(p, ARCHIVE_FILE, p->top_name, strlen(part->content));
         status = status == FLY_OK ? put(p, part->content, strlen(part->content)) : status;
     }
-    return status == FLY_OK && wraps ? put_entry(p, ARCHIVE_UP, "", 0) : status;
+    return status == FLY_OK && wraps ? end_part_directory(p) : status;
 }
 
 enum fly_status dir_pack_parts(struct dir *dir, const struct dir_part *parts, size_t count,

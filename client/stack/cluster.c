@@ -78,7 +78,9 @@ static bool is_https_free(const struct deploy_target *t)
 int cluster_describe(struct stack *stack, const struct deploy_target *t)
 {
     const int code = list_volumes(stack, t);
+    const Fly__V1__App *app = t->view.app;
 
+    stack->last_event_ms = app != NULL && app->n_history > 0 ? app->history[0]->time_ms : 0;
     for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
         take_live(stack, t->live->processes[i]);
     }

@@ -107,6 +107,24 @@ static bool has_options(json_t *options)
     return has;
 }
 
+/* The app's name has a hyphen for each underscore of the project's. A volume that was imported
+ * under Docker's name still counts, because an empty one would hide its data. */
+static const char *name_of_volume(const struct stack *stack, const char *key)
+{
+    const char *own = stack_resource_name(stack, "volumes", key);
+    const char *project = value_text(stack_get(STACK_KEY(stack, "name")));
+    const char *dockers = stack_format("%s_%s", project, key);
+    char *hyphenated = stack_format("%s", dockers);
+
+    for (size_t i = 0; project[i] != '\0'; i++) {
+        hyphenated[i] = (char)(project[i] == '_' ? '-' : project[i]);
+    }
+    return strcmp(hyphenated, own) == 0 && json_object_get(stack->volumes, own) == NULL &&
+                   json_object_get(stack->volumes, dockers) != NULL
+               ? dockers
+               : own;
+}
+
 static void add_named(const struct stack_service *service, const json_t *entry, const char *target)
 {
     const struct stack *stack = service->stack;
@@ -119,9 +137,9 @@ static void add_named(const struct stack_service *service, const json_t *entry, 
         add_with_options(service, STACK_KEY(stack, "volumes", key, "driver_opts"), entry, target);
         return;
     }
-    json_t *mount = key[0] == '\0' ? add_anonymous(service, target, read_only)
-                                   : add_volume(service, stack_resource_name(stack, "volumes", key),
-                                                target, read_only);
+    json_t *mount = key[0] == '\0'
+                        ? add_anonymous(service, target, read_only)
+                        : add_volume(service, name_of_volume(stack, key), target, read_only);
     (void)json_object_update_new(
         mount, json_pack("{s:s,s:b,s:b}", "subpath", strcmp(subpath, ".") != 0 ? subpath : "",
                          "nocopy", value_is_true(json_object_get(settings, "nocopy")), "external",

@@ -116,13 +116,24 @@ static void add_secrets(const struct stack *stack, struct deploy *d)
 
 /* --- the release --- */
 
+/* Returns the previous digest. */
+static uint8_t *swap_folder(const struct stack_service *service, uint8_t *digest)
+{
+    uint8_t *previous = stack_workload(service)->folder.data;
+
+    stack_workload(service)->folder.data = digest;
+    return previous;
+}
+
 /* Sets `made_of`, before the services have their secrets. */
 static void identify(const struct stack *stack, struct deploy_release *of)
 {
     struct deploy_release code = {.number = 0};
+    uint8_t *uploaded[DEPLOY_PROCESSES_MAX] = {NULL};
 
     for (size_t i = 0; i < stack->count; i++) {
         struct deploy_release own = {.number = 0};
+        uploaded[i] = swap_folder(&stack->services[i], stack->services[i].files_digest);
         deploy_release_mark_code(own.made_of, stack_workload(&stack->services[i]));
         deploy_release_mix(&code, own.made_of, sizeof own.made_of);
     }
@@ -131,6 +142,7 @@ static void identify(const struct stack *stack, struct deploy_release *of)
     for (size_t i = 0; i < stack->count; i++) {
         const struct fly_bytes bytes = program_bytes(stack->services[i].process.program);
         deploy_release_mix(of, bytes.data, bytes.size);
+        (void)swap_folder(&stack->services[i], uploaded[i]);
     }
 }
 

@@ -5,17 +5,20 @@
  */
 #include "client/stack/sources.h"
 
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/context/context.h"
+#include "client/stack/attributes.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 
 #define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger dump.rdb appendonlydir"
+#define DATABASE_SUFFIXES ".db .sqlite .sqlite3 .duckdb .db-wal .sqlite-wal .sqlite3-wal"
 #define PLACEHOLDERS ".gitkeep .keep .gitignore .DS_Store"
 
 enum use { FOLLOW, ONCE, OMIT };
@@ -25,9 +28,43 @@ struct survey {
     size_t entries;
     bool has_files;
     bool is_database;
-    const char *problem; /* why it cannot be uploaded; NULL: it can */
-    const char *skipped; /* the first entry that an archive cannot hold */
+    const FTSENT *database; /* the directory of a database that the walk is in */
+    int64_t database_ms;    /* the last change to a database at any depth; 0: there is none */
+    const char *problem;    /* why it cannot be uploaded; NULL: it can */
+    const char *skipped;    /* the first entry that an archive cannot hold */
 };
+
+static bool is_database_directory(const char *path)
+{
+    for (const char *at = DATABASE_FILES; *at != '\0'; at += strspn(at, " ")) {
+        const size_t size = strcspn(at, " ");
+        char marker[PATH_MAX];
+        (void)snprintf(marker, sizeof marker, "%s/%.*s", path, (int)size, at);
+        if (access(marker, F_OK) == 0) {
+            return true;
+        }
+        at += size;
+    }
+    return false;
+}
+
+static void track_databases(struct survey *s, const FTSENT *entry)
+{
+    const char *dot = strrchr(entry->fts_name, '.');
+    const char *suffix = dot != NULL ? dot : "none";
+
+    if (entry->fts_info == FTS_D && s->database == NULL &&
+        is_database_directory(entry->fts_accpath)) {
+        s->database = entry;
+        s->is_database = s->is_database || entry->fts_level == 0;
+    } else if (entry == s->database) {
+        s->database = NULL;
+    } else if (entry->fts_info == FTS_F && !value_is_one_of(suffix, ".conf .cnf") &&
+               (s->database != NULL || value_is_one_of(suffix, DATABASE_SUFFIXES))) {
+        const int64_t ms = (int64_t)entry->fts_statp->st_mtime * 1000 + 1;
+        s->database_ms = ms > s->database_ms ? ms : s->database_ms;
+    }
+}
 
 static enum fly_status visit(void *user, const FTSENT *entry, const char *path)
 {
@@ -50,8 +87,7 @@ static enum fly_status visit(void *user, const FTSENT *entry, const char *path)
     s->has_files = s->has_files ||
                    (info != FTS_D && info != FTS_DP &&
                     (entry->fts_level == 0 || !value_is_one_of(entry->fts_name, PLACEHOLDERS)));
-    s->is_database = s->is_database ||
-                     (entry->fts_level == 1 && value_is_one_of(entry->fts_name, DATABASE_FILES));
+    track_databases(s, entry);
     return s->problem != NULL ? FLY_CANCELLED : FLY_OK;
 }
 
@@ -70,6 +106,22 @@ static bool is_deployed(const Fly__V1__AppRelease *live, const char *volume)
 static void report(json_t *findings, const struct stack_source *source, const char *text)
 {
     stack_add_finding(findings, stack_format("%s: %s %s", source->origin, source->shown, text));
+}
+
+/* A failed deploy leaves its volumes. If the project ran under Docker since then, the host would
+ * keep the older database. */
+static void check_left_over(const struct stack *stack, const struct stack_source *source,
+                            const struct survey *s)
+{
+    const bool newer = stack->last_event_ms != 0 && s->database_ms > stack->last_event_ms;
+
+    report(
+        newer ? stack->missing : stack->notes, source,
+        stack_format("has a database%s, but volume %s already exists and keeps any database that "
+                     "it has: to use the local one, run 'flyrpc volume remove %s' before the "
+                     "deploy%s",
+                     newer ? " that has changed since the last deploy" : "", source->volume,
+                     source->volume, newer ? "; otherwise move the local one away" : ""));
 }
 
 static enum use choose_use(const struct stack *stack, const struct stack_source *source,
@@ -102,6 +154,10 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
                stack_format("is uploaded without special files and symlinks that leave it, such "
                             "as %s",
                             s.skipped));
+    }
+    if (exists && s.database_ms != 0 && !is_deployed(live, volume)) {
+        check_left_over(stack, source, &s);
+        return s.is_database ? ONCE : FOLLOW;
     }
     if (volume != NULL && s.is_database) {
         report(stack->notes, source,
@@ -155,18 +211,24 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
         }
     }
     pack(service, parts, count);
+    memcpy(service->files_digest, program->dir.digest, DIR_DIGEST_SIZE);
     identity.name = stack_format(DEPLOY_FILES_VARIABLE);
     identity.value = deploy_allocate(2 * DIR_DIGEST_SIZE + 1);
     fly_hex_encode(program->dir.digest, DIR_DIGEST_SIZE, identity.value);
     variables_replace(&program->variables, &identity);
 
-    const size_t followed = count;
+    bool has_more = false; /* what only a first copy needs is not part of the identity */
+    count = 0;
     for (size_t i = 0; i < service->source_count; i++) {
-        if (uses[i] == ONCE) {
-            parts[count++] = service->sources[i].part;
+        struct stack_source source = service->sources[i];
+        if (uses[i] != OMIT) {
+            const bool first = source.volume != NULL && !is_deployed(live, source.volume);
+            has_more =
+                (first && attributes_add(service->stack, &source)) || uses[i] == ONCE || has_more;
+            parts[count++] = source.part;
         }
     }
-    if (count > followed) {
+    if (has_more) {
         pack(service, parts, count);
     }
     if (count > 0) {

@@ -30,6 +30,8 @@ struct stack_service {
     json_t *mounts; /* array, as mount_list.h describes it */
     struct stack_source *sources;
     size_t source_count;
+    uint8_t
+        files_digest[DIR_DIGEST_SIZE]; /* of its sources, without what only a first copy needs */
 };
 
 struct stack {
@@ -41,6 +43,7 @@ struct stack {
     bool builds;            /* images may be built on this machine */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
     json_t *volumes;        /* object: its keys are the owner's existing volumes; may be NULL */
+    int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */
 
     struct stack_service *services; /* the first one gets the app's address */
     size_t count;

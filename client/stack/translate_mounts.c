@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "client/stack/attributes.h"
 #include "client/stack/local_path.h"
 #include "client/stack/mount_list.h"
 #include "client/stack/translate_parts.h"
@@ -212,7 +213,7 @@ static void mount_project(struct stack_service *service, const json_t *mount)
         return;
     }
     const char *name = name_from(stack_format("path/%s", path));
-    (void)add_file(service, name, target);
+    attributes_keep_private(service, local.real, add_file(service, name, target));
     add_source(service, (struct stack_source){.part = {.name = name, .path = local.real},
                                               .origin = stack_origin(key),
                                               .shown = shown_path(path)});

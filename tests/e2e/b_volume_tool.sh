@@ -51,6 +51,23 @@ survives "" "$tmp/old" fill ""
 survives "" "$tmp/old" seed 0 0
 survives "$tmp/old" "$tmp/new" seed 0 0
 
+step "only a first copy takes the project's attributes, also if it is killed, and links lead them nowhere"
+cp -a "$tmp/new" "$tmp/owned"
+printf '%s\0' "33 34 $((8#750)) 1000 " "35 36 $((8#4600)) 2000 swap" "7 7 0 1 link" "7 7 0 1 ../data/added" \
+    "70000 7 0 1 added" "-1 7 0 1 added" "7 7 added" "" "7 7 0 1 absent" >"$tmp/owned/.flylight-attributes"
+attributes() { (cd "$tmp/volume/data" && stat -c '%u:%g %a' . swap added | paste -sd,); }
+new_volume
+killed_at '?rename,?renameat,renameat2' 3 "$tmp/owned" seed 0 0 || fail "it was not killed"
+expect_exit 0 in_volume "$tmp/owned" flylayer volume seed 0 0
+same_as "$tmp/new"
+expect_equal "$(attributes)" "33:34 750,35:36 600,0:0 644" "the attributes"
+expect_equal "$(stat -c %Y "$tmp/volume/data/swap")" 2000 "the modification time"
+chown 9:9 "$tmp/volume/data/swap"
+rm "$tmp/owned/link"
+expect_exit 0 in_volume "$tmp/owned" flylayer volume seed 0 0
+expect_text "$out" "the project no longer has them: 1"
+expect_equal "$(attributes)" "33:34 750,9:9 600,0:0 644" "the attributes after a later merge"
+
 step "a second pass follows writes, new holes and filled holes"
 truncate -s 9000001 "$tmp/image"
 put() { dd if=/dev/urandom of="$tmp/image" bs=1000 seek="$1" count="$2" conv=notrunc status=none; }

@@ -33,6 +33,10 @@ echo 15 >"$box/data/pg/PG_VERSION"
 echo one | tee "$box"/{data/pg/base/table,data/pg/postgresql.conf,conf/a,single.ini,inner.txt} >/dev/null
 echo hunter2 >"$box/password"
 sql data/store "create table t(x)"
+mkdir -p "$box/uploads/2020"
+touch -d @1500000000 "$box"/{uploads/2020/photo,acme.json,key}
+chown -R 33:34 "$box"/{uploads,key}
+chmod 600 "$box"/{acme.json,key}
 long=a-volume-with.a_very_long_name-that-no-limit-of-63-characters-would-allow
 cat >"$box/compose.yaml" <<YAML
 services:
@@ -42,6 +46,9 @@ services:
     volumes:
       - site.files:/elsewhere:ro
       - ./data:/data:ro
+      - ./uploads:/uploads
+      - ./acme.json:/acme.json
+      - ./key:/key:ro
   writer:
     image: tools:1
     init: true
@@ -78,6 +85,12 @@ says reader 'cat /elsewhere/assets/new' new
 refuses reader 'touch /elsewhere/x'
 refuses writer 'touch /app/x'
 says many 'ls -A /srv/site; grep -c " /anonymous/" /proc/mounts' 17
+
+step "files keep the owners, modes and times that they had under Docker, and a second deploy changes nothing"
+says reader 'stat -c "%u:%g %a" /uploads /uploads/2020/photo /acme.json /key' $'33:34 755\n33:34 644\n0:0 600\n33:34 600'
+says reader 'ls -A /uploads; stat -c %Y /uploads/2020/photo' $'2020\n1500000000'
+stack_deploy "$box" --json
+expect_json '.started == 0 and .release == 1'
 
 step "only its owner reads a secret"
 says writer 'cat /run/secrets/password; stat -c "%u %a" /run/secrets/password' $'hunter2\n1000 400'

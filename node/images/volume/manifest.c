@@ -14,6 +14,7 @@
 #include "node/images/volume/beneath.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/check.h"
+#include "proto/model/volume/seed_attributes.h"
 
 void manifest_add(struct manifest *m, const char *path, const struct merge_version *version,
                   enum merge_action action)
@@ -93,7 +94,8 @@ static void add_directory(struct manifest *m, int root, const char *directory)
         tool_fail("cannot read the project's directory '%s'", directory);
     }
     while ((entry = readdir(list)) != NULL) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+            (directory[0] == '\0' && strcmp(entry->d_name, SEED_ATTRIBUTES_FILE) == 0)) {
             continue;
         }
         if (snprintf(path, sizeof path, "%s%s%s", directory, directory[0] != '\0' ? "/" : "",

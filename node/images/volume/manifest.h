@@ -24,7 +24,8 @@ struct manifest {
 
 void manifest_add(struct manifest *m, const char *path, const struct merge_version *version,
                   enum merge_action action);
-/* All below the directory `root`, sorted by path, so a directory precedes its contents. */
+/* All below the directory `root` except its attributes file. The entries are sorted by path, so a
+ * directory precedes its contents. */
 void manifest_scan(struct manifest *m, int root);
 /* False: the file does not exist. */
 bool manifest_load(struct manifest *m, const char *file);

@@ -3,7 +3,7 @@
  *
  *   seed.manifest   the project's files at the previous merge
  *   seed.new/       the next merge while it is prepared: its plan, its manifest, and the new file
- *                   of the plan's entry N under the name N
+ *                   of the plan's entry N under the name N. A first copy also has its attributes.
  *   seed.ready/     the same, once it is on the disk. A merge that was interrupted from here on is
  *                   finished by the next one, so no VM starts with half of a database.
  */
@@ -17,9 +17,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/images/volume/attributes.h"
 #include "node/images/volume/beneath.h"
 #include "node/images/volume/manifest.h"
 #include "node/images/volume/tool.h"
+#include "proto/model/volume/seed_attributes.h"
 
 #define MANIFEST "seed.manifest"
 #define NEW "seed.new"
@@ -130,9 +132,18 @@ static void plan_path(struct seed *s, const char *path)
     }
 }
 
+static bool takes_attributes(const struct seed *s)
+{
+    return access(MANIFEST, F_OK) != 0 && faccessat(PROJECT, SEED_ATTRIBUTES_FILE, F_OK, 0) == 0 &&
+           beneath_is_empty(s->data);
+}
+
 static void plan(struct seed *s)
 {
     tool_check(mkdir(NEW, 0700) == 0, "cannot write to the volume");
+    if (takes_attributes(s)) {
+        stage_file(SEED_ATTRIBUTES_FILE, MERGE_FILE, NEW "/attributes");
+    }
     for (size_t i = s->base.count; i-- > 0;) { /* a directory goes after its contents */
         if (manifest_find(&s->project, s->base.entries[i].path)->kind == MERGE_ABSENT) {
             plan_path(s, s->base.entries[i].path);
@@ -227,12 +238,20 @@ static void apply_entry(struct seed *s, size_t index)
 
 static void apply(struct seed *s)
 {
+    size_t removed = 0;
+
     if (!manifest_load(&s->plan, READY "/plan")) {
         return;
     }
     for (size_t i = 0; i < s->plan.count; i++) {
         apply_entry(s, i);
+        removed += s->plan.entries[i].action == MERGE_REMOVE;
     }
+    if (removed > 0) {
+        (void)printf("files and directories removed because the project no longer has them: %zu\n",
+                     removed);
+    }
+    attributes_apply(s->data, READY "/attributes");
     manifest_fini(&s->plan);
     tool_check((rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
                    rename(READY, NEW) == 0,
@@ -288,7 +307,7 @@ void volume_seed(char **arguments)
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
-    if (differs(&s)) {
+    if (differs(&s) || takes_attributes(&s)) {
         plan(&s);
         apply(&s);
     }

@@ -292,6 +292,64 @@ static void test_seeds(void **state)
     assert_true(seeds("absent", false) && !seeds("absent", true));
 }
 
+/* The user went back to Docker after a failed first deploy. */
+static void test_left_over_database(void **state)
+{
+    static const char *const names[] = {"server", "nested", "sqlite"};
+
+    (void)state;
+    make_directory("server");
+    write_file("server/PG_VERSION", "15");
+    make_directory("nested");
+    make_directory("nested/mysql");
+    write_file("nested/mysql/ibdata1", "");
+    make_directory("sqlite");
+    write_file("sqlite/db.sqlite3", "");
+    for (size_t i = 0; i < 2 * FLY_ARRAY_COUNT(names); i++) {
+        const bool changed = i % 2 == 0;
+        struct stack *stack = translate_web(stack_format("volumes: [./%s:/data]", names[i / 2]));
+        pretend_volume(stack, volume_at(stack, "web", "/data")->name);
+        stack->last_event_ms = changed ? 1 : INT64_MAX;
+        sources_pack(&stack->services[0], NULL);
+        assert_int_equal(contains(stack->missing, "flyrpc volume remove"), changed);
+        assert_int_equal(contains(stack->notes, "flyrpc volume remove"), !changed);
+        assert_false(contains(stack->notes, "is copied"));
+    }
+}
+
+static void test_dockers_volume_name(void **state)
+{
+    struct stack *stack = translate_web("volumes: [db:/db]\nvolumes: {db: }");
+
+    (void)state;
+    pretend_volume(stack, "my_shop_db");
+    assert_string_equal(volume_at(stack, "web", "/db")->name, "shop_db");
+    stack->app = "my-shop";
+    stack_translate(stack);
+    assert_string_equal(volume_at(stack, "web", "/db")->name, "my_shop_db");
+    (void)json_object_set_new(stack->volumes, "my-shop_db", json_true());
+    stack_translate(stack);
+    assert_string_equal(volume_at(stack, "web", "/db")->name, "my-shop_db");
+}
+
+static uint32_t mode_of_key(mode_t mode, const char *user)
+{
+    write_file("key", "secret");
+    assert_int_equal(chmod(stack_format("%s/key", directory), mode), 0);
+    const struct stack *stack =
+        translate_web(stack_format("volumes: [./key:/key:ro]\n    user: '%s'", user));
+    return stack_workload(&stack->services[0])->files[0]->mode;
+}
+
+static void test_private_files(void **state)
+{
+    (void)state;
+    assert_int_equal(mode_of_key(0644, "root"), 0);
+    assert_int_equal(mode_of_key(0600, "root"), 0600);
+    assert_int_equal(mode_of_key(0640, stack_format("%u:5", geteuid())), 0640);
+    assert_int_equal(mode_of_key(0600, "other"), 0);
+}
+
 static void test_confinement(void **state)
 {
     (void)state;
@@ -337,10 +395,12 @@ static void test_clean_paths(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_findings),       cmocka_unit_test(test_command_and_check),
-        cmocka_unit_test(test_image_settings), cmocka_unit_test(test_address),
-        cmocka_unit_test(test_nested_mounts),  cmocka_unit_test(test_seeds),
-        cmocka_unit_test(test_confinement),    cmocka_unit_test(test_clean_paths),
+        cmocka_unit_test(test_findings),           cmocka_unit_test(test_command_and_check),
+        cmocka_unit_test(test_image_settings),     cmocka_unit_test(test_address),
+        cmocka_unit_test(test_nested_mounts),      cmocka_unit_test(test_seeds),
+        cmocka_unit_test(test_left_over_database), cmocka_unit_test(test_dockers_volume_name),
+        cmocka_unit_test(test_private_files),      cmocka_unit_test(test_confinement),
+        cmocka_unit_test(test_clean_paths),
     };
 
     FLY_CHECK(scratch_folder(directory));

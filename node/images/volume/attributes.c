@@ -1,0 +1,69 @@
+#include "node/images/volume/attributes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/images/volume/beneath.h"
+#include "node/images/volume/tool.h"
+#include "proto/model/volume/seed_attributes.h"
+
+/* Reads a number and the space after it. */
+static bool take_number(char **at, long long max, long long *number)
+{
+    char *end = NULL;
+
+    *number = strtoll(*at, &end, 10);
+    if (end == *at || *end != ' ' || *number < 0 || *number > max) {
+        return false;
+    }
+    *at = end + 1;
+    return true;
+}
+
+static void apply_record(int data, char *at)
+{
+    long long uid = 0;
+    long long gid = 0;
+    long long mode = 0;
+    long long seconds = 0;
+    struct stat info;
+
+    if (!take_number(&at, SEED_ATTRIBUTES_ID_MAX, &uid) ||
+        !take_number(&at, SEED_ATTRIBUTES_ID_MAX, &gid) || !take_number(&at, ALLPERMS, &mode) ||
+        !take_number(&at, UINT32_MAX, &seconds)) {
+        return;
+    }
+    const int fd = beneath_open(data, at, O_RDONLY | O_NONBLOCK);
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = (time_t)seconds}};
+    if (fd < 0) {
+        return;
+    }
+    tool_check(fstat(fd, &info) == 0, at);
+    mode &= S_ISDIR(info.st_mode) ? ~S_ISUID : ACCESSPERMS;
+    tool_check(fchown(fd, (uid_t)uid, (gid_t)gid) == 0 && fchmod(fd, (mode_t)mode) == 0 &&
+                   futimens(fd, times) == 0,
+               at);
+    (void)close(fd);
+}
+
+void attributes_apply(int data, const char *file)
+{
+    FILE *records = fopen(file, "re");
+    char *record = NULL;
+    size_t capacity = 0;
+
+    if (records == NULL) {
+        tool_check(errno == ENOENT, file);
+        return;
+    }
+    while (getdelim(&record, &capacity, '\0', records) > 0) {
+        apply_record(data, record);
+    }
+    tool_check(ferror(records) == 0, file);
+    free(record);
+    (void)fclose(records);
+}

@@ -1,0 +1,9 @@
+/* attributes - applies a seed's attributes (proto/model/volume/seed_attributes.h). Shell. */
+#ifndef FLY_IMAGES_VOLUME_ATTRIBUTES_H
+#define FLY_IMAGES_VOLUME_ATTRIBUTES_H
+
+/* To the entries below the directory `data`. Does nothing if `file` does not exist. Skips malformed
+ * records, missing entries and symbolic links, and exits on any other failure. */
+void attributes_apply(int data, const char *file);
+
+#endif

@@ -1,0 +1,15 @@
+/*
+ * seed_attributes - the owners, modes and times of a project's files, which an archive lacks.
+ *
+ * They travel in a file at the top of a volume's seed, and apply only to the first copy into an
+ * empty volume. Each record is "UID GID MODE MTIME PATH" and a NUL. The numbers are decimal, and
+ * the path of the seed itself is empty.
+ */
+#ifndef FLY_PROTO_MODEL_VOLUME_SEED_ATTRIBUTES_H
+#define FLY_PROTO_MODEL_VOLUME_SEED_ATTRIBUTES_H
+
+#define SEED_ATTRIBUTES_FILE ".flylight-attributes"
+
+enum { SEED_ATTRIBUTES_ID_MAX = 65535 };
+
+#endif
