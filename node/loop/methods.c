@@ -17,21 +17,21 @@ extern const struct front_method app_change_methods[], app_read_methods[], built
     setting_methods[], sign_in_methods[], slice_methods[], release_serve_methods[], stage_methods[],
     store_methods[], token_methods[], trace_methods[], tunnel_methods[], upload_methods[],
     volume_methods[], watch_methods[];
-extern const struct front_method standby_methods[], standby_copies_methods[], standby_receiver_methods[];
+extern const struct front_method standby_methods[], standby_copies_methods[],
+    standby_receiver_methods[];
 
 static const struct front_method *const tables[] = {
-    standby_methods, standby_copies_methods, standby_receiver_methods,
-    backup_methods,     backup_worker_methods, sign_in_code_methods, notify_methods,
-    app_change_methods, app_read_methods,      builtin_methods,      cluster_methods,
-    cordon_methods,     deploy_methods,        exec_methods,         history_methods,
-    image_methods,      keeper_methods,        launch_methods,       lifecycle_methods,
-    log_methods,        machine_methods,       move_methods,         query_methods,
-    queue_methods,      quota_methods,         region_methods,       release_copy_methods,
-    release_methods,    retained_log_methods,  setting_methods,      sign_in_methods,
-    slice_methods,      release_serve_methods, stage_methods,        store_methods,
-    token_methods,      trace_methods,         tunnel_methods,       upload_methods,
-    volume_methods,     watch_methods,         domain_methods,       usage_methods,
-    key_methods,
+    backup_methods,     backup_worker_methods, sign_in_code_methods,   notify_methods,
+    app_change_methods, app_read_methods,      builtin_methods,        cluster_methods,
+    cordon_methods,     deploy_methods,        exec_methods,           history_methods,
+    image_methods,      keeper_methods,        launch_methods,         lifecycle_methods,
+    log_methods,        machine_methods,       move_methods,           query_methods,
+    queue_methods,      quota_methods,         region_methods,         release_copy_methods,
+    release_methods,    retained_log_methods,  setting_methods,        sign_in_methods,
+    slice_methods,      release_serve_methods, stage_methods,          store_methods,
+    token_methods,      trace_methods,         tunnel_methods,         upload_methods,
+    volume_methods,     watch_methods,         domain_methods,         usage_methods,
+    key_methods,        standby_methods,       standby_copies_methods, standby_receiver_methods,
 };
 
 enum { SLOTS = 512 };

@@ -13,8 +13,8 @@
 #include "proto/wire/validate.h"
 
 #define DISK_DEFAULT UINT64_C(1000000000)
-#define DISK_OF_SERVICES UINT64_C(20000000000) /* Compose files state no size, and disks are thin  \
-                                                */
+/* Compose files state no size, and disks are thin. */
+#define DISK_OF_SERVICES UINT64_C(20000000000)
 
 enum { USELESS_PORT = 8080 };
 

@@ -99,9 +99,10 @@ static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__
         return true;
     }
     if (change->failover_s != 0 && !store_is_used(f->reconciler)) {
-        return app_refuse(why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
-                          "see `flyrpc store`; without a quorum, use `flyrpc volume promote`",
-                          "failover needs a quorum, which forms a minute after a third peer has joined");
+        return app_refuse(
+            why, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+            "see `flyrpc store`; without a quorum, use `flyrpc volume promote`",
+            "failover needs a quorum, which forms a minute after a third peer has joined");
     }
     return !groups_find(app->current, change->volume, &group) ||
            spares_others(f, app, group.names, group.count, false, why);
