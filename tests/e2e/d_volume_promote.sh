@@ -47,6 +47,15 @@ wait_for 120 "equal images" images_are_equal
 run fly volume restore box_own
 [ "$code" -ne 0 ] || fail "a volume with a standby was restored"
 
+step "a capture through the daemon is a clean file system with the data"
+directory=$(dirname "$(image_on "$primary" box_own)")
+capture() { cd "$directory" && flyvolume --capture "$(losetup -nO NAME -j disk)"; }
+(capture) || fail "the capture failed"
+expect_exit 0 debugfs -R 'cat /data/word' "$directory/new"
+expect_equal "$(cat "$out")" one "the file in the capture"
+expect_exit 0 e2fsck -fn "$directory/new"
+rm "$directory/new"
+
 step "the group moves to the third host"
 third=$((6 - primary - standby))
 expect_exit 0 fly volume move box_shared "host$third"

@@ -88,10 +88,14 @@ expect_equal "$standby" "$from" "the standby after a move"
 
 step "a deploy, a snapshot and a growth work as without a standby"
 deploy --env RELEASE=2
-expect_exit 0 fly volume snapshot extra
+expect_exit 0 fly volume snapshot db
+snapshot=$(dirname "$(image_on "$primary" db)")/snapshot-1
+expect_exit 0 e2fsck -fn "$snapshot"
+expect_exit 0 debugfs -R 'cat /pg/PG_VERSION' "$snapshot"
+expect_text "$out" 15
 run fly volume grow extra 40MB
 [ "$code" -eq 0 ] || expect_text "$err" "--off first" # without CAP_SYS_RESOURCE, only a stopped volume can grow
-expect_exit 0 fly volume remove extra 1
+expect_exit 0 fly volume remove db 1
 expect_all_rows
 
 step "the daemon is killed"

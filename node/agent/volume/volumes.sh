@@ -122,12 +122,21 @@ can_reflink() {
     return "$1"
 }
 
+# capture_tracked - with a standby, qemu-storage-daemon holds the moment while the writers go on
+capture_tracked() {
+    [ -e standby ] && : >frozen || return
+    "${tool%/*}/flyvolume" --capture "$(losetup -nO NAME -j disk)" 2>/dev/null && rm frozen && return
+    thaw
+    rm -f new
+    return 1
+}
+
 # capture - `new` becomes the volume as it is at one moment. Writers wait only for the last pass.
 capture() {
     exec 8<disk
     if flock -n 8; then
         copy disk
-    else
+    elif ! capture_tracked; then
         set -- "$tool" volume mirror disk new sums
         mounted sync -f mount 2>/dev/null
         if can_reflink; then

@@ -272,8 +272,13 @@ void group_mark(const struct group *g, bool marked)
 
     for (size_t i = 0; i < g->copy->n_volumes; i++) {
         (void)group_path(g, i, group_place(g, i), "standby", path);
-        require(marked ? mknod(path, S_IFREG | 0600, 0) == 0 || errno == EEXIST
-                       : unlink(path) == 0 || errno == ENOENT,
-                "mark a volume");
+        if (!marked) {
+            require(unlink(path) == 0 || errno == ENOENT, "mark a volume");
+            continue;
+        }
+        const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        require(fd >= 0, "mark a volume");
+        (void)dprintf(fd, "%s", g->name); /* on a full disk, only a capture misses it */
+        (void)close(fd);
     }
 }

@@ -47,7 +47,7 @@ enum place group_place(const struct group *g, size_t volume);
 void group_lock_volumes(const struct group *g);
 /* Moves all volumes there. */
 void group_put(const struct group *g, enum place place);
-/* Sets or clears the file that tells volumes.sh of the standby. */
+/* Sets or clears the file that tells volumes.sh of the standby, and names the group. */
 void group_mark(const struct group *g, bool marked);
 
 #endif

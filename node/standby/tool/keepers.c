@@ -172,37 +172,68 @@ void keepers_end(const struct group *g, bool gracefully)
     free(all);
 }
 
+/* Takes the descriptor of a mounted volume over. */
+typedef void mount_visit(void *user, int fd);
+
 /* A keeper's working directory leads into its mount namespace. */
-static void sync_mounts(const struct keeper *k)
-{
-    char pattern[64];
-    glob_t mounts;
-
-    (void)snprintf(pattern, sizeof pattern, "/proc/%d/cwd/" VOLUME_MOUNTS, k->pid);
-    if (glob(pattern, GLOB_NOSORT, NULL, &mounts) != 0) {
-        return;
-    }
-    for (size_t i = 0; i < mounts.gl_pathc; i++) {
-        const int fd = open(mounts.gl_pathv[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd >= 0) {
-            (void)syncfs(fd);
-            (void)close(fd);
-        }
-    }
-    globfree(&mounts);
-}
-
-void keepers_sync(const struct group *g)
+static void each_mount(const struct group *g, mount_visit *visit, void *user)
 {
     struct keeper *all = NULL;
     const size_t count = find_all(g, &all);
+    char pattern[64];
 
     for (size_t i = 0; i < count; i++) {
-        sync_mounts(&all[i]);
+        glob_t mounts = {.gl_pathc = 0};
+        (void)snprintf(pattern, sizeof pattern, "/proc/%d/cwd/" VOLUME_MOUNTS, all[i].pid);
+        (void)glob(pattern, GLOB_NOSORT, NULL, &mounts);
+        for (size_t k = 0; k < mounts.gl_pathc; k++) {
+            const int fd = open(mounts.gl_pathv[k], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+            if (fd >= 0) {
+                visit(user, fd);
+            }
+        }
+        globfree(&mounts);
         (void)close(all[i].pidfd);
         (void)close(all[i].dir);
     }
     free(all);
+}
+
+static void sync_mount(void *user, int fd)
+{
+    (void)user;
+    (void)syncfs(fd);
+    (void)close(fd);
+}
+
+void keepers_sync(const struct group *g)
+{
+    each_mount(g, sync_mount, NULL);
+}
+
+struct wanted_mount {
+    dev_t device;
+    int fd;
+};
+
+static void match_mount(void *user, int fd)
+{
+    struct wanted_mount *wanted = user;
+    struct stat info;
+
+    if (wanted->fd < 0 && fstat(fd, &info) == 0 && info.st_dev == wanted->device) {
+        wanted->fd = fd;
+    } else {
+        (void)close(fd);
+    }
+}
+
+int keepers_open_mount(const struct group *g, dev_t device)
+{
+    struct wanted_mount wanted = {device, -1};
+
+    each_mount(g, match_mount, &wanted);
+    return wanted.fd;
 }
 
 bool keepers_any(const struct group *g)

@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "node/standby/tool/apply.h"
+#include "node/standby/tool/capture.h"
 #include "node/standby/tool/cut.h"
 #include "node/standby/tool/hashes.h"
 #include "node/standby/tool/keepers.h"
@@ -344,6 +345,9 @@ int main(int argc, char **argv)
     (void)descriptors_raise(FILES);
     if (argc == 4 && strcmp(argv[1], "--supervise") == 0) {
         supervisor_run(argv[2], strtoll(argv[3], NULL, 10));
+    }
+    if (argc == 3 && strcmp(argv[1], "--capture") == 0) {
+        capture_run(argv[2]);
     }
     if (argc != 3 || argv[1][0] != '/' || sodium_init() < 0) {
         (void)fputs(usage, stderr);

@@ -188,9 +188,13 @@ void snapshot_take(const struct group *g, const struct snapshot_volume *volumes,
     volume_count = g->copy->n_volumes;
     incremental = base != 0;
     on_failure(snapshot_release);
-    remove_bitmaps(base);
+    if (round != 0) {
+        remove_bitmaps(base);
+    }
     for (size_t i = 0; i < volume_count; i++) {
-        tracker_add_bitmap(i, layout_name("r", round, name), false);
+        if (round != 0) {
+            tracker_add_bitmap(i, layout_name("r", round, name), false);
+        }
         add_filter(i, volumes[i].size);
     }
     /* The moment: the daemon finishes the requests of all volumes before it switches any. */

@@ -18,7 +18,7 @@ struct snapshot_volume {
 
 /* Connects to the daemon, clears what an earlier round left, and describes the volumes. */
 void snapshot_inspect(const struct group *g, uint64_t base, struct snapshot_volume *volumes);
-/* `base` 0: without the changes since an earlier round. */
+/* `base` 0: without the changes since an earlier round. `round` 0: the bitmaps stay as they are. */
 void snapshot_take(const struct group *g, const struct snapshot_volume *volumes, uint64_t base,
                    uint64_t round);
 void snapshot_release(void);
