@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -31,6 +32,33 @@ static bool has_entries(const char *path)
     return found;
 }
 
+/* Whether `path` is in a /tmp or /var/tmp that systemd has made for this service (PrivateTmp=). */
+static bool is_private_tmp(const char *path)
+{
+    char *real = realpath(path, NULL);
+    FILE *mounts = fopen("/proc/self/mountinfo", "re");
+    char *line = NULL;
+    size_t size = 0;
+    bool found = false;
+
+    while (!found && real != NULL && mounts != NULL && getline(&line, &size, mounts) > 0) {
+        char root[256];
+        char target[256];
+        if (sscanf(line, "%*s %*s %*s %255s %255s", root, target) == 2 &&
+            strstr(root, "/systemd-private-") != NULL) {
+            const size_t length = strlen(target);
+            found =
+                strncmp(real, target, length) == 0 && (real[length] == '/' || real[length] == '\0');
+        }
+    }
+    if (mounts != NULL) {
+        (void)fclose(mounts);
+    }
+    free(line);
+    free(real);
+    return found;
+}
+
 /* restic would create missing parents, and so fill the disk below a mount point that is not in use.
  */
 static bool check_directory(struct backup_job *job, const char *path)
@@ -46,6 +74,12 @@ static bool check_directory(struct backup_job *job, const char *path)
             job, FLY_NOT_FOUND,
             "node %s cannot find %s: %s; mount the disk, or name its node with --node", node, place,
             strerror(errno));
+    }
+    if (is_private_tmp(place)) {
+        return backup_fail(job, FLY_FAILED_PRECONDITION,
+                           "%s would be deleted when node %s stops, because its service has its "
+                           "own /tmp and /var/tmp: choose another directory",
+                           path, node);
     }
     if (access(place, W_OK | X_OK) != 0) {
         return backup_fail(job, FLY_PERMISSION_DENIED,
