@@ -149,23 +149,6 @@ static bool has_volumes(const Fly__V1__App *app)
     return false;
 }
 
-/* The record of an app whose host was given up still names that host. */
-static void check_volume_users(struct restoring *r)
-{
-    for (size_t i = 0; r->job->request->volume[0] != '\0' && i < r->placed.n_volumes; i++) {
-        const Fly__V1__HostVolume *v = r->placed.volumes[i];
-        for (size_t k = 0; k < r->apps->n_apps; k++) {
-            const Fly__V1__App *app = r->apps->apps[k]->app;
-            const Fly__V1__AppProcess *p = backup_volume_user(app, v->subject, v->name);
-            if (p != NULL && p->slice != v->slice) {
-                command_say(r->job->command,
-                            "app %s still expects the volume on its old host: deploy the app again",
-                            app->name);
-            }
-        }
-    }
-}
-
 /* Apps with volumes go first, because other apps usually depend on them. */
 static void apply_plan(struct restoring *r)
 {
@@ -190,7 +173,7 @@ static void apply_plan(struct restoring *r)
             (void)restore_volume(r, i, 0, NULL);
         }
     }
-    check_volume_users(r);
+    restore_rehome(r);
     if (q->volume[0] == '\0') {
         restore_domains(r);
     }

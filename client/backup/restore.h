@@ -47,6 +47,10 @@ bool restore_plan(struct restoring *r);
 bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
                     const Fly__V1__App *stays_stopped);
 
+/* Sends each process whose host was given up to the host that now has all of its volumes. This is
+ * for the apps that the request concerns and that the plan does not replace. Notes the outcome. */
+void restore_rehome(struct restoring *r);
+
 /* restore_apps.c. With its volumes. Notes the outcome. */
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved);
 

@@ -188,7 +188,8 @@ static bool check_standbys(struct restoring *r)
             if (has_standby(r->apps->apps[k]->app, v)) {
                 return backup_fail(r->job, FLY_FAILED_PRECONDITION,
                                    "volume %s has a standby, whose copy may be newer: promote it, "
-                                   "or run `flyrpc volume standby %s --off` first",
+                                   "restore only the missing volumes with --skip-existing, or run "
+                                   "`flyrpc volume standby %s --off` to overwrite it",
                                    v->name, v->name);
             }
         }

@@ -56,6 +56,12 @@ static uint32_t choose_host(const struct restoring *r, const Fly__V1__SavedVolum
         if (p != NULL && restore_find_host(r, p->slice) != NULL) {
             return p->slice;
         }
+        for (size_t k = 0; p != NULL && k < p->n_volumes; k++) {
+            const Fly__V1__HostVolume *sibling = restore_find_volume(r, v->owner, p->volumes[k]);
+            if (sibling != NULL) {
+                return sibling->slice;
+            }
+        }
     }
     for (size_t i = 0; i < r->placed.n_volumes; i++) {
         const Fly__V1__HostVolume *other = r->placed.volumes[i];
@@ -177,4 +183,75 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
         start_apps(r, v, stays_stopped);
     }
     return ok;
+}
+
+/* --- the processes of a lost host --- */
+
+static bool is_replaced(const struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->plan.n_apps; i++) {
+        const Fly__V1__App *saved = r->plan.apps[i]->record;
+        if (strcmp(saved->name, app->name) == 0 && strcmp(saved->owner, app->owner) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_concerned(const Fly__V1__StartBackupRequest *q, const Fly__V1__App *app,
+                         const Fly__V1__AppProcess *p)
+{
+    bool has_volume = q->volume[0] == '\0';
+
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        has_volume = has_volume || strcmp(p->volumes[i], q->volume) == 0;
+    }
+    return has_volume && (q->app[0] == '\0' || strcmp(q->app, app->name) == 0) &&
+           (q->owner[0] == '\0' || strcmp(q->owner, app->owner) == 0);
+}
+
+/* The new host would create an empty volume in place of one that it lacks. */
+static bool rehome(struct restoring *r, const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    char *name = p->name;
+
+    for (size_t i = 0; i < p->n_volumes; i++) {
+        const Fly__V1__HostVolume *v = restore_find_volume(r, app->owner, p->volumes[i]);
+        if (v == NULL || (i > 0 && v->slice != request.slice)) {
+            return backup_fail(
+                r->job, FLY_FAILED_PRECONDITION, "%s cannot start yet, because its volume %s %s",
+                p->name, p->volumes[i], v == NULL ? "is still missing" : "is not with the others");
+        }
+        request.slice = v->slice;
+    }
+    request.name = app->name;
+    request.owner = app->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_MOVE;
+    request.services = &name;
+    request.n_services = 1;
+    request.any_revision = true;
+    request.id = fly_rng_next(&r->job->command->session.rng) | 1;
+    if (backup_call(r->job, &rpc_apps_change, &request.base) == NULL) {
+        return false;
+    }
+    command_say(r->job->command, "moved %s/%s to the host of its restored volumes", app->name,
+                p->name);
+    return true;
+}
+
+void restore_rehome(struct restoring *r)
+{
+    for (size_t i = 0; i < r->apps->n_apps && !session_interrupted(); i++) {
+        const Fly__V1__App *app = r->apps->apps[i]->app;
+        const size_t count =
+            app->current != NULL && !is_replaced(r, app) ? app->current->n_processes : 0;
+        for (size_t k = 0; k < count; k++) {
+            const Fly__V1__AppProcess *p = app->current->processes[k];
+            if (p->n_volumes > 0 && p->slice != 0 && restore_find_host(r, p->slice) == NULL &&
+                is_concerned(r->job->request, app, p) && !rehome(r, app, p)) {
+                (void)restore_problem(r, "app", app->name, app->owner);
+            }
+        }
+    }
 }

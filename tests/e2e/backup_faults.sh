@@ -192,7 +192,7 @@ expect_exit 0 flyrpc quota --json
 expect_json 'any(.subject == "ada" and .vms_max == 7)'
 expect_exit 0 flyrpc backup check
 
-step "a stopped app moves off a host that was given up"
+step "a stopped app moves off a host that was given up, and a running app follows its restored volume"
 cluster_join d --roles peer,edge --region NRT
 take_vm_ports
 ports[d]=$vm_ports
@@ -200,6 +200,8 @@ host d
 wait_for 30 "both hosts" sh -c 'flyrpc machines --json | jq -e "length == 2" >/dev/null'
 expect_exit 0 flyrpc deploy "$tmp/app" --name lost --region NRT,any --volume lost:/var/db:20MB
 write_note lost one
+expect_exit 0 flyrpc deploy "$tmp/app" --name left --region NRT,any --volume left:/var/db:20MB
+write_note left one
 expect_exit 0 flyrpc stop lost --wait
 expect_exit 0 flyrpc backup now
 expect_exit 0 flyrpc slice list --json
@@ -212,4 +214,7 @@ expect_exit 0 flyrpc apps --json
 expect_json 'any(.name == "lost" and .state == "stopped")'
 expect_exit 0 flyrpc start lost
 expect_note lost one
+expect_exit 0 flyrpc backup restore --app left --skip-existing
+expect_text "$err" "moved left/worker"
+expect_note left one
 refused "several clusters" flyrpc backup restore --skip-existing

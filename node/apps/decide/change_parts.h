@@ -18,11 +18,16 @@ struct change {
 /* These return false after a refusal. */
 bool change_deploy(const struct change *c);
 bool change_restore(const struct change *c); /* continues a deploy that has taken its rollout */
+bool change_rehome(const struct change *c);  /* a move that names processes */
 bool change_scale(const struct change *c);
 bool change_start(const struct change *c);
 bool change_move(const struct change *c);
 bool change_stop(const struct change *c);
 bool change_restart(const struct change *c);
+
+/* Whether a restore may take volumes away from the host. The first node's slice cannot be
+ * forgotten, so it is enough that the node has left the cluster. */
+bool change_host_is_given_up(const struct change *c, uint32_t slice);
 
 /* Marks the processes of the release that the request names, or all if it names none. */
 bool change_select(const struct change *c, const Fly__V1__AppRelease *release,

@@ -93,8 +93,9 @@ static void inherit_host(const struct change *c, Fly__V1__AppProcess *p,
     for (size_t i = 0; from != NULL && i < from->n_processes; i++) {
         const Fly__V1__AppProcess *other = from->processes[i];
         const bool may_leave = p->n_volumes == 0 && app_is_refused_by(p, other->slice);
-        if (other->slice != 0 && app_share_a_volume(p, other) && !may_leave &&
-            !view_host(c->v, other->slice)->forgotten) {
+        const bool is_lost = c->q->restore != NULL ? change_host_is_given_up(c, other->slice)
+                                                   : view_host(c->v, other->slice)->forgotten;
+        if (other->slice != 0 && app_share_a_volume(p, other) && !may_leave && !is_lost) {
             p->slice = other->slice;
         }
     }
@@ -358,6 +359,9 @@ bool change_move(const struct change *c)
 {
     struct app_draft *d = c->d;
 
+    if (c->q->n_services > 0) {
+        return change_rehome(c);
+    }
     for (size_t i = 0; i < d->current.pb.n_processes; i++) {
         const Fly__V1__AppProcess *p = &d->current.processes[i];
         if (!slots_vacate(d, c->v, p, c->q->slice)) {

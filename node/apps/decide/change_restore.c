@@ -1,12 +1,14 @@
 /*
  * change_restore - makes a release from a backup current at once. A rollout would discard the
  * release if its replicas lacked capacity, or waited for an app that is restored later.
+ * Also sends processes to the host on which a restore has put their volumes.
  */
 #include "node/apps/decide/change_parts.h"
 #include "node/apps/decide/rollout.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/volume_group.h"
 #include "node/apps/slots.h"
+#include "node/apps/standby/groups.h"
 
 static void take_settings(const struct change *c)
 {
@@ -26,15 +28,30 @@ static void take_settings(const struct change *c)
     }
 }
 
+bool change_host_is_given_up(const struct change *c, uint32_t slice)
+{
+    const struct app_host *host = view_host(c->v, slice);
+
+    return host->forgotten || host->departed;
+}
+
+static bool may_restore(const struct change *c)
+{
+    return (c->caller->admin && c->caller->region[0] == '\0') ||
+           app_refuse(c->refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                      NULL, "a restore needs the scope admin in all regions");
+}
+
 /* After a move, the record names the only host that may write. If that host was given up, the
- * restored volumes begin without this history. */
-static void drop_lost_primaries(const struct change *c)
+ * restored volumes begin without this history. `p` NULL: of all processes. */
+static void drop_lost_primaries(const struct change *c, const Fly__V1__AppProcess *p)
 {
     struct app_draft *d = c->d;
     size_t kept = 0;
 
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        if (d->standbys[i].standby != 0 || !view_host(c->v, d->standbys[i].primary)->forgotten) {
+        if (d->standbys[i].standby != 0 || !change_host_is_given_up(c, d->standbys[i].primary) ||
+            (p != NULL && !groups_include(&d->standbys[i], p))) {
             d->standbys[kept++] = d->standbys[i];
         }
     }
@@ -47,9 +64,8 @@ bool change_restore(const struct change *c)
     struct app_draft *d = c->d;
     struct app_refusal lack;
 
-    if (!c->caller->admin || c->caller->region[0] != '\0') {
-        return app_refuse(c->refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
-                          NULL, "a restore needs the scope admin in all regions");
+    if (!may_restore(c)) {
+        return false;
     }
     if (saved->n_collaborators > APP_COLLABORATORS_MAX || saved->port > UINT16_MAX ||
         d->rollout.command != NULL) {
@@ -59,7 +75,7 @@ bool change_restore(const struct change *c)
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         d->next.processes[i].waiting = d->next.processes[i].completed = false;
     }
-    drop_lost_primaries(c);
+    drop_lost_primaries(c, NULL);
     (void)volume_groups_place(d, c->v, &lack);
     (void)rollout_place(d, c->v, &lack);
     for (size_t i = 0; i < d->app.n_slots; i++) {
@@ -79,4 +95,62 @@ bool change_restore(const struct change *c)
     }
     slots_choose_keepers(d, c->v);
     return true;
+}
+
+static bool may_rehome(const struct change *c, const char *name)
+{
+    const Fly__V1__App *app = &c->d->app;
+    const Fly__V1__AppProcess *p = app_process_named(app->current, name);
+    const Fly__V1__Reason none = FLY__V1__REASON__REASON_NONE;
+
+    if (p == NULL || p->n_volumes == 0 || !change_host_is_given_up(c, p->slice)) {
+        return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, none, NULL,
+                          "%s has no process '%.64s' with volumes on a host that was given up",
+                          app->name, name);
+    }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby != 0 && groups_include(app->standbys[i], p)) {
+            return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, none,
+                              "use `flyrpc volume promote`", "the volumes of %s have a standby",
+                              p->name);
+        }
+    }
+    return true;
+}
+
+static void rehome(const struct change *c, Fly__V1__AppProcess *p)
+{
+    struct app_draft *d = c->d;
+
+    drop_lost_primaries(c, p);
+    p->slice = c->q->slice;
+    for (size_t i = 0; i < d->app.n_slots; i++) {
+        if (app_process_is(p, d->slots[i].release, d->slots[i].digest)) {
+            d->slots[i].slice = p->slice;
+        }
+    }
+    services_hold(d, p);
+    draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, c->v->wall_ms, c->caller->subject,
+                "moved %s to its restored volumes on %s", p->name, view_host(c->v, p->slice)->name);
+}
+
+bool change_rehome(const struct change *c)
+{
+    const Fly__V1__ChangeAppRequest *q = c->q;
+    const struct app_host *host = view_host(c->v, q->slice);
+    bool ok = may_restore(c) &&
+              (host->up != NULL ||
+               app_refuse(c->refusal, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                          NULL, "host %s is unreachable", host->name));
+
+    for (size_t i = 0; ok && i < q->n_services; i++) {
+        ok = may_rehome(c, q->services[i]);
+    }
+    for (size_t i = 0; ok && i < c->d->current.pb.n_processes; i++) {
+        Fly__V1__AppProcess *p = &c->d->current.processes[i];
+        if (app_names_include(q->services, q->n_services, p->name)) {
+            rehome(c, p);
+        }
+    }
+    return ok;
 }

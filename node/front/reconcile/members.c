@@ -183,7 +183,8 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .name = copies[*count].name,
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
-                                              .forgotten = host->forgotten};
+                                              .forgotten = host->forgotten,
+                                              .departed = !host->listed};
             ++*count;
         }
     }

@@ -280,6 +280,40 @@ static void test_follow_progress(void **state)
     assert_int_equal(x.app->n_history, events);
 }
 
+static void prepare_rehome(void)
+{
+    static char *web[] = {TEXT("web")};
+
+    prepare(CHANGE(MOVE));
+    x.request.services = web;
+    x.request.n_services = 1;
+    x.request.slice = 2;
+}
+
+static void test_restored_volumes(void **state)
+{
+    (void)state;
+    reset();
+    give_volume(&x.web);
+    x.web.slice = 1;
+    deploy();
+    lose_host(1, 60000);
+    prepare_rehome();
+    x.caller.admin = true;
+    expect("a host that may return", FLY_FAILED_PRECONDITION, "on a host that was given up");
+    x.hosts[0].departed = true;
+    x.caller.admin = false;
+    expect("the owner", FLY_PERMISSION_DENIED, "a restore needs the scope admin");
+    x.caller.admin = true;
+    x.request.slice = 1;
+    expect("the lost host", FLY_UNAVAILABLE, "host one is unreachable");
+    x.request.slice = 2;
+    assert_true(submit());
+    assert_int_equal(x.app->current->processes[0]->slice, 2);
+    assert_int_equal(x.app->n_slots, 1);
+    assert_int_equal(x.app->slots[0]->slice, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_placement_refusals),
         cmocka_unit_test(test_other_refusals),
         cmocka_unit_test(test_follow_progress),
+        cmocka_unit_test(test_restored_volumes),
     };
     return cmocka_run_group_tests(tests, NULL, free_fixture);
 }
