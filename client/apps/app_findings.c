@@ -60,11 +60,25 @@ static void report_full_disks(const Fly__V1__AppStatus *status, app_finding *rep
     }
 }
 
+static bool has_standby(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        for (size_t k = 0; entry->standby != 0 && k < entry->n_volumes; k++) {
+            if (strcmp(entry->volumes[k], p->volumes[0]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Names the remedy that needs the most from the user. */
 static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static TEXT_SIZE])
 {
     const Fly__V1__AppRelease *release = status->app->current;
     const char *host = status->unreachable[0];
+    const char *replicated = NULL; /* a volume with a standby */
     bool has_volume = false;
     bool needs_start = false;
 
@@ -72,6 +86,7 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
         const Fly__V1__AppProcess *p = app_outage_process(status, status->processes[i]->name);
         if (p != NULL && p->n_volumes > 0) {
             has_volume = true;
+            replicated = has_standby(status->app, p) ? p->volumes[0] : replicated;
         } else if (p != NULL && release->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
             needs_start = needs_start || !p->web ||
                           release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF;
@@ -81,11 +96,20 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
         (void)snprintf(fix, TEXT_SIZE,
                        "start the node on %.64s, or replace its replicas%s: flyrpc start %.64s",
                        host, has_volume ? " that have no volume" : "", status->app->name);
+    } else if (replicated != NULL) {
+        (void)snprintf(fix, TEXT_SIZE,
+                       "start the node on %.64s, or use the standby: flyrpc volume promote %.63s",
+                       host, replicated);
+    } else if (has_volume) {
+        (void)snprintf(fix, TEXT_SIZE,
+                       "start the node on %.64s; if it is permanently lost, revoke it, and restore "
+                       "its volumes: flyrpc backup restore --app %.64s --skip-existing",
+                       host, status->app->name);
     } else {
-        (void)snprintf(fix, TEXT_SIZE, "start the node on %.64s%s", host,
-                       has_volume ? ", or run `flyrpc volume promote` if the volume has a standby"
-                                  : ", or wait: the cluster replaces its replicas if another host "
-                                    "has capacity");
+        (void)snprintf(fix, TEXT_SIZE,
+                       "start the node on %.64s, or wait: the cluster replaces its replicas if "
+                       "another host has capacity",
+                       host);
     }
 }
 

@@ -72,7 +72,7 @@ for command in "exec db -- true" "restart db" "start db" "start db --wait --time
     expect_text "$err" "host b"
 done
 run flyrpc doctor
-expect_text "$out" "if the volume has a standby"
+expect_text "$out" "flyrpc backup restore --app db --skip-existing"
 refuse_text "$out" "flyrpc start db"
 expect_text "$out" "flyrpc start job"
 expect_text "$out" "flyrpc slice forget"
@@ -105,7 +105,7 @@ use_edges "$scopes" b
 expect_exit 0 flyrpc scale site 3 --detach
 expect_exit 0 flyrpc scale site 4 --detach
 run flyrpc doctor
-refuse_text "$out" "members forget a"
+refuse_text "$out" "members revoke a"
 host a
 wait_for 60 "four replicas" replicas site 'length == 4 and all(.state == "started")'
 wait_for 30 "the history to say so" has_event site '"scaled to web=2" was superseded'

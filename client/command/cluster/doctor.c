@@ -23,6 +23,7 @@
 #include "client/lib/config/own_node.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "fly/v1/standby.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
@@ -45,7 +46,7 @@ static void look_at_host_disks(struct doctor *d, const struct machine_list *list
 
     for (size_t i = 0; i < list->count; i++) {
         const Fly__V1__Machine *m = list->machines[i];
-        if (m->host == NULL || m->host->disk_bytes == 0) {
+        if (m->host == NULL || m->host->disk_bytes == 0 || strcmp(m->state, "unreachable") == 0) {
             if (m->host != NULL) {
                 doctor_unknown(d, "disk:host/%s", m->name);
             }
@@ -86,7 +87,7 @@ static void look_at_runtimes(struct doctor *d)
     if (machine_list_fetch(d->command, "", "", 0, &list) == EXIT_DONE) {
         for (size_t i = 0; i < list.count; i++) {
             const Fly__V1__Machine *m = list.machines[i];
-            hosts += m->programs ? 1 : 0;
+            hosts += m->programs && strcmp(m->state, "unreachable") != 0 ? 1 : 0;
             if (m->host != NULL && !m->programs && strcmp(m->state, "unreachable") != 0) {
                 (void)snprintf(
                     mend, sizeof mend,
@@ -205,6 +206,34 @@ static void look_at_volumes(struct doctor *d)
     rpc_reply_fini(&reply);
 }
 
+/* The app stays healthy without its standby, so no other check notices. */
+static void look_at_standbys(struct doctor *d)
+{
+    const Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    char fix[DOCTOR_TEXT_SIZE];
+    const Fly__V1__ListStandbysReply *found =
+        command_try(d->command, &rpc_standby_list, &request.base, &reply, NULL) == FLY_OK
+            ? (const Fly__V1__ListStandbysReply *)reply.message
+            : NULL;
+
+    for (size_t i = 0; found != NULL && i < found->n_groups; i++) {
+        const Fly__V1__VolumeGroup *g = found->groups[i];
+        const bool is_silent = strcmp(g->state, "unknown") == 0;
+        if (g->n_volumes == 0 || !g->reachable || (!is_silent && strcmp(g->state, "behind") != 0)) {
+            continue;
+        }
+        (void)snprintf(
+            fix, sizeof fix, "%s, or choose another host: flyrpc volume standby %.63s --to MACHINE",
+            is_silent ? "start the standby's host" : "see flyrpc volume list", g->volumes[0]);
+        doctor_put(d, "volumes",
+                   doctor_text(d, "the standby of volume %.63s of %.63s is %s", g->volumes[0],
+                               g->owner, is_silent ? "unreachable" : "behind"),
+                   fix);
+    }
+    rpc_reply_fini(&reply);
+}
+
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -282,6 +311,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         look_at_runtimes(d);
         look_at_apps(d);
         look_at_volumes(d);
+        look_at_standbys(d);
         backup_findings(d->command, put_backup_finding, d);
     }
     domain_findings(d->command, put_domain_finding, d);

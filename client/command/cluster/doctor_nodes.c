@@ -22,6 +22,20 @@ static bool admits(const Fly__V1__Member *m)
     return false;
 }
 
+/* Whether a live node leads the member's slice. Such a slice need not be forgotten. */
+static bool is_taken_over(const Fly__V1__MembersReply *all, const Fly__V1__Member *m)
+{
+    for (size_t i = 0; m->n_slices > 0 && i < all->n_members; i++) {
+        const Fly__V1__Member *other = all->members[i];
+        for (size_t k = 0; lives(other) && k < other->n_slices; k++) {
+            if (strcmp(other->slices[k]->slice, m->slices[0]->slice) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Member *m,
                            char advice[static DOCTOR_TEXT_SIZE])
 {
@@ -38,12 +52,12 @@ static void advise_on_loss(const Fly__V1__MembersReply *all, const Fly__V1__Memb
                        m->name);
         return;
     }
-    if (m->n_slices > 0) {
+    if (m->n_slices > 0 && !is_taken_over(all, m)) {
         (void)snprintf(slice, sizeof slice, "flyrpc slice forget %.6s, then ", m->slices[0]->slice);
     }
     (void)snprintf(advice, DOCTOR_TEXT_SIZE,
-                   "on %s: sudo systemctl restart flynode; if the node is permanently lost and has "
-                   "no backup: %sflyrpc members forget %s",
+                   "on %s: sudo systemctl restart flynode; if the node is permanently lost: "
+                   "%sflyrpc members revoke %s",
                    m->name, slice, m->name);
 }
 
