@@ -88,6 +88,19 @@ static const Fly__V1__HostVolume *choose(const struct deploy_target *t,
     return chosen;
 }
 
+static bool was_in_use(const struct deploy_target *t, const struct deploy_process *p,
+                       const char *volume)
+{
+    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+
+    for (size_t i = 0; live != NULL && live->slice != 0 && i < live->n_volumes; i++) {
+        if (strcmp(live->volumes[i], volume) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__V1__Volume *wanted)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
@@ -110,6 +123,11 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
                 "host %s is unreachable and may have volume '%s': try again when the host is "
                 "back, or use `flyrpc slice forget` if the host is lost",
                 found->unreachable[0], wanted->name);
+        } else if (t->current != NULL && was_in_use(t, p, wanted->name)) {
+            command_say(t->command,
+                        "warning: no host has the app's volume '%s': if it was lost, restore it "
+                        "with `flyrpc backup restore --volume %s`",
+                        wanted->name, wanted->name);
         } else if (t->current != NULL) {
             command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                         wanted->concurrent ? "is created" : "starts empty");
