@@ -4,12 +4,16 @@
 #
 # - It uses the built programs and starts the nodes itself. tests/e2e/guest covers deploy/install and systemd.
 # - An image of Debian's PostgreSQL, with its data in /data, replaces postgres:16.
+# - A directory replaces the SFTP repository. The sections without a number need a domain or a project, and are left out.
 # - sudo selects the home directory whose settings name the node. The user's own home starts empty.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/hosts.sh"
 . "$root/tests/e2e/database_images.sh"
 . "$root/tests/e2e/manual.sh"
+for program in restic qemu-storage-daemon; do
+    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
+done
 
 declare -A number=([alpha]=1 [beta]=2 [gamma]=3)
 variables=("HOME=$tmp/user")
@@ -68,7 +72,8 @@ run_line() {
 
 mkdir "$tmp/user"
 postgres_image "$tmp/postgres.tar"
-sed "s|10\.0\.0\.|10.74.0.|; s|postgres:16|$tmp/postgres.tar|; s|/var/lib/postgresql/data|/data|" \
+sed "s|10\.0\.0\.|10.74.0.|; s|postgres:16|$tmp/postgres.tar|; s|/var/lib/postgresql/data|/data|
+    s|sftp:[^ ]* --ssh-key [^ ]*|$tmp/repository|" \
     "$root/docs/guides/GETTING-STARTED.md" >"$tmp/guide.md"
 follow_page "$tmp/guide.md" '[0-9]'
 
