@@ -374,7 +374,7 @@ static void test_refused(void **state)
         {LAUNCH "--env-file / -- app", "Is a directory"},
         {LAUNCH "--volume data -- app", "such as data:/var/lib/db"},
         {LAUNCH "--volume data:srv -- app", "such as data:/var/lib/db"},
-        {LAUNCH "--volume Data:/srv -- app", "such as data:/var/lib/db"},
+        {LAUNCH "--volume da+ta:/srv -- app", "such as data:/var/lib/db"},
         {LAUNCH "--volume data:/srv:1MB -- app", "from 10MB to 10TB"},
         {LAUNCH "--volume data:/srv:z -- app", "is not ro, rw or a size"},
         {LAUNCH "--volume data:/srv: -- app", "is not ro, rw or a size"},
