@@ -169,6 +169,13 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
     return volume == NULL || s.has_files ? FOLLOW : exists ? OMIT : ONCE;
 }
 
+void sources_check(const struct stack_service *service, const Fly__V1__AppRelease *live)
+{
+    for (size_t i = 0; i < service->source_count; i++) {
+        (void)choose_use(service->stack, &service->sources[i], live);
+    }
+}
+
 static void remove_seed(const Fly__V1__Workload *w, const char *volume)
 {
     for (size_t i = 0; volume != NULL && i < w->n_volumes; i++) {

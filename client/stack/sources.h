@@ -6,5 +6,7 @@
 
 /* `live` is the app's current release, or NULL. What cannot be uploaded goes to stack->missing. */
 void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live);
+/* Adds the findings of sources_pack, without packing. */
+void sources_check(const struct stack_service *service, const Fly__V1__AppRelease *live);
 
 #endif

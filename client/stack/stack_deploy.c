@@ -152,6 +152,9 @@ static void show_plan(struct job *job)
         stack_translate(&job->stack);
         release_keep_sizes(&job->stack, &d->target, recorded(job, RECORD_COMPOSE));
     }
+    for (size_t i = 0; i < job->stack.count; i++) {
+        sources_check(&job->stack.services[i], d->target.live);
+    }
     d->command.json = json;
     stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept);
 }

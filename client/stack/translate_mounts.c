@@ -204,7 +204,9 @@ static void mount_project(struct stack_service *service, const json_t *mount)
     } else if (local.real == NULL && !stored && json_is_true(json_object_get(mount, "required"))) {
         stack_miss(key, "%.200s does not exist", shown_path(path));
     } else if (local.real == NULL && !stored) {
-        stack_note(key, "%.200s does not exist, so it starts as an empty directory",
+        stack_note(key,
+                   "%.200s does not exist, so it starts as an empty directory; if the service "
+                   "expects a file, create it",
                    shown_path(path));
     }
     if (root != NULL) {

@@ -76,6 +76,9 @@ volumes:
   site.files:
   $long:
 YAML
+ln -s /etc/hostname "$box/conf/outside"
+stack_deploy "$box" --plan
+expect_text "$out" "conf/outside"
 stack_deploy "$box"
 
 step "the image fills a volume that another service has mounted already"

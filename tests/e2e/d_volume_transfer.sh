@@ -62,6 +62,7 @@ mkdir -p "$tmp/source/private" "$tmp/source/empty"
 tar -C "$tmp/source" --xattrs --sparse -cf "$tmp/source.tar" .
 gzip -1k "$tmp/source.tar"
 expect_exit 0 flyrpc volume import shop_db.data "$tmp/source.tar.gz" --machine "$machine" --json
+expect_json ".bytes == $(stat -c %s "$tmp/source.tar.gz")"
 expect_json '.machine == $m' --arg m "$machine"
 volume_is shop_db.data '.thin and .used_bytes > 5000000 and .used_bytes < 9000000' || fail "volumes: $(cat "$out")"
 has_source shop_db.data

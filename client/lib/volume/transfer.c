@@ -133,6 +133,8 @@ static enum fly_status send_all(struct stream *s)
 
     while ((reply = call(s)) != NULL) {
         if (reply->done) {
+            q->offset += q->data.len;
+            report(s, 0);
             return FLY_OK;
         }
         if (reply->received < q->offset || reply->received - q->offset > q->data.len) {
