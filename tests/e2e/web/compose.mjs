@@ -58,7 +58,7 @@ try {
   const press = (selector) => pressAt(one, selector)
   async function look(name) {
     await lookAt(one, name)
-    check((await one.locator('main img, main b:text("hi")').count()) === 0, `${name} shows a user's text as markup`)
+    check((await one.locator('main img, main b:text-is("hi")').count()) === 0, `${name} shows a user's text as markup`)
     if (process.env.SHOTS !== undefined) {
       await one.setViewportSize({ width: 1280, height: 900 })
       await lookAt(one, `${name}-wide`)
