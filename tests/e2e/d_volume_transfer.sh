@@ -165,6 +165,19 @@ expect_text "$err" truncated
 expect_exit 0 flyrpc volume import shop_copy "$tmp/image" --image
 expect_exit 0 cmp "$(directory shop_fixed)/disk" "$(directory shop_copy)/disk"
 
+step "a symbolic link in an image does not lead an export or a VM to the host's files"
+mkdir "$tmp/linked" && ln -s "$tmp/other" "$tmp/linked/data"
+expect_exit 0 mke2fs -qF -t ext4 -L fly-nested -d "$tmp/linked" "$tmp/linked.ext4" 12M
+flylayer volume send-image "$tmp/linked.ext4" >"$tmp/image" || fail "cannot convert the image"
+expect_exit 0 flyrpc volume import shop_copy "$tmp/image" --image --yes
+expect_exit 1 flyrpc volume export shop_copy "$tmp/linked.tar"
+expect_text "$err" "Not a directory"
+expect_exit 0 flyrpc launch --json --timeout 60s --region SIN --cores 1 --memory 100MB --volume shop_copy:/v -- true
+vm=$(json_get .id)
+wait_for 60 "the keeper to refuse the volume" log_has "cannot be mounted: Not a directory"
+expect_exit 0 flyrpc destroy "$vm"
+wait_for 60 "the VM's end" nothing_left b
+
 step "a listing has more volumes than fit into one answer of the agent"
 mkdir "$(dirname "$(directory shop_copy)")"/a-rather-long-name-of-a-volume-{1..1500}
 expect_exit 0 flyrpc volume list --json

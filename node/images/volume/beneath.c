@@ -18,7 +18,7 @@ enum { OPEN_DIRECTORIES_MAX = 16 };
 
 int beneath_open_directory(const char *path)
 {
-    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
     tool_check(fd >= 0, path);
     return fd;

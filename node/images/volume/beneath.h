@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-/* Exits on failure. */
+/* Exits on failure, also if the last component is a symbolic link. */
 int beneath_open_directory(const char *path);
 /* Opens `path` below `root` without following any symbolic link. -1: errno. */
 int beneath_open(int root, const char *path, int flags);

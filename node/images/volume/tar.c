@@ -29,7 +29,9 @@ static void check(struct archive *a, int64_t result, const char *path)
 
 static void enter(const char *directory)
 {
-    tool_check(chdir(directory) == 0 && confine(), "cannot enter the volume");
+    const int fd = beneath_open_directory(directory);
+
+    tool_check(fchdir(fd) == 0 && close(fd) == 0 && confine(), "cannot enter the volume");
 }
 
 /* --- export --- */

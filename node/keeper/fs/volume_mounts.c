@@ -73,6 +73,18 @@ static bool has_predecessor(void)
     return lives;
 }
 
+/* An imported image may have a symbolic link there, which would lead to the host's files. */
+static bool make_data_directory(const char *path)
+{
+    struct stat info;
+
+    if ((mkdir(path, 0755) != 0 && errno != EEXIST) || lstat(path, &info) != 0) {
+        return false;
+    }
+    errno = ENOTDIR;
+    return S_ISDIR(info.st_mode);
+}
+
 /* False: errno. */
 static bool attach(struct volume_mounts *m, const json_t *entry)
 {
@@ -95,7 +107,7 @@ static bool attach(struct volume_mounts *m, const json_t *entry)
     }
     v->nested = image.nested;
     (void)snprintf(data, sizeof data, "%s/data", path);
-    return (!image.nested || mkdir(data, 0755) == 0 || errno == EEXIST) &&
+    return (!image.nested || make_data_directory(data)) &&
            (!image.thin || thin_open_shared(&v->thin, v->image, path));
 }
 
