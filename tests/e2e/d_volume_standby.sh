@@ -142,6 +142,6 @@ more_rows
 expect_exit 0 at 1 flyrpc drain "host$primary"
 expect_all_rows
 expect_exit 0 fly volume list --json
-expect_json "length == 2 and all(.machine != \"host$primary\")"
-is_direct "$(json_get '.[0].machine[4:]')" || fail "the moved volume has the daemon"
+expect_json "length == 2 and all(.machine[4:5] != \"$primary\")"
+is_direct "$(json_get '.[0].machine[4:5]')" || fail "the moved volume has the daemon"
 wait_for 60 "the source's copy to be deleted" no_copies
