@@ -59,7 +59,9 @@ vms_of() { echo "${FLY_VMS:-$tmp/$1/state/vms}"; }
 
 # nothing_left NODE - of its VMs
 nothing_left() {
-    [ -z "$(ls "$(vms_of "$1")")" ] && ! grep -q "fly-$vm\|/vms/$vm" /proc/self/mountinfo &&
+    local mounts="fly-$vm\|/vms/$vm"
+    [ -n "$vm" ] || mounts=$(vms_of "$1")/ # other tests have mounts too
+    [ -z "$(ls "$(vms_of "$1")")" ] && ! grep -q "$mounts" /proc/self/mountinfo &&
         ! pgrep -f "$(vms_of "$1")/$vm" >/dev/null
 }
 
