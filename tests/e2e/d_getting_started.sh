@@ -26,6 +26,7 @@ finish() {
     # shellcheck disable=SC2317
     (cleanup() { :; } && cleanup_vms)
     for i in 1 2 3; do ip netns pids "$(space "$i")" | xargs -r kill -KILL; done 2>/dev/null
+    umount -l "$tmp"/home?/state/volumes/ada/db/disk 2>/dev/null # a volume with a standby is a FUSE mount
     (exit "$status")
     hosts_end
 }
