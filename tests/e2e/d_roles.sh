@@ -153,6 +153,8 @@ for role in edge peer dash; do
     for method in "${!roles_of[@]}"; do
         if [[ $role = edge && $method = StandbyNodes/Copies ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge asks on behalf of a user
+        elif [[ $role != dash && $method = Notifications/Exchange ]]; then
+            answers "$role" 7 NONE "$method" # the caller has not proved that it holds the keys
         elif [[ " ${roles_of[$method]} " == *" $role "* ]]; then
             answers "$role" '*' '*' "$method"
         else
