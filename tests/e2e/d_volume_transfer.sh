@@ -180,7 +180,7 @@ wait_for 60 "the VM's end" nothing_left b
 
 step "a listing has more volumes than fit into one answer of the agent"
 mkdir "$(dirname "$(directory shop_copy)")"/a-rather-long-name-of-a-volume-{1..1500}
-expect_exit 0 flyrpc volume list --json
+expect_exit 0 flyrpc volume list --json --timeout 60s
 expect_json 'map(.name) | length == 1503 and (unique | length == 1503)'
 stop_node a
 stop_node b
