@@ -191,7 +191,7 @@ fails_with "the image has no user '65536'" "{$(image 'user: "65536"')}"
 fails_with "cannot run no-such: No such file" "{$(image), command: [\"no-such\"]}"
 fails_with "/no-such-layer: No such file" '{image: {layers: ["/no-such-layer"]}}'
 fails_with "ID-mapped mounts are not supported" '{image: {layers: ["/proc"]}}'
-fails_with "/no-such-volume: No such file" '{volumes: [{source: "/no-such-volume", path: "/x"}]}'
+fails_with "cannot mount the volume at /x: No such file" '{volumes: [{source: "/no-such-volume", path: "/x"}]}'
 fails_with "/lib/x" "{volumes: [{source: \"$tmp\", path: \"/lib/x\"}]}"
 # where no disk of its own can be made, what it writes goes to the host's folder, which must be able to have it
 mkdir -p "$tmp"/over/{lower,upper,work}
