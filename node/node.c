@@ -211,7 +211,7 @@ static int refused(struct node *n, const struct fly_error *error)
 {
     fly_log_error("node.refused", F_STR("error", error->text));
     inventory_fini(&n->inventory);
-    return 1;
+    return n->exit_code != 0 ? n->exit_code : 1;
 }
 
 static struct node *node_begin(const struct node_config *config)

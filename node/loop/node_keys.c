@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 #include <stdlib.h>
+#include <sysexits.h>
 
 #include "node/front/auth/auth.h"
 #include "node/keys/change.h"
@@ -85,6 +86,7 @@ enum fly_status node_keys_open(struct node *n, struct fly_error *error)
     }
     if (status == FLY_OK && key_sync_is_revoked(n->keys.sync)) {
         status = fly_error_set(error, FLY_UNAUTHENTICATED, "%s", revoked_text);
+        n->exit_code = EX_NOPERM;
     }
     if (status != FLY_OK) {
         node_keys_close(n);
@@ -210,7 +212,7 @@ bool node_keys_turn(struct node *n)
     }
     if (atomic_exchange(&k->told_revoked, false) && key_sync_is_revoked(k->sync)) {
         fly_log_error("node.revoked", F_STR("error", revoked_text));
-        n->exit_code = 1;
+        n->exit_code = EX_NOPERM;
         return true;
     }
     if (k->view.promoted_ms > k->promoted_ms && lacks_granted_roles(n)) {

@@ -101,7 +101,7 @@ XDG_CONFIG_HOME=$tmp/bob expect_exit 0 env -u FLYRPC_ADDR -u FLYRPC_TOKEN flyrpc
 launch_member e
 wait_for 30 "the revoked node to give up" node_stopped e
 node_ended e
-expect_equal "$code" 1 "the exit code of a revoked node"
+expect_equal "$code" 77 "the exit code of a revoked node"
 
 step "a rotation waits for a live node, and the cluster finishes it without the command"
 expect_exit 0 flyrpc keys --json
