@@ -396,7 +396,7 @@ static void test_refused(void **state)
         {"flyrpc logs 0123 --since yesterday", "not a time"},
         {"flyrpc logs 0123 --since 2026-11", "not a time"},
         {"flyrpc logs 0123 --lines 0", "not a number"},
-        {"flyrpc stop", "VM|APP is missing"},
+        {"flyrpc stop", "VM|APP[/SERVICE] is missing"},
     };
     static struct edge edge;
 
