@@ -38,7 +38,7 @@ PYTHON
 printf 'kill_signal = "SIGUSR1"\nkill_timeout = "1m"\n' >"$app/flylight.toml"
 
 step "each change stops the program with its signal, and may use the cores that it frees"
-expect_exit 0 flyrpc deploy "$app" --volume v:/v:10MB --disk 10MB --memory 100MB --cores 3
+expect_exit 0 flyrpc deploy "$app" --volume v:/v:20MB --disk 10MB --memory 100MB --cores 3
 expect_exit 0 flyrpc scale db --cores 1
 expect_exit 0 sh -c 'printf "one\ntwo" | flyrpc secrets set db KEY=-'
 expect_equal "$(flyrpc exec db -- printenv KEY </dev/null)" $'one\ntwo' "the secret from stdin"
@@ -51,7 +51,8 @@ refused 64 scale db --region NRT
 refused 2 deploy "$app" --disk 9TB
 refused 2 deploy "$app" --volume more:/more:9TB
 refused 2 deploy "$app" --arch riscv64
-refused 64 deploy "$app" --volume v:/v:20MB
+refused 64 deploy "$app" --volume v:/v:10MB
+expect_text "$err" "cannot shrink"
 refused 64 secrets set db KEY=-
 refused 64 secrets set db "KEY=$(printf '%070000d' 0)"
 expect_exit 0 flyrpc cordon a

@@ -75,7 +75,9 @@ done
 expect_exit 0 flyrpc list --json
 expect_json '.[0] | .state == "started" and .health == "healthy" and .reason == "sleeping"'
 run flyrpc doctor
-refuse_text "$out" shop
+grep -v "volume shop-v of admin has no backup" "$out" >"$tmp/other-checks"
+expect_text "$tmp/other-checks" "no app is degraded"
+refuse_text "$tmp/other-checks" shop
 
 step "200 first requests by name cause one start, and the proxy's idle connections are no use"
 visit
