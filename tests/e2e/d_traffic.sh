@@ -19,6 +19,11 @@ start() {
 }
 replica() { start "$1" shop --port 8080 -- python3 traffic.py serve; }
 no_streams() { [ "$(ask shop.localhost count)" = 200 ] && [ "$(cat "$out")" = 0 ]; }
+# Each reading of the metrics clears the proxy's counters, so this makes a request of its own.
+uses_far_proxy() {
+    [ "$(ask shop.localhost count)" = 200 ] &&
+        tell far "show stat" | awk -F, '$1 == "here" && $8 > 0 { used = 1 } END { exit !used }'
+}
 fatal_requests() { [ "$(cat "$tmp"/*/state/vms/*/log.0 | grep -ac "fatal request")" -eq "$1" ]; }
 
 cluster_init near --region SIN --roles-for-join peer
@@ -49,6 +54,8 @@ for place in SIN:near NRT:far; do
     wait_for 60 "the end of the link's streams" no_streams
 
     if [ "${place#*:}" = far ]; then
+        wait_for 30 "a request through the other host's proxy" uses_far_proxy
+
         step "$place: a request waits for a slow TLS handshake"
         proxies far | xargs kill -STOP
         (sleep 5; proxies far | xargs kill -CONT) &
@@ -78,8 +85,6 @@ for place in SIN:near NRT:far; do
         wait_for 60 "the replica's removal" test ! -e "$(vms_of "${place#*:}")/$id"
     done
 done
-tell far "show stat" >"$out"
-awk -F, '$1 == "here" && $8 > 0 { used = 1 } END { exit !used }' "$out" || fail "the other host's proxy was not used"
 stop_node far
 
 step "the proxy refuses and logs visitors beyond its limit"
