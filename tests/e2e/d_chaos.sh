@@ -107,11 +107,11 @@ else
         [ "$1" -gt "${#peers[@]}" ] || [ -z "$etcd" ] || arguments+=(--etcd "$etcd_urls")
         launch_member "$1" "${arguments[@]}"
     }
-    node_kill() { kill9_node "$1" 2>/dev/null; }
+    node_kill() { kill9_node "$1"; }
     node_freeze() { freeze "$1"; }
     node_thaw() { thaw "$1"; }
     node_stop() { stop_node "$1"; }
-    node_collect() { node_ended "$1" 2>/dev/null; }
+    node_collect() { node_ended "$1"; }
     address_of() { echo "127.0.0.1:${node_port[$1]}"; }
     load_arguments() { :; }
     heal() { :; }
