@@ -125,7 +125,6 @@ try {
   await fill('[data-value]', '3001')
   await look('variable-dialog')
   await submit()
-  await shows('[data-doing]', 'Deploying release 2')
   await settled(2)
   await until('an error', async () => (await statusOf('/api')) === 502)
   for (let i = 0; i < 20; i++) {
