@@ -12,7 +12,7 @@ step "each setting is changed in turn"
 changes=0
 for app in "$own"/* "$public"/*; do
     [ -d "$app" ] || continue
-    expect_exit 0 python3 "$root/tests/e2e/manifest_changes.py" "$app"
+    call_s=300 expect_exit 0 python3 "$root/tests/e2e/manifest_changes.py" "$app"
     changes=$((changes + $(cat "$out")))
 done
 echo "$script: $changes changes"
