@@ -11,9 +11,9 @@ printf '%s\n' name,region,address,cores,memory_bytes,status \
 free_port
 http=127.0.0.1:$port
 export DASH_URL=http://$http
-cluster_init home --region SIN --roles-for-join peer
+cluster_init home --region SIN --roles-for-join peer,admit # with one key holder, the cluster is not healthy
 start_member home --host --http "$http"
-cluster_join away --roles peer --region SIN
+cluster_join away --roles peer,admit --region SIN
 start_member away --machines "$tmp/machines.csv"
 use_edges regions,launch,run,read,destroy,watch home
 export DASH_TOKEN=$FLYRPC_TOKEN
