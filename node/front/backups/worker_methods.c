@@ -42,16 +42,16 @@ static void read_file(struct front *f, const struct front_request *in)
     const struct gate_peer *user =
         forwarded ? front_presented(f, in->call, TOKEN_SCOPE_ADMIN, q->token_hash, in->now)
                   : in->user;
-    const struct remote_call remote = {.to = directory_host(f->config.directory, q->slice),
-                                       .method = &rpc_backup_nodes_read_file,
-                                       .request = &q->base,
-                                       .timeout_ms = PART_MS};
     uint8_t packed[QUESTION_MAX];
     struct agent_upload about = {.size = 0};
 
     if (user == NULL || !front_may_be_in(in->call, user, "")) {
         return;
     }
+    const struct remote_call remote = {.to = directory_host(f->config.directory, q->slice),
+                                       .method = &rpc_backup_nodes_read_file,
+                                       .request = &q->base,
+                                       .timeout_ms = PART_MS};
     if (q->file == NULL || q->file->digest.len != sizeof about.digest.bytes ||
         fly__v1__folder_request__get_packed_size(q->file) > sizeof packed) {
         refuse(in->call, FLY_INVALID_ARGUMENT, "the request needs an app and a 32-byte digest");
