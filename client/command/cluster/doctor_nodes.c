@@ -82,21 +82,21 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
-    char mend[DOCTOR_TEXT_SIZE];
+    char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD ||
             m->state == FLY__V1__MEMBER_STATE__MEMBER_SUSPECT) {
-            advise_on_loss(all, m, mend);
-            doctor_put(d, "nodes", doctor_text(d, "%s is unreachable", m->name), mend);
+            advise_on_loss(all, m, fix);
+            doctor_put(d, "nodes", doctor_text(d, "%s is unreachable", m->name), fix);
             if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD) {
                 doctor_alert(d, "host:%s", m->name);
             }
         } else if (lives(m) && !m->serving && !doctor_lacks_quorum(all)) {
-            (void)snprintf(mend, sizeof mend, "on %s: journalctl -u flynode", m->name);
+            (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);
             doctor_put(d, "nodes",
-                       doctor_text(d, "%s is alive but does not serve requests", m->name), mend);
+                       doctor_text(d, "%s is alive but does not serve requests", m->name), fix);
         }
         if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && !(lives(m) && m->serving)) {
             doctor_unknown(d, "host:%s", m->name);
@@ -120,7 +120,7 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
     size_t edges = 0;
-    char mend[DOCTOR_TEXT_SIZE];
+    char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
@@ -137,14 +137,14 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
         session_init(&session, m->rpc, d->command->settings.token);
         session.ca_pem = d->command->session.ca_pem;
         if (session_connect(&session, CONNECT_MS, &failure) != FLY_OK) {
-            (void)snprintf(mend, sizeof mend,
+            (void)snprintf(fix, sizeof fix,
                            "on %s: open the firewall from this machine to %s, for example with "
                            "sudo ufw allow 7401/tcp",
                            m->name, m->rpc);
             doctor_put(d, "ports",
                        doctor_text(d, "%s is unreachable from this machine: %.200s", m->name,
                                    failure.message),
-                       mend);
+                       fix);
         }
         failure_fini(&failure);
         session_fini(&session);
@@ -158,20 +158,20 @@ static void look_at_ports(struct doctor *d, const Fly__V1__MembersReply *all)
 static void look_at_clocks(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
-    char mend[DOCTOR_TEXT_SIZE];
+    char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (lives(m) && m->clock_known &&
             (m->clock_ahead_ms > CLOCK_MS || m->clock_ahead_ms < -CLOCK_MS)) {
-            (void)snprintf(mend, sizeof mend, "on %s: sudo timedatectl set-ntp true", m->name);
+            (void)snprintf(fix, sizeof fix, "on %s: sudo timedatectl set-ntp true", m->name);
             doctor_put(
                 d, "clocks",
                 doctor_text(
                     d, "the clock of %s is %.1f s %s the other nodes", m->name,
                     (double)(m->clock_ahead_ms < 0 ? -m->clock_ahead_ms : m->clock_ahead_ms) / 1000,
                     m->clock_ahead_ms < 0 ? "behind" : "ahead of"),
-                mend);
+                fix);
         }
     }
     if (d->wrong == before) {
@@ -183,7 +183,7 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
 {
     size_t before = d->wrong;
     int64_t first_ms = INT64_MAX;
-    char mend[DOCTOR_TEXT_SIZE];
+    char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
@@ -193,7 +193,7 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
         }
         first_ms = until_ms < first_ms ? until_ms : first_ms;
         if (until_ms - now_ms < 30 * DAY_MS) { /* half a year ago it should have got another one */
-            (void)snprintf(mend, sizeof mend,
+            (void)snprintf(fix, sizeof fix,
                            "start a node with the admit role, or on %s: sudo flynode join TOKEN, "
                            "with a token from flyrpc join-token create",
                            m->name);
@@ -201,7 +201,7 @@ static void look_at_certificates(struct doctor *d, const Fly__V1__MembersReply *
                        doctor_text(d,
                                    "the certificate of %s expires in %lld days and was not renewed",
                                    m->name, (long long)((until_ms - now_ms) / DAY_MS)),
-                       mend);
+                       fix);
             doctor_alert(d, "certificate:node/%s", m->name);
         }
     }
@@ -218,7 +218,7 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
     const char *newest = FLY_VERSION;
-    char mend[DOCTOR_TEXT_SIZE];
+    char fix[DOCTOR_TEXT_SIZE];
 
     for (size_t i = 0; i < all->n_members; i++) {
         const char *its = all->members[i]->version_text;
@@ -227,11 +227,11 @@ void doctor_check_versions(struct doctor *d, const Fly__V1__MembersReply *all)
     for (size_t i = 0; i < all->n_members; i++) {
         const Fly__V1__Member *m = all->members[i];
         if (lives(m) && strcmp(m->version_text, newest) != 0) {
-            (void)snprintf(mend, sizeof mend, "on %s: ./deploy/install", m->name);
+            (void)snprintf(fix, sizeof fix, "on %s: ./deploy/install", m->name);
             doctor_put(d, "versions",
                        doctor_text(d, "%s runs %s, but the newest node runs %s", m->name,
                                    m->version_text, newest),
-                       mend);
+                       fix);
         }
     }
     if (strcmp(newest, FLY_VERSION) != 0) {
