@@ -4,6 +4,27 @@
 #include "client/cli/admitting.h"
 #include "client/cli/command.h"
 #include "fly/v1/admin.rpc.h"
+#include "proto/base/clock.h"
+
+enum { PAUSE_MS = 200 };
+
+/* Repeats only a call that certainly was not executed, such as one to a node that is starting. */
+static enum fly_status call_when_ready(struct session *session, const struct rpc_method *method,
+                                       const ProtobufCMessage *request, int64_t timeout_ms,
+                                       struct rpc_reply *reply, struct failure *failure)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + timeout_ms;
+    enum fly_status status = session_call(session, method, request, timeout_ms, reply, failure);
+
+    while (status == FLY_UNAVAILABLE && !failure->sent && failure->retryable &&
+           fly_clock_boot_ms() + (int64_t)2 * PAUSE_MS < until_ms && session_pause(PAUSE_MS)) {
+        rpc_reply_fini(reply);
+        failure_fini(failure);
+        status =
+            session_call(session, method, request, until_ms - fly_clock_boot_ms(), reply, failure);
+    }
+    return status;
+}
 
 /* Another node may have what this one has not. */
 static bool ask_elsewhere(const struct failure *failure)
@@ -55,7 +76,7 @@ enum fly_status command_call_admitting(struct command *command, const struct rpc
 
     command_limit(command);
     enum fly_status status =
-        session_call(&command->session, method, request, command->timeout_ms, reply, failure);
+        call_when_ready(&command->session, method, request, command->timeout_ms, reply, failure);
     if (status == FLY_OK || !ask_elsewhere(failure)) {
         return status;
     }
@@ -71,8 +92,8 @@ enum fly_status command_call_admitting(struct command *command, const struct rpc
         session.ca_pem = command->session.ca_pem;
         session.limits = command->session.limits;
         session.limits.answers = 0; /* those were others' */
-        if (session_call(&session, method, request, command->timeout_ms, &other, &other_failure) ==
-            FLY_OK) {
+        if (call_when_ready(&session, method, request, command->timeout_ms, &other,
+                            &other_failure) == FLY_OK) {
             status = FLY_OK;
             rpc_reply_fini(reply);
             rpc_reply_move(reply, &other);

@@ -6,8 +6,8 @@
 
 #include "client/cli/command.h"
 
-/* Calls once at each node that may know, the edge first and then those that admit: a second try
- * could make a second token that nobody ever sees. Finish reply and failure. */
+/* Calls each node that may know, the edge first and then those that admit. A call that may have
+ * been executed is not repeated: it could create a second token. Finish reply and failure. */
 enum fly_status command_call_admitting(struct command *command, const struct rpc_method *method,
                                        const ProtobufCMessage *request, struct rpc_reply *reply,
                                        struct failure *failure);

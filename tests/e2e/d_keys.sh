@@ -26,6 +26,7 @@ calls() {
 step "only nodes with the role admit receive the keys"
 cluster_init a --roles-for-join peer,edge,dash,admit
 start_member a
+FLYRPC_TOKEN=$(token_of a admin) expect_exit 1 at a keys share nobody # waits until the node has settled
 cluster_join b
 start_member b
 for name in c d; do
