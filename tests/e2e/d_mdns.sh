@@ -42,7 +42,9 @@ expect_exit 0 with_mdns "$laptop" flyrpc deploy "$tmp/shop" --name printer
 url=$(printed_address)
 [[ $url == http://10.74.0.[12]:* ]] || fail "the address of an app whose name is taken is $url"
 page_is "$url" second || fail "$url does not answer"
-expect_text "$tmp/h1/log" "mdns.conflict"
+for i in 1 2; do
+    wait_for 30 "host $i to log the conflict" grep -q mdns.conflict "$tmp/h$i/log"
+done
 resolves_to printer.local "10.74.0.$laptop" || fail "the device lost its name"
 refuse_text "$tmp/avahi$laptop/log" "conflict"
 
