@@ -53,14 +53,23 @@ app_hosts_up() {
     wait_for 60 "$1 hosts" has_hosts "$1"
 }
 
+# A killed process leaves its network namespace before its last thread releases its locks.
 is_powerless() {
-    kill_processes_of "$1"
-    [ -z "$(ip netns pids "$(space "$1")")" ]
+    local pids pid
+    mapfile -t pids < <(ip netns pids "$(space "$1")")
+    if [ "${#pids[@]}" -gt 0 ]; then
+        dying+=("${pids[@]}")
+        kill -KILL "${pids[@]}" 2>/dev/null
+        return 1
+    fi
+    for pid in "${dying[@]}"; do
+        ! process_mark "$pid" >/dev/null || return 1
+    done
 }
 
 # power_off I - the network goes first, so that no other host sees a connection close. Programs die with their keepers.
 power_off() {
-    local lock pid
+    local lock pid dying=()
     cut "$1"
     for lock in "$tmp/home$1"/state/vms/*/lock; do
         pid=$(cat "$lock" 2>/dev/null)
