@@ -9,15 +9,18 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/backup/stall.h"
 #include "client/lib/output/text.h"
 #include "client/lib/session/session.h"
 #include "proto/base/check.h"
 #include "proto/base/parent_death.h"
 
 enum { EXIT_MISSING = 127, SECRET_MIN = 8, DETAIL_SIZE = 200 };
+enum { STALL_STEP_MS = 1000, STALL_MINUTES = 5, STALL_IF_FULL_MS = 15000, FULL_BYTES = 40 << 20 };
 
 static volatile sig_atomic_t running;
 
@@ -295,10 +298,28 @@ static enum fly_status explain(const struct restic *r, char *errors, struct fly_
     return fly_error_set(error, cause->status, "%s (restic: %s)", cause->meaning, detail);
 }
 
+/* restic removes the pack that did not fit, so a full disk has some free space again. */
+static bool is_nearly_full(const Fly__V1__BackupRepository *repository)
+{
+    struct statvfs fs;
+
+    return backup_is_directory(repository->location) && statvfs(repository->location, &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES;
+}
+
+static bool is_stalled(void *user, int64_t idle_ms)
+{
+    const struct restic *r = user;
+
+    return idle_ms >= (int64_t)STALL_MINUTES * 60000 ||
+           (idle_ms >= STALL_IF_FULL_MS && is_nearly_full(r->repository));
+}
+
 enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
     siginfo_t end = {0};
+    const bool stalled = !stall_watch(r->pid, STALL_STEP_MS, is_stalled, r);
 
     while (waitid(P_PID, (id_t)r->pid, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
     }
@@ -309,6 +330,13 @@ enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struc
     r->warned = errors[0] != '\0';
     if (session_interrupted()) {
         status = fly_error_set(error, FLY_CANCELLED, "interrupted");
+    } else if (stalled && is_nearly_full(r->repository)) {
+        status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "the repository is full");
+    } else if (stalled) {
+        status = fly_error_set(error, FLY_UNAVAILABLE,
+                               "restic made no progress for %d minutes: the repository may be "
+                               "full or unreachable",
+                               STALL_MINUTES);
     } else if (end.si_code != CLD_EXITED) {
         status =
             fly_error_set(error, FLY_CANCELLED, "restic was killed by signal %d", end.si_status);
