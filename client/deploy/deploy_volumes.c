@@ -1,11 +1,15 @@
 #include "client/deploy/deploy_volumes.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
+
+enum { MACHINES_MAX = 4000 };
 
 /* A VM with the app's name is a replica, which may be newer than the status that was read. */
 static bool is_held_by_app(const struct deploy_target *t, const Fly__V1__HostVolume *volume)
@@ -88,17 +92,67 @@ static const Fly__V1__HostVolume *choose(const struct deploy_target *t,
     return chosen;
 }
 
-static bool was_in_use(const struct deploy_target *t, const struct deploy_process *p,
-                       const char *volume)
+/* The live process that has mounted the volume; NULL: none. */
+static const Fly__V1__AppProcess *find_user(const struct deploy_target *t, const char *volume)
 {
-    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
-
-    for (size_t i = 0; live != NULL && live->slice != 0 && i < live->n_volumes; i++) {
-        if (strcmp(live->volumes[i], volume) == 0) {
-            return true;
+    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
+        const Fly__V1__AppProcess *live = t->live->processes[i];
+        for (size_t k = 0; live->slice != 0 && k < live->n_volumes; k++) {
+            if (strcmp(live->volumes[k], volume) == 0) {
+                return live;
+            }
         }
     }
-    return false;
+    return NULL;
+}
+
+static bool is_host_present(struct command *command, uint32_t slice)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    bool found = false;
+
+    request.limit = MACHINES_MAX;
+    if (command_try(command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines && !found; i++) {
+            found = strtoul(list->machines[i]->slice, NULL, 16) == slice &&
+                    strcmp(list->machines[i]->state, "unreachable") != 0;
+        }
+    }
+    rpc_reply_fini(&reply);
+    return found;
+}
+
+/* A key holder that does not answer may have backups. */
+static bool may_have_backups(struct command *command)
+{
+    const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const enum fly_status status =
+        command_try(command, &rpc_backups_status, &request.base, &reply, NULL);
+    const bool may = status == FLY_OK ? ((const Fly__V1__BackupStatus *)reply.message)->enabled
+                                      : status != FLY_UNIMPLEMENTED;
+
+    rpc_reply_fini(&reply);
+    return may;
+}
+
+/* If the volume's host answers, a user has removed the volume. Otherwise an empty replacement would
+ * hide the loss from a restore, and the next backup would store it as the newest copy. */
+static int check_missing(const struct deploy_target *t, const Fly__V1__AppProcess *user,
+                         const char *volume)
+{
+    if (!is_host_present(t->command, user->slice) && may_have_backups(t->command)) {
+        return deploy_refuse(t->command, INVALID,
+                             "volume '%s' was lost with its host: run `flyrpc backup restore --app "
+                             "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
+                             "flyrpc volume import %s`",
+                             volume, t->name, volume);
+    }
+    command_say(t->command, "warning: no host has the app's volume '%s', so it starts empty",
+                volume);
+    return EXIT_DONE;
 }
 
 static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__V1__Volume *wanted)
@@ -113,6 +167,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         FLY_OK) {
         const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
         const Fly__V1__HostVolume *has = choose(t, p, found);
+        const Fly__V1__AppProcess *user = find_user(t, wanted->name);
         if (has != NULL) {
             code = check_volume(t, p, wanted, has);
             p->slice = has->slice;
@@ -123,11 +178,8 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
                 "host %s is unreachable and may have volume '%s': try again when the host is "
                 "back, or use `flyrpc slice forget` if the host is lost",
                 found->unreachable[0], wanted->name);
-        } else if (t->current != NULL && was_in_use(t, p, wanted->name)) {
-            command_say(t->command,
-                        "warning: no host has the app's volume '%s': if it was lost, restore it "
-                        "with `flyrpc backup restore --volume %s`",
-                        wanted->name, wanted->name);
+        } else if (user != NULL) {
+            code = check_missing(t, user, wanted->name);
         } else if (t->current != NULL) {
             command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                         wanted->concurrent ? "is created" : "starts empty");

@@ -105,6 +105,12 @@ before=$(files)
 refused "repository is full" flyrpc backup now
 expect_equal "$(files)" "$before" "the repository after it was full"
 finds 'any(.what | startswith("the last backup of volume near of admin failed"))'
+# restic 0.14 sometimes hangs instead of failing
+printf '#!/bin/sh\n[ "$2" != backup ] || { cat >/dev/null; exec sleep 1000; }\nexec %s "$@"\n' "$(command -v restic)" \
+    >"$tmp/tools/restic"
+chmod +x "$tmp/tools/restic"
+refused "repository is full" flyrpc backup now
+rm "$tmp/tools/restic"
 expect_exit 0 flyrpc exec near -- rm /var/db/large
 expect_exit 0 flyrpc backup restore --volume near --yes
 mv "$repository" "$repository.away"
@@ -202,6 +208,8 @@ expect_exit 0 flyrpc deploy "$tmp/app" --name lost --region NRT,any --volume los
 write_note lost one
 expect_exit 0 flyrpc deploy "$tmp/app" --name left --region NRT,any --volume left:/var/db:20MB
 write_note left one
+expect_exit 0 flyrpc deploy "$tmp/app" --name anew --region NRT,any --volume anew:/var/db:20MB
+write_note anew one
 expect_exit 0 flyrpc stop lost --wait
 expect_exit 0 flyrpc backup now
 expect_exit 0 flyrpc slice list --json
@@ -209,6 +217,15 @@ slice=$(json_get '.[] | select(.owner == "d") | .slice')
 stop_node d
 wait_for 30 "d to leave" members_are left d
 expect_exit 0 flyrpc slice forget "$slice" --yes
+for change in "deploy $tmp/app --name left --env AGAIN=1" "secrets set left KEY=new"; do
+    # shellcheck disable=SC2086
+    expect_exit 64 flyrpc $change
+    expect_text "$err" "volume 'left' was lost with its host"
+done
+expect_exit 0 sh -c 'tar -c -T /dev/null | flyrpc volume import anew'
+expect_exit 0 flyrpc deploy "$tmp/app" --name anew --env AGAIN=1
+expect_exit 0 flyrpc exec anew -- ls -A /var/db
+[ ! -s "$out" ] || fail "the new volume is not empty"
 expect_exit 0 flyrpc backup restore --app lost --yes
 expect_exit 0 flyrpc apps --json
 expect_json 'any(.name == "lost" and .state == "stopped")'
