@@ -129,10 +129,12 @@ static void restore_domains(struct restoring *r)
             (q->owner[0] != '\0' && strcmp(q->owner, request.record->owner) != 0)) {
             continue;
         }
-        if (backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base) != NULL) {
-            restore_done(r, "domain", request.record->name, "");
-        } else {
+        const Fly__V1__RestoreDomainReply *reply =
+            backup_call(r->job, &rpc_backup_nodes_restore_domain, &request.base);
+        if (reply == NULL) {
             (void)restore_problem(r, "domain", request.record->name, "");
+        } else if (!reply->existed) {
+            restore_done(r, "domain", request.record->name, "");
         }
     }
 }

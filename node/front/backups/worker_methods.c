@@ -109,7 +109,7 @@ static void restore_domain(struct front *f, const struct front_request *in)
 {
     const Fly__V1__DomainRecord *saved =
         ((const Fly__V1__RestoreDomainRequest *)in->message)->record;
-    const Fly__V1__RestoreDomainReply reply = FLY__V1__RESTORE_DOMAIN_REPLY__INIT;
+    Fly__V1__RestoreDomainReply reply = FLY__V1__RESTORE_DOMAIN_REPLY__INIT;
 
     if (!front_may_be_in(in->call, in->user, "")) {
         return;
@@ -129,7 +129,8 @@ static void restore_domain(struct front *f, const struct front_request *in)
         const Fly__V1__DomainRecord *other = set->entries[i].record;
         if (set->entries[i].live && strcmp(other->name, record.name) == 0 &&
             strcmp(other->app, record.app) == 0 && strcmp(other->owner, record.owner) == 0) {
-            rpc_call_reply(in->call, &reply.base); /* its certificate is at least as new */
+            reply.existed = true; /* its certificate is at least as new */
+            rpc_call_reply(in->call, &reply.base);
             return;
         }
         if (set->entries[i].live && domain_conflicts(other, &record)) {
