@@ -76,7 +76,7 @@ static void format_size(const Fly__V1__HostVolume *v, char out[static CELL_SIZE]
     if (v->growing_to_bytes != 0) {
         (void)snprintf(out, CELL_SIZE, "%s (%s pending)", size, wanted);
     } else {
-        (void)snprintf(out, CELL_SIZE, "%s", v->thin ? "thin" : size);
+        (void)snprintf(out, CELL_SIZE, "%s", v->thin ? "thin" : v->size_bytes != 0 ? size : "");
     }
 }
 
