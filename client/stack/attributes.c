@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "client/context/context.h"
+#include "client/context/tool.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 #include "proto/model/volume/seed_attributes.h"
@@ -62,6 +63,24 @@ static enum fly_status put_record(void *user, const FTSENT *entry, const char *p
     return FLY_OK;
 }
 
+/* Outside a git repository, nothing tells data from source files. */
+static void put_untracked(FILE *records, const char *directory)
+{
+    const char *const argv[] = {"git", "-C", directory, "ls-files", "-z", "--others", NULL};
+    FILE *paths = tool_ask(argv);
+    char *path = NULL;
+    size_t capacity = 0;
+
+    if (paths == NULL) {
+        return;
+    }
+    while (getdelim(&path, &capacity, '\0', paths) > 0) {
+        (void)fprintf(records, SEED_ATTRIBUTES_DATA "%s%c", path, '\0');
+    }
+    free(path);
+    (void)fclose(paths);
+}
+
 bool attributes_add(const struct stack *stack, struct stack_source *source)
 {
     const struct context context = {.root = source->part.path};
@@ -75,6 +94,7 @@ bool attributes_add(const struct stack *stack, struct stack_source *source)
                         !has_writer_other_than_root(stack, source->volume)};
     FLY_CHECK(l.records != NULL);
     (void)context_walk(&context, put_record, &l, NULL);
+    put_untracked(l.records, context.root);
     FLY_CHECK(fclose(l.records) == 0);
     source->part.extra_name = SEED_ATTRIBUTES_FILE;
     source->part.extra = (struct fly_bytes){memcpy(deploy_allocate(size + 1), records, size), size};

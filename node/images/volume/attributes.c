@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,8 +25,9 @@ static bool take_number(char **at, long long max, long long *number)
     return true;
 }
 
-static void apply_record(int data, char *at)
+static void apply_record(void *user, char *at)
 {
+    const int data = *(const int *)user;
     long long uid = 0;
     long long gid = 0;
     long long mode = 0;
@@ -50,7 +52,7 @@ static void apply_record(int data, char *at)
     (void)close(fd);
 }
 
-void attributes_apply(int data, const char *file)
+static void read_records(const char *file, void (*take)(void *user, char *record), void *user)
 {
     FILE *records = fopen(file, "re");
     char *record = NULL;
@@ -61,9 +63,29 @@ void attributes_apply(int data, const char *file)
         return;
     }
     while (getdelim(&record, &capacity, '\0', records) > 0) {
-        apply_record(data, record);
+        take(user, record);
     }
     tool_check(ferror(records) == 0, file);
     free(record);
     (void)fclose(records);
+}
+
+void attributes_apply(int data, const char *file)
+{
+    read_records(file, apply_record, &data);
+}
+
+static void take_data_record(void *manifest, char *record)
+{
+    static const struct merge_version present = {.kind = MERGE_OTHER};
+
+    if (strncmp(record, SEED_ATTRIBUTES_DATA, strlen(SEED_ATTRIBUTES_DATA)) == 0) {
+        manifest_add(manifest, record + strlen(SEED_ATTRIBUTES_DATA), &present, MERGE_KEEP);
+    }
+}
+
+void attributes_list_data(struct manifest *out, const char *file)
+{
+    read_records(file, take_data_record, out);
+    manifest_sort(out);
 }

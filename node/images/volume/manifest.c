@@ -114,6 +114,13 @@ static int by_path(const void *a, const void *b)
                   ((const struct manifest_entry *)b)->path);
 }
 
+void manifest_sort(struct manifest *m)
+{
+    if (m->count > 0) {
+        qsort(m->entries, m->count, sizeof *m->entries, by_path);
+    }
+}
+
 void manifest_scan(struct manifest *m, int root)
 {
     add_directory(m, root, "");
@@ -122,9 +129,7 @@ void manifest_scan(struct manifest *m, int root)
             add_directory(m, root, m->entries[i].path);
         }
     }
-    if (m->count > 0) {
-        qsort(m->entries, m->count, sizeof *m->entries, by_path);
-    }
+    manifest_sort(m);
 }
 
 const struct merge_version *manifest_find(const struct manifest *m, const char *path)

@@ -24,6 +24,7 @@ struct manifest {
 
 void manifest_add(struct manifest *m, const char *path, const struct merge_version *version,
                   enum merge_action action);
+void manifest_sort(struct manifest *m);
 /* All below the directory `root` except its attributes file. The entries are sorted by path, so a
  * directory precedes its contents. */
 void manifest_scan(struct manifest *m, int root);

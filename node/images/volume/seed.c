@@ -2,6 +2,7 @@
  * seed - merges a directory of the project into a volume (merge.h). Beside `data`, the volume has:
  *
  *   seed.manifest   the project's files at the previous merge
+ *   seed.first      the attributes of the first copy, which name the files that are data
  *   seed.new/       the next merge while it is prepared: its plan, its manifest, and the new file
  *                   of the plan's entry N under the name N. A first copy also has its attributes.
  *   seed.ready/     the same, once it is on the disk. A merge that was interrupted from here on is
@@ -24,6 +25,7 @@
 #include "proto/model/volume/seed_attributes.h"
 
 #define MANIFEST "seed.manifest"
+#define FIRST "seed.first"
 #define NEW "seed.new"
 #define READY "seed.ready"
 #define CONFLICT_SUFFIX ".flylight-new"
@@ -36,6 +38,7 @@ struct seed {
     struct manifest project;
     struct manifest plan;
     size_t notes;
+    size_t removed;
 };
 
 static void note(struct seed *s, const char *path, const char *text)
@@ -138,17 +141,28 @@ static bool takes_attributes(const struct seed *s)
            beneath_is_empty(s->data);
 }
 
+static void plan_removals(struct seed *s)
+{
+    struct manifest data = {.count = 0};
+
+    attributes_list_data(&data, FIRST);
+    for (size_t i = s->base.count; i-- > 0;) { /* a directory goes after its contents */
+        const char *path = s->base.entries[i].path;
+        if (manifest_find(&s->project, path)->kind == MERGE_ABSENT &&
+            manifest_find(&data, path)->kind == MERGE_ABSENT) {
+            plan_path(s, path);
+        }
+    }
+    manifest_fini(&data);
+}
+
 static void plan(struct seed *s)
 {
     tool_check(mkdir(NEW, 0700) == 0, "cannot write to the volume");
     if (takes_attributes(s)) {
         stage_file(SEED_ATTRIBUTES_FILE, MERGE_FILE, NEW "/attributes");
     }
-    for (size_t i = s->base.count; i-- > 0;) { /* a directory goes after its contents */
-        if (manifest_find(&s->project, s->base.entries[i].path)->kind == MERGE_ABSENT) {
-            plan_path(s, s->base.entries[i].path);
-        }
-    }
+    plan_removals(s);
     for (size_t i = 0; i < s->project.count; i++) {
         plan_path(s, s->project.entries[i].path);
     }
@@ -188,8 +202,10 @@ static bool apply_in(struct seed *s, const struct manifest_entry *e, int directo
     char beside[NAME_MAX + sizeof CONFLICT_SUFFIX];
 
     if (e->action == MERGE_REMOVE) {
-        return unlinkat(directory, name, 0) == 0 || unlinkat(directory, name, AT_REMOVEDIR) == 0 ||
-               errno == ENOENT || errno == ENOTEMPTY;
+        const bool removed =
+            unlinkat(directory, name, 0) == 0 || unlinkat(directory, name, AT_REMOVEDIR) == 0;
+        s->removed += removed;
+        return removed || errno == ENOENT || errno == ENOTEMPTY;
     }
     if (e->version.kind == MERGE_DIRECTORY) {
         (void)unlinkat(directory, name, 0);
@@ -238,22 +254,21 @@ static void apply_entry(struct seed *s, size_t index)
 
 static void apply(struct seed *s)
 {
-    size_t removed = 0;
-
+    s->removed = 0;
     if (!manifest_load(&s->plan, READY "/plan")) {
         return;
     }
     for (size_t i = 0; i < s->plan.count; i++) {
         apply_entry(s, i);
-        removed += s->plan.entries[i].action == MERGE_REMOVE;
     }
-    if (removed > 0) {
+    if (s->removed > 0) {
         (void)printf("files and directories removed because the project no longer has them: %zu\n",
-                     removed);
+                     s->removed);
     }
     attributes_apply(s->data, READY "/attributes");
     manifest_fini(&s->plan);
-    tool_check((rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
+    tool_check((rename(READY "/attributes", FIRST) == 0 || errno == ENOENT) &&
+                   (rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
                    rename(READY, NEW) == 0,
                "cannot write to the volume");
     beneath_remove_tree(NEW);
