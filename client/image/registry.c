@@ -157,21 +157,28 @@ static char *ask(const char *image, bool config, size_t *size, struct fly_error 
     return text;
 }
 
-/* Names an image by what it is, so that its layers are the same when they are fetched. */
-static void pin(struct image *image, const char *name,
-                const uint8_t digest[static IMAGE_DIGEST_SIZE])
+/* The length of the name without its tag and digest. */
+static int repository_length(const char *name)
 {
     const char *slash = strrchr(name, '/');
     size_t size = strcspn(name, "@");
-    char hex[2 * IMAGE_DIGEST_SIZE + 1];
 
     /* a colon before the last slash is a port's */
     for (const char *c = slash != NULL ? slash : name; c < name + size; c++) {
         size = *c == ':' ? (size_t)(c - name) : size;
     }
+    return (int)size;
+}
+
+/* Names an image by what it is, so that its layers are the same when they are fetched. */
+static void pin(struct image *image, const char *name,
+                const uint8_t digest[static IMAGE_DIGEST_SIZE])
+{
+    char hex[2 * IMAGE_DIGEST_SIZE + 1];
+
     fly_hex_encode(digest, IMAGE_DIGEST_SIZE, hex);
-    (void)snprintf(image->origin, sizeof image->origin, "docker://%.*s@sha256:%s", (int)size, name,
-                   hex);
+    (void)snprintf(image->origin, sizeof image->origin, "docker://%.*s@sha256:%s",
+                   repository_length(name), name, hex);
 }
 
 /* The manifest of the one image that is wanted, which is then pinned; NULL: `error` says why. */
@@ -180,8 +187,11 @@ static json_t *read_manifest(struct image *image, const char *name,
 {
     uint8_t digest[IMAGE_DIGEST_SIZE];
     json_t *manifest = NULL;
+    const char *at = strchr(name, '@');
 
-    (void)snprintf(image->origin, sizeof image->origin, "docker://%s", name);
+    /* Docker ignores a tag beside a digest, and skopeo refuses it. */
+    (void)snprintf(image->origin, sizeof image->origin, "docker://%.*s%s",
+                   at != NULL ? repository_length(name) : 0, name, at != NULL ? at : name);
     for (bool chosen = false;; chosen = true) {
         size_t size = 0;
         char *text = ask(image->origin, false, &size, error);
