@@ -17,6 +17,7 @@ services:
     environment:
       API_PORT: "3000"
       GREETING: "${MARKUP}"
+    healthcheck: {test: '[ "$$GREETING" != hold ]', start_period: 1h}
     volumes: ["./web.conf:/web.conf:ro"]
     command:
       - /bin/sh
@@ -195,6 +196,16 @@ try {
   await press('[data-take]')
   await shows('[data-snapshot]')
   await look('volumes')
+
+  step('a rollout that cannot finish shows its progress until the user cancels it')
+  await press('[data-tab="variables"]')
+  await press('[data-variable="GREETING"] [data-edit]')
+  await fill('[data-value]', 'hold')
+  await submit()
+  await shows('[data-doing]', /Deploying release 6.*Starting the new replicas/s)
+  await press('[data-doing] button')
+  await shows('[data-failed]', 'cancelled')
+  await shows('[data-variable="GREETING"]', MARKUP)
 
   step('an admin sets the webhook, and tests it')
   const received = []

@@ -69,7 +69,7 @@
     Machine
     <select class="field" bind:value={machine}>
       <option value="">{none}</option>
-      {#each live.members.filter((one) => one.runs && one.state === 'alive' && one.name !== disk?.machine) as one (one.name)}<option value={one.name}>{one.name}</option>{/each}
+      {#each live.members.filter((one) => one.runs && one.state === 'alive' && one.name !== standby?.primary) as one (one.name)}<option value={one.name}>{one.name}</option>{/each}
     </select>
   </label>
 {/snippet}
