@@ -268,7 +268,12 @@ bool compose_resolve(struct compose_reader *r, const struct compose_document *pr
             return false;
         }
     }
-    (void)json_object_del(project->values, "version");
+    if (json_object_del(project->values, "version") == 0) {
+        const char *line = compose_text(json_object_get(project->origins, "version"), ORIGIN_LINE);
+        (void)json_array_append_new(r->warnings,
+                                    json_sprintf("%s: version: has no effect: the key is obsolete",
+                                                 line != NULL ? line : "the project"));
+    }
     (void)compose_member(compose_member(project->values, "networks"), "default");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(sections); i++) {
         resolve_resources(project->values, sections[i]);

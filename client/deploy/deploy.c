@@ -169,8 +169,9 @@ static bool is_project(const struct deploy *d)
         json_object_get(d->inherit.unset, RECORD_COMPOSE) == NULL) {
         return true;
     }
-    if (json_object_get(d->compose, "profile") != NULL || d->target.recreates) {
-        command_usage("--profile and --force-recreate need a Compose file: choose it with --file");
+    if (json_object_get(d->compose, "profile") != NULL || d->target.recreates || d->pull != NULL) {
+        command_usage(
+            "--profile, --pull and --force-recreate need a Compose file: choose it with --file");
     }
     return false;
 }

@@ -33,6 +33,7 @@ enum {
     KEY_BUILD_TARGET,
     KEY_PROFILE,
     KEY_RECREATE,
+    KEY_PULL,
 };
 
 #define UNSET_OPTIONS RECORD_OPTIONS ", compose, file, env-file, profile"
@@ -134,6 +135,11 @@ static void take_option(struct deploy *d, int key, const char *value)
                          value);
     } else if (key == KEY_RECREATE) {
         d->target.recreates = true;
+    } else if (key == KEY_PULL) {
+        if (strcmp(value, "always") != 0 && strcmp(value, "missing") != 0) {
+            command_usage("--pull: '%.40s' is not one of always, missing", value);
+        }
+        d->pull = value;
     } else if (key == KEY_PLAN) {
         d->inherit.only_plan = true;
     } else if (key == KEY_WORKER) {
@@ -186,6 +192,7 @@ static const struct argp_option *options(void)
         {"profile", KEY_PROFILE, "NAME", 0, "Activate a profile of the Compose file; repeatable",
          0},
         {"force-recreate", KEY_RECREATE, NULL, 0, "Restart unchanged Compose services too", 0},
+        {"pull", KEY_PULL, "always|missing", 0, "When to look up the tags of Compose services", 0},
         {"secret", KEY_SECRET, "NAME[=VALUE]", 0, "Set a secret, which later releases keep", 0},
         {"worker", KEY_WORKER, NULL, 0, "Deploy a worker, which listens on no port", 0},
         {"unset", KEY_UNSET, "SETTING", 0,
@@ -226,7 +233,7 @@ static void take(int key, const char *value, void *user)
 {
     static const char for_projects[] =
         " plan file profile env-file force-recreate name region arch secret unset build-arg branch "
-        "follow isolated untrusted-source detach failover allow-downtime allow-single-host ";
+        "pull follow isolated untrusted-source detach failover allow-downtime allow-single-host ";
     static char refused[64];
     const struct argp_option *option = options();
     struct deploy *d = user;
@@ -261,6 +268,9 @@ static void refuse_conflicts(const struct deploy *d)
     }
     if (d->follows && d->target.allow_downtime) {
         command_usage("--follow cannot be combined with --allow-downtime");
+    }
+    if (d->follows && d->pull != NULL) {
+        command_usage("--follow cannot be combined with --pull: set pull_policy in the project");
     }
     if (d->follows && once) {
         command_usage("--follow repeats the deploy, but --unmount, --unlink, --unpublish and "

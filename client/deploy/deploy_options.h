@@ -11,6 +11,7 @@ struct deploy {
     struct deploy_inherit inherit;
     json_t *compose;                   /* arrays by option: "file", "env-file" and "profile" */
     const char *single_program_option; /* the first one that a Compose project cannot take */
+    const char *pull;                  /* "always" or "missing"; NULL: not given */
     bool names_app;                    /* --name was given */
     bool follows;
     bool detaches;

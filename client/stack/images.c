@@ -14,6 +14,17 @@ struct loading {
     struct command *command;
     const char *arch;
     json_t *build_args;
+    struct deploy_target *target;
+    const char *pull; /* overrides each service's pull_policy; may be NULL */
+};
+
+/* In the order of loading: a later service may use the image of an earlier one. */
+enum source {
+    SOURCE_BUILD,
+    SOURCE_TAG,   /* whatever the tag names now */
+    SOURCE_LIVE,  /* the image that the service already has */
+    SOURCE_OTHER, /* another service's image of the same name, or else the tag */
+    SOURCE_COUNT,
 };
 
 static const char *ask_hosts(void *command)
@@ -166,14 +177,21 @@ static enum fly_status build(const struct loading *l, const struct stack_service
     return status == FLY_OK ? status : fly_error_wrap(error, "the built image");
 }
 
+/* `manifest` is the digest of the image to keep; NULL: the tag decides. */
 static enum fly_status pull(const struct loading *l, const struct stack_service *service,
-                            struct image *image, struct fly_error *error)
+                            const char *manifest, struct image *image, struct fly_error *error)
 {
     const char *name = value_member(service->config, "image");
     struct fly_error why = {0};
 
-    command_say(l->command, "%s: looking up %s", service->name, name);
-    const enum fly_status status = image_read_registry(image, name, arch_of(l, service), &why);
+    command_say(l->command,
+                manifest != NULL ? "%s: keeping its version of %s; '--pull always' updates it"
+                                 : "%s: looking up %s",
+                service->name, name);
+    const enum fly_status status =
+        image_read_registry(image, manifest != NULL ? stack_format("%s@%s", name, manifest) : name,
+                            arch_of(l, service), &why);
+    image->name = name;
     return status == FLY_OK ? status : fly_error_set(error, status, "%.100s %s", name, why.text);
 }
 
@@ -199,17 +217,59 @@ static const struct image *find_loaded(const struct stack_service *service, bool
     return NULL;
 }
 
-static int load(const struct loading *l, struct stack_service *service, bool built)
+static bool is_built_by_other(const struct stack_service *service)
+{
+    for (size_t i = 0; i < service->stack->count; i++) {
+        const struct stack_service *other = &service->stack->services[i];
+        if (is_built(other) && same_value(service, other, "platform") &&
+            same_value(service, other, "image")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As under Docker, a tag that has moved changes no service unless the user asks for that. Sets
+ * `manifest` only for SOURCE_LIVE. */
+static int choose_source(const struct loading *l, const struct stack_service *service,
+                         enum source *source, const char **manifest)
+{
+    const char *policy = l->pull != NULL ? l->pull : value_member(service->config, "pull_policy");
+    const char *name = value_member(service->config, "image");
+    const char *arch = arch_of(l, service);
+    const Fly__V1__AppProcess *live = deploy_target_live(l->target, service->name);
+    struct deploy_process before = {.count = 0};
+
+    *source = is_built(service)               ? SOURCE_BUILD
+              : strcmp(policy, "always") == 0 ? SOURCE_TAG
+                                              : SOURCE_OTHER;
+    if (*source != SOURCE_OTHER || live == NULL || l->target->current == NULL ||
+        strchr(name, '@') != NULL || is_built_by_other(service)) {
+        return EXIT_DONE;
+    }
+    const int code = deploy_target_load_live(l->target, &before, live);
+    const Fly__V1__Image *image = code == EXIT_DONE ? before.program->workload.image : NULL;
+    if (image != NULL && image->manifest[0] != '\0' && strcmp(image->name, name) == 0 &&
+        (arch == NULL || strcmp(arch, live->arch) == 0)) {
+        *source = SOURCE_LIVE;
+        *manifest = image->manifest;
+    }
+    return code;
+}
+
+static int load(const struct loading *l, struct stack_service *service, bool built,
+                const char *manifest)
 {
     struct failure failure = {.connected = true};
     struct fly_error error = {0};
 
-    service->image = find_loaded(service, built);
+    service->image = manifest == NULL ? find_loaded(service, built) : NULL;
     if (service->image != NULL) {
         return EXIT_DONE;
     }
     struct image *image = deploy_allocate(sizeof *image);
-    failure.status = built ? build(l, service, image, &error) : pull(l, service, image, &error);
+    failure.status =
+        built ? build(l, service, image, &error) : pull(l, service, manifest, image, &error);
     if (failure.status == FLY_OK) {
         service->image = image;
         return EXIT_DONE;
@@ -222,10 +282,12 @@ static int load(const struct loading *l, struct stack_service *service, bool bui
                                                                              : EXIT_ERROR);
 }
 
-int images_load(const struct stack *stack, struct command *command, const char *arch,
-                json_t *build_args)
+int images_load(const struct stack *stack, struct deploy *d)
 {
-    const struct loading l = {stack, command, arch, build_args};
+    const struct loading l = {stack,      &d->command, d->plan.input.arch, d->plan.build_args,
+                              &d->target, d->pull};
+    enum source sources[DEPLOY_PROCESSES_MAX];
+    const char *manifests[DEPLOY_PROCESSES_MAX] = {NULL};
     bool builds = false;
     int code = EXIT_DONE;
 
@@ -237,14 +299,19 @@ int images_load(const struct stack *stack, struct command *command, const char *
         }
         builds = builds || is_built(service);
     }
-    if (build_args != NULL && !builds) {
+    if (l.build_args != NULL && !builds) {
         command_usage("--build-arg requires a service that is built");
     }
-    image_prefer_arch(ask_hosts, command);
-    for (size_t i = 0; i < 2 * stack->count && code == EXIT_DONE; i++) {
-        struct stack_service *service = &stack->services[i % stack->count];
-        const bool built = i < stack->count; /* first, since other services may name the result */
-        code = is_built(service) == built ? load(&l, service, built) : code;
+    image_prefer_arch(ask_hosts, l.command);
+    for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
+        code = choose_source(&l, &stack->services[i], &sources[i], &manifests[i]);
+    }
+    for (enum source source = SOURCE_BUILD; source < SOURCE_COUNT; source++) {
+        for (size_t i = 0; i < stack->count && code == EXIT_DONE; i++) {
+            if (sources[i] == source) {
+                code = load(&l, &stack->services[i], source == SOURCE_BUILD, manifests[i]);
+            }
+        }
     }
     return code;
 }

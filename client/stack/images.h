@@ -2,11 +2,11 @@
 #ifndef FLY_CLIENT_STACK_IMAGES_H
 #define FLY_CLIENT_STACK_IMAGES_H
 
+#include "client/deploy/deploy_options.h"
 #include "client/stack/stack.h"
 
-/* Sets `image` of every service, and reads or builds each image once. `arch` and `build_args` are
- * from the command line, and may be NULL. Returns an exit code, and has shown any failure. */
-int images_load(const struct stack *stack, struct command *command, const char *arch,
-                json_t *build_args);
+/* Sets `image` of every service, and reads or builds each image once. The app must have been read.
+ * Returns an exit code, and has shown any failure. */
+int images_load(const struct stack *stack, struct deploy *d);
 
 #endif

@@ -51,7 +51,7 @@ static const struct rule rules[] = {
      NULL},
     {SERVICE, "attach develop", IGNORED, "it only configures Docker Compose's own commands", NULL},
     {SERVICE, "pull_policy pull_refresh_after", IGNORED,
-     "every deploy looks up the image's tag, or builds the image", "always build"},
+     "a service keeps its image until you deploy with '--pull always'", "always build missing"},
     {SERVICE, "cpu_shares cpuset cpu_rt_period cpu_rt_runtime blkio_config cgroup_parent", IGNORED,
      "services share a host's CPU time and disk bandwidth equally; cpus sets a limit", NULL},
     {SERVICE, "memswap_limit mem_swappiness oom_kill_disable oom_score_adj", IGNORED,

@@ -232,7 +232,7 @@ static int deploy_project(struct job *job)
                              "the app's settings could not be read at first: try again");
     }
     if (code == EXIT_DONE) {
-        code = images_load(&job->stack, &d->command, d->plan.input.arch, d->plan.build_args);
+        code = images_load(&job->stack, d);
     }
     code = code == EXIT_DONE ? deploy_once(job, true) : code;
     while (code == DEPLOY_CONFLICT) {

@@ -160,6 +160,38 @@ stack_deploy "$tmp/built"
 inside built/cloned 'cat /word' cloned
 inside built/inline 'echo $WORD' inline
 
+step "a service keeps its image until the user pulls, and a digest overrides a tag"
+push_version() { image_push moving:latest --config.cmd sleep --config.cmd infinity --config.env "VERSION=$1"; }
+push_version 1
+digest=$(at "$laptop" skopeo inspect --tls-verify=false --format '{{.Digest}}' "docker://$registry/library/moving")
+mkdir -p "$tmp"/tags/files/uploads
+cat >"$tmp/tags/compose.yaml" <<YAML
+version: "3"
+services:
+  kept: {image: moving, init: true, volumes: [./files:/files]}
+  fresh: {image: moving, init: true, pull_policy: always}
+  exact: {image: "moving:latest@$digest", init: true}
+YAML
+touch "$tmp"/tags/files/{tracked,obsolete}
+commit_all "$tmp/tags"
+touch "$tmp/tags/files/uploads/photo"
+stack_deploy "$tmp/tags"
+expect_text "$err" "compose.yaml:1: version: has no effect"
+push_version 2
+stack_deploy "$tmp/tags" --json
+expect_json '.started == 1'
+inside tags/kept 'echo $VERSION' 1
+inside tags/fresh 'echo $VERSION' 2
+refused "is not one of always, missing" deploy "$tmp/tags" --pull sometimes
+stack_deploy "$tmp/tags" --pull always
+inside tags/kept 'echo $VERSION' 2
+inside tags/exact 'echo $VERSION' 1
+
+step "a checkout without the untracked data removes only the files that git tracked"
+rm -r "$tmp"/tags/files/{uploads,obsolete}
+stack_deploy "$tmp/tags"
+inside tags/kept 'cd /files; echo * uploads/*' "tracked uploads uploads/photo"
+
 step "a git repository, and an archive on an edge"
 mkdir "$tmp/notes"
 printf 'services:\n  app: {image: idle, init: true, volumes: ["./text:/text:ro"]}\n' >"$tmp/notes/compose.yaml"
