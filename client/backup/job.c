@@ -1,6 +1,7 @@
 #include "client/backup/job.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -229,6 +230,13 @@ const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job)
                      s->owner[0] != '\0' ? s->owner : backup_text(job, "of slice %s", s->slice));
         }
     }
+    size_t created = 0;
+    for (size_t i = 0; i < found->n_volumes; i++) {
+        if (found->volumes[i]->size_bytes != 0) { /* an unfinished import has only a directory */
+            found->volumes[created++] = found->volumes[i];
+        }
+    }
+    found->n_volumes = created;
     found->unreachable = silent.unreachable;
     found->n_unreachable = silent.n_unreachable;
     return found;
@@ -250,12 +258,20 @@ const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const cha
     return NULL;
 }
 
-bool backup_write(int fd, const void *data, size_t size)
+void backup_waited(void *job)
+{
+    stall_step(&((struct backup_job *)job)->restic.stall);
+}
+
+bool backup_write(struct backup_job *job, int fd, const void *data, size_t size)
 {
     for (size_t done = 0; done < size;) {
         const ssize_t written = write(fd, (const char *)data + done, size - done);
-        if (session_interrupted() || (written < 0 && errno != EINTR)) {
+        if (session_interrupted() || (written < 0 && errno != EINTR && errno != EAGAIN)) {
             return false;
+        }
+        if (written < 0 && errno == EAGAIN) {
+            stall_await_pipe(&job->restic.stall, fd, POLLOUT);
         }
         done += written > 0 ? (size_t)written : 0;
     }

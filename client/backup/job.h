@@ -62,7 +62,9 @@ const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
 const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
                                               const char *volume);
 /* False: the reader has gone, or the job was interrupted. Does not set `error`. */
-bool backup_write(int fd, const void *data, size_t size);
+bool backup_write(struct backup_job *job, int fd, const void *data, size_t size);
+/* For volume_transfer.waited. */
+void backup_waited(void *job);
 /* For volume_transfer.progress; `user` is the text. */
 void backup_show_progress(void *user, uint64_t done_bytes, uint64_t total_bytes);
 json_t *backup_time_json(int64_t time_ms);

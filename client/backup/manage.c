@@ -315,7 +315,7 @@ bool backup_write_keys(struct backup_job *job, const char *from, const char *dir
         }
         const int fd = open(backup_text(job, "%s/%s", directory, key->name),
                             O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        ok = fd >= 0 && backup_write(fd, key->contents.data, key->contents.len);
+        ok = fd >= 0 && backup_write(job, fd, key->contents.data, key->contents.len);
         ok = fd >= 0 && close(fd) == 0 && ok;
     }
     if (!ok) {

@@ -228,18 +228,24 @@ struct copy {
     const char *what;
 };
 
+static ssize_t read_output(struct backup_job *job, int fd, uint8_t *bytes, size_t size)
+{
+    stall_await_pipe(&job->restic.stall, fd, POLLIN);
+    return read(fd, bytes, size);
+}
+
 static bool copy_all(struct backup_job *job, int fd, void *user)
 {
     static uint8_t bytes[PIPE_SIZE];
     const struct copy *copy = user;
     uint64_t done = 0;
 
-    for (ssize_t size; (size = read(fd, bytes, sizeof bytes)) != 0;) {
+    for (ssize_t size; (size = read_output(job, fd, bytes, sizeof bytes)) != 0;) {
         if (session_interrupted()) {
             return backup_fail(job, FLY_CANCELLED, "interrupted");
         }
         if (size < 0 ? errno != EINTR
-                     : copy->fd >= 0 && !backup_write(copy->fd, bytes, (size_t)size)) {
+                     : copy->fd >= 0 && !backup_write(job, copy->fd, bytes, (size_t)size)) {
             return backup_fail(job, FLY_UNAVAILABLE, "cannot write a temporary file on node %s: %s",
                                job->order->node, strerror(errno));
         }
@@ -308,6 +314,7 @@ Fly__V1__SavedPart *repository_write_part(struct backup_job *job, const char *na
 
     BACKUP_APPEND(job, &w, list, NULL);
     open_pipe(ends);
+    FLY_CHECK(fcntl(ends[1], F_SETFL, O_NONBLOCK) == 0);
     const bool started = restic_start(&job->restic, w.list, ends[0], -1, &job->error) == FLY_OK;
     (void)close(ends[0]);
     const bool produced = started && produce(job, ends[1], user);

@@ -13,7 +13,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/backup/stall.h"
 #include "client/lib/output/text.h"
 #include "client/lib/session/session.h"
 #include "proto/base/check.h"
@@ -158,6 +157,23 @@ char *restic_known_hosts(const struct restic *r)
 
 /* --- processes --- */
 
+/* restic removes the pack that did not fit, so a full disk has some free space again. */
+static bool is_nearly_full(const Fly__V1__BackupRepository *repository)
+{
+    struct statvfs fs;
+
+    return backup_is_directory(repository->location) && statvfs(repository->location, &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES;
+}
+
+static bool is_stalled(void *user, int64_t idle_ms)
+{
+    const struct restic *r = user;
+
+    return idle_ms >= (int64_t)STALL_MINUTES * 60000 ||
+           (idle_ms >= STALL_IF_FULL_MS && is_nearly_full(r->repository));
+}
+
 static _Noreturn void execute(const struct restic *r, const char **argv, int input, int output,
                               pid_t parent)
 {
@@ -206,6 +222,8 @@ enum fly_status restic_start(struct restic *r, const char *const *arguments, int
         return fly_error_set(error, FLY_UNAVAILABLE, "cannot start restic: %s", strerror(errno));
     }
     running = r->pid = pid;
+    r->stall =
+        (struct stall){.child = pid, .step_ms = STALL_STEP_MS, .is_stalled = is_stalled, .user = r};
     return FLY_OK;
 }
 
@@ -298,29 +316,12 @@ static enum fly_status explain(const struct restic *r, char *errors, struct fly_
     return fly_error_set(error, cause->status, "%s (restic: %s)", cause->meaning, detail);
 }
 
-/* restic removes the pack that did not fit, so a full disk has some free space again. */
-static bool is_nearly_full(const Fly__V1__BackupRepository *repository)
-{
-    struct statvfs fs;
-
-    return backup_is_directory(repository->location) && statvfs(repository->location, &fs) == 0 &&
-           (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES;
-}
-
-static bool is_stalled(void *user, int64_t idle_ms)
-{
-    const struct restic *r = user;
-
-    return idle_ms >= (int64_t)STALL_MINUTES * 60000 ||
-           (idle_ms >= STALL_IF_FULL_MS && is_nearly_full(r->repository));
-}
-
 enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
     siginfo_t end = {0};
-    const bool stalled = !stall_watch(r->pid, STALL_STEP_MS, is_stalled, r);
 
+    stall_await_exit(&r->stall);
     while (waitid(P_PID, (id_t)r->pid, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
     }
     running = 0;
@@ -330,9 +331,9 @@ enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struc
     r->warned = errors[0] != '\0';
     if (session_interrupted()) {
         status = fly_error_set(error, FLY_CANCELLED, "interrupted");
-    } else if (stalled && is_nearly_full(r->repository)) {
+    } else if (r->stall.stalled && is_nearly_full(r->repository)) {
         status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "the repository is full");
-    } else if (stalled) {
+    } else if (r->stall.stalled) {
         status = fly_error_set(error, FLY_UNAVAILABLE,
                                "restic made no progress for %d minutes: the repository may be "
                                "full or unreachable",

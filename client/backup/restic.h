@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+#include "client/backup/stall.h"
 #include "proto/model/backup_repository.h"
 
 enum { RESTIC_ENV_MAX = BACKUP_VARIABLES_MAX + 16 };
@@ -22,7 +23,8 @@ struct restic {
     int key; /* these three are files in memory; -1: none */
     int known_hosts;
     int ca;
-    pid_t pid; /* 0: restic is not running */
+    pid_t pid;          /* 0: restic is not running */
+    struct stall stall; /* whoever waits for restic's pipe must use it */
     int output;
     int errors;
     bool warned; /* the last process printed to stderr */

@@ -142,12 +142,14 @@ static void select_all(struct restoring *r)
         }
     }
     select_volumes(r, named);
-    /* A queue only gains the jobs that it lacks. In the cluster that made the backup, those are
-     * jobs that have already run. */
+    /* A queue only gains the jobs that it lacks. In the cluster that made the backup, or if the
+     * queue has forgotten finished jobs, those may have run already. */
     for (size_t i = 0; !names_one(q) && i < r->manifest->n_queues; i++) {
         Fly__V1__SavedQueue *saved = r->manifest->queues[i];
-        if (strcmp(r->backup->series, r->job->order->own_series) != 0 ||
-            restore_find_queue(r, saved->queue->name) == NULL ||
+        const Fly__V1__WorkQueue *live = restore_find_queue(r, saved->queue->name);
+        if (live == NULL ||
+            (strcmp(r->backup->series, r->job->order->own_series) != 0 &&
+             live->worked_total <= live->worked) ||
             meets(r, "queue", saved->queue->name, "")) {
             BACKUP_APPEND(r->job, &r->plan, queues, saved);
         }

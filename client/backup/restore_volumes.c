@@ -34,7 +34,9 @@ static bool import_image(struct backup_job *job, int fd, void *user)
                                              .replace = import->replace,
                                              .fd = fd,
                                              .progress = show_progress,
-                                             .user = user};
+                                             .user = user,
+                                             .waited = backup_waited,
+                                             .waiter = job};
     struct failure failure = {0};
 
     return volume_import(&job->command->session, &transfer, &failure) == FLY_OK ||
@@ -82,6 +84,24 @@ static uint32_t choose_host(const struct restoring *r, const Fly__V1__SavedVolum
         }
     }
     return best;
+}
+
+/* Asks again, because the volumes before this one have taken space. */
+static bool has_space(struct backup_job *job, const Fly__V1__Machine *host,
+                      const Fly__V1__SavedVolume *v)
+{
+    const Fly__V1__ListMachinesReply *now = backup_list_hosts(job);
+
+    for (size_t i = 0; now != NULL && i < now->n_machines; i++) {
+        const Fly__V1__Machine *m = now->machines[i];
+        if (strcmp(m->slice, host->slice) == 0 && m->host != NULL &&
+            m->host->disk_free_bytes != 0 && m->host->disk_free_bytes < v->image->size) {
+            return backup_fail(job, FLY_RESOURCE_EXHAUSTED,
+                               "host %s lacks the disk space for it: free some, or cordon the host",
+                               m->name);
+        }
+    }
+    return now != NULL;
 }
 
 /* --- the apps that use it --- */
@@ -160,6 +180,9 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
         (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
         return restore_problem(r, "volume", v->name, v->owner);
     }
+    if (!has_space(job, host, v)) {
+        return restore_problem(r, "volume", v->name, v->owner);
+    }
     bool ok = true;
     for (size_t i = 0; ok && old != NULL && i < r->apps->n_apps; i++) {
         ok = !runs_with(r->apps->apps[i]->app, v) || stop_app(job, r->apps->apps[i]->app);
@@ -180,7 +203,7 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
         (void)restore_problem(r, "volume", v->name, v->owner);
     }
     if (old != NULL) {
-        start_apps(r, v, stays_stopped);
+        start_apps(r, v, r->placed.n_volumes > 0 ? stays_stopped : NULL);
     }
     return ok;
 }

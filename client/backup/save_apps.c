@@ -183,7 +183,7 @@ static bool read_from(struct reading *r, Fly__V1__ReadReleaseFileRequest *q,
                         : crypto_generichash_update(&directory, part->bytes.data, part->bytes.len));
         q->file->offset += part->bytes.len;
         file->size = part->size;
-        more = (fd < 0 || backup_write(fd, part->bytes.data, part->bytes.len)) &&
+        more = (fd < 0 || backup_write(job, fd, part->bytes.data, part->bytes.len)) &&
                part->bytes.len > 0 && q->file->offset < part->size;
         progress_transfer(what, q->file->offset, part->size);
         rpc_reply_fini(&reply);

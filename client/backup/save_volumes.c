@@ -56,7 +56,9 @@ static bool export_image(struct backup_job *job, int fd, void *user)
                                              .image = true,
                                              .fd = fd,
                                              .progress = backup_show_progress,
-                                             .user = backup_text(job, "volume %s", v->name)};
+                                             .user = backup_text(job, "volume %s", v->name),
+                                             .waited = backup_waited,
+                                             .waiter = job};
     struct failure failure = {0};
 
     return volume_export(&job->command->session, &transfer, &failure) == FLY_OK ||

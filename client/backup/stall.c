@@ -43,43 +43,47 @@ static int64_t read_cpu_ms(pid_t pid)
     return (int64_t)used.tv_sec * 1000 + used.tv_nsec / 1000000;
 }
 
-static bool has_exited(int pidfd, int wait_ms)
+void stall_step(struct stall *s)
 {
-    struct pollfd event = {.fd = pidfd, .events = POLLIN};
-    int ready = 0;
-
-    while ((ready = poll(&event, 1, wait_ms)) < 0 && errno == EINTR) {
+    if (s->stalled) {
+        if (++s->steps_stalled == GRACE_STEPS) {
+            (void)kill(s->child, SIGKILL);
+        }
+        return;
     }
-    return ready != 0;
+    const int64_t bytes = read_transferred(s->child);
+    const int64_t cpu_ms = read_cpu_ms(s->child);
+    if (bytes < 0 || bytes - s->bytes_seen >= WORK_BYTES ||
+        (cpu_ms - s->cpu_seen_ms) * 100 >= (int64_t)s->step_ms * WORK_CPU_PERCENT) {
+        s->bytes_seen = bytes;
+        s->idle_ms = 0;
+    } else {
+        s->idle_ms += s->step_ms;
+    }
+    s->cpu_seen_ms = cpu_ms;
+    s->stalled = s->is_stalled(s->user, s->idle_ms);
+    if (s->stalled) {
+        (void)kill(s->child, SIGINT);
+    }
 }
 
-bool stall_watch(pid_t child, int step_ms, stall_judge *is_stalled, void *user)
+void stall_await_pipe(struct stall *s, int fd, short events)
 {
-    const int pidfd = pidfd_open(child, 0);
-    int64_t bytes_seen = 0;
-    int64_t cpu_seen_ms = 0;
-    int64_t idle_ms = 0;
-    bool stalled = false;
+    struct pollfd event = {.fd = fd, .events = events};
 
-    if (pidfd < 0) {
-        return true;
-    }
-    while (!stalled && !has_exited(pidfd, step_ms)) {
-        const int64_t bytes = read_transferred(child);
-        const int64_t cpu_ms = read_cpu_ms(child);
-        if (bytes < 0 || bytes - bytes_seen >= WORK_BYTES ||
-            (cpu_ms - cpu_seen_ms) * 100 >= (int64_t)step_ms * WORK_CPU_PERCENT) {
-            bytes_seen = bytes;
-            idle_ms = 0;
-        } else {
-            idle_ms += step_ms;
+    for (int ready; (ready = poll(&event, 1, s->step_ms)) == 0 || (ready < 0 && errno == EINTR);) {
+        if (ready == 0) {
+            stall_step(s);
         }
-        cpu_seen_ms = cpu_ms;
-        stalled = is_stalled(user, idle_ms);
     }
-    if (stalled && kill(child, SIGINT) == 0 && !has_exited(pidfd, GRACE_STEPS * step_ms)) {
-        (void)kill(child, SIGKILL);
+}
+
+void stall_await_exit(struct stall *s)
+{
+    const int pidfd = pidfd_open(s->child, 0);
+
+    if (pidfd >= 0) {
+        stall_await_pipe(s, pidfd, POLLIN);
+        (void)close(pidfd);
     }
-    (void)close(pidfd);
-    return !stalled;
 }

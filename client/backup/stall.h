@@ -1,8 +1,8 @@
 /*
- * stall - notices a child process that has stopped working.
+ * stall - ends a child process that has stopped working while its parent waits for it.
  *
- * restic 0.14 deadlocks if one of its last uploads fails, and a hung restic would block all later
- * backups.
+ * restic 0.14 deadlocks if one of its last uploads fails, and waits without a limit for a server
+ * that has stopped answering. A hung restic would block all later backups.
  */
 #ifndef FLY_CLIENT_BACKUP_STALL_H
 #define FLY_CLIENT_BACKUP_STALL_H
@@ -11,11 +11,28 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* `idle_ms` is the time since the child last transferred data or computed. */
+/* `idle_ms` is the time that was waited since the child last transferred data or computed. */
 typedef bool stall_judge(void *user, int64_t idle_ms);
 
-/* Waits until the child exits, and does not reap it. Calls `is_stalled` every `step_ms`; if that
- * returns true, interrupts the child, kills it if necessary, and returns false. */
-bool stall_watch(pid_t child, int step_ms, stall_judge *is_stalled, void *user);
+struct stall {
+    /* The caller sets these, and zeroes the rest. */
+    pid_t child;
+    int step_ms;
+    stall_judge *is_stalled;
+    void *user;
+
+    bool stalled; /* the child was interrupted, and is killed if it does not exit */
+    int64_t bytes_seen;
+    int64_t cpu_seen_ms;
+    int64_t idle_ms;
+    int steps_stalled;
+};
+
+/* Call it after each `step_ms` of waiting for the child in vain. */
+void stall_step(struct stall *s);
+/* Waits until the child's pipe has one of the poll `events`, or is closed. */
+void stall_await_pipe(struct stall *s, int fd, short events);
+/* Does not reap the child. */
+void stall_await_exit(struct stall *s);
 
 #endif

@@ -105,11 +105,13 @@ before=$(files)
 refused "repository is full" flyrpc backup now
 expect_equal "$(files)" "$before" "the repository after it was full"
 finds 'any(.what | startswith("the last backup of volume near of admin failed"))'
-# restic 0.14 sometimes hangs instead of failing
-printf '#!/bin/sh\n[ "$2" != backup ] || { cat >/dev/null; exec sleep 1000; }\nexec %s "$@"\n' "$(command -v restic)" \
-    >"$tmp/tools/restic"
-chmod +x "$tmp/tools/restic"
-refused "repository is full" flyrpc backup now
+# restic may hang instead of failing: after its input, or in the middle of it
+for reader in cat 'head -c 1000'; do
+    printf '#!/bin/sh\n[ "$2" != backup ] || { %s >/dev/null; exec sleep 1000; }\nexec /usr/bin/restic "$@"\n' "$reader" \
+        >"$tmp/tools/restic"
+    chmod +x "$tmp/tools/restic"
+    refused "repository is full" flyrpc backup now
+done
 rm "$tmp/tools/restic"
 expect_exit 0 flyrpc exec near -- rm /var/db/large
 expect_exit 0 flyrpc backup restore --volume near --yes
@@ -217,13 +219,13 @@ slice=$(json_get '.[] | select(.owner == "d") | .slice')
 stop_node d
 wait_for 30 "d to leave" members_are left d
 expect_exit 0 flyrpc slice forget "$slice" --yes
-for change in "deploy $tmp/app --name left --env AGAIN=1" "secrets set left KEY=new"; do
+for change in "deploy $tmp/app --name left" "secrets set left KEY=new"; do
     # shellcheck disable=SC2086
     expect_exit 64 flyrpc $change
     expect_text "$err" "volume 'left' was lost with its host"
 done
 expect_exit 0 sh -c 'tar -c -T /dev/null | flyrpc volume import anew'
-expect_exit 0 flyrpc deploy "$tmp/app" --name anew --env AGAIN=1
+expect_exit 0 flyrpc deploy "$tmp/app" --name anew
 expect_exit 0 flyrpc exec anew -- ls -A /var/db
 [ ! -s "$out" ] || fail "the new volume is not empty"
 expect_exit 0 flyrpc backup restore --app lost --yes

@@ -16,7 +16,9 @@ enum {
     ID_BYTES = 16,
     CALL_MS = 120000,
     CANCEL_MS = 3000,
-    INPUT_WAIT_MS = 1000, /* a slow producer must not let the transfer expire */
+    /* A slow producer or consumer must not let the transfer expire. */
+    WAIT_MS = 1000,
+    WAITS_PER_RENEWAL = 60,
 };
 
 struct stream {
@@ -28,6 +30,7 @@ struct stream {
     Fly__V1__OpenVolumeTransfer open;
     uint8_t id[ID_BYTES];
     struct rpc_reply reply;
+    unsigned waits;
 };
 
 /* The reply lives until the next call. NULL: s->failure is filled. */
@@ -80,12 +83,35 @@ static void report(const struct stream *s, uint64_t estimate_bytes)
     }
 }
 
+static bool is_ready(const struct stream *s, short events)
+{
+    struct pollfd event = {.fd = s->transfer->fd, .events = events};
+    const int ready = poll(&event, 1, WAIT_MS);
+
+    if (ready == 0 && s->transfer->waited != NULL) {
+        s->transfer->waited(s->transfer->waiter);
+    }
+    return ready > 0;
+}
+
+/* Asks for the same chunk again, which changes nothing else. */
+static void renew(struct stream *s)
+{
+    struct rpc_reply repeated = {0};
+
+    (void)session_call(s->session, s->method, &s->request.base, CALL_MS, &repeated, NULL);
+    rpc_reply_fini(&repeated);
+}
+
 static bool write_all(struct stream *s, ProtobufCBinaryData data)
 {
     for (size_t at = 0; at < data.len;) {
         const ssize_t size = write(s->transfer->fd, data.data + at, data.len - at);
-        if (size < 0 && (errno != EINTR || session_stopped(s->session))) {
+        if (size < 0 && ((errno != EINTR && errno != EAGAIN) || session_stopped(s->session))) {
             return false;
+        }
+        if (size < 0 && !is_ready(s, POLLOUT) && ++s->waits % WAITS_PER_RENEWAL == 0) {
+            renew(s);
         }
         at += size > 0 ? (size_t)size : 0;
     }
@@ -113,10 +139,9 @@ static enum fly_status receive_all(struct stream *s)
 static bool read_more(struct stream *s)
 {
     ProtobufCBinaryData *data = &s->request.data;
-    struct pollfd input = {.fd = s->transfer->fd, .events = POLLIN};
 
-    while (!s->request.end && data->len < CHUNK_BYTES && poll(&input, 1, INPUT_WAIT_MS) > 0) {
-        const ssize_t size = read(input.fd, data->data + data->len, CHUNK_BYTES - data->len);
+    while (!s->request.end && data->len < CHUNK_BYTES && is_ready(s, POLLIN)) {
+        const ssize_t size = read(s->transfer->fd, data->data + data->len, CHUNK_BYTES - data->len);
         if (size < 0) {
             return errno == EINTR || errno == EAGAIN;
         }

@@ -22,6 +22,9 @@ struct volume_transfer {
     /* May be NULL. `estimate_bytes` is 0 in an import. */
     void (*progress)(void *user, uint64_t done_bytes, uint64_t estimate_bytes);
     void *user;
+    /* May be NULL. Called after each second in which a non-blocking `fd` was not ready. */
+    void (*waited)(void *waiter);
+    void *waiter;
 };
 
 /* Writes the volume as it was at one moment. After a failure, the output is incomplete. */

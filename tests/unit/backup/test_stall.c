@@ -45,11 +45,13 @@ static bool is_long_idle(void *user, int64_t idle_ms)
 
 static void test_idle_child_is_killed_if_it_ignores_the_interrupt(void **state)
 {
-    const pid_t child = start(SIG_IGN, false);
+    struct stall stall = {
+        .child = start(SIG_IGN, false), .step_ms = STEP_MS, .is_stalled = is_long_idle};
 
     (void)state;
-    assert_false(stall_watch(child, STEP_MS, is_long_idle, NULL));
-    assert_int_equal(ending_signal(child), SIGKILL);
+    stall_await_exit(&stall);
+    assert_true(stall.stalled);
+    assert_int_equal(ending_signal(stall.child), SIGKILL);
 }
 
 struct work {
@@ -71,9 +73,12 @@ static bool count_resets(void *user, int64_t idle_ms)
 static void test_working_child_runs_until_it_exits(void **state)
 {
     struct work work = {.child = start(SIG_DFL, true)};
+    struct stall stall = {
+        .child = work.child, .step_ms = STEP_MS, .is_stalled = count_resets, .user = &work};
 
     (void)state;
-    assert_true(stall_watch(work.child, STEP_MS, count_resets, &work));
+    stall_await_exit(&stall);
+    assert_false(stall.stalled);
     assert_int_equal(ending_signal(work.child), SIGTERM);
 }
 
