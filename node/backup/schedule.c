@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum { GRACE_MS = 3600000, DOUBLINGS_MAX = 20 };
+enum { GRACE_MS = 3600000, DOUBLINGS_MAX = 20, PARTIAL_TRIES = 3, REST_MS = 5000 };
 
 int64_t backup_settings_version(const Fly__V1__BackupSettings *settings)
 {
@@ -35,8 +35,13 @@ int64_t backup_next_ms(const Fly__V1__BackupSettings *settings, const Fly__V1__B
     const uint32_t doublings = run->failures < DOUBLINGS_MAX ? run->failures : DOUBLINGS_MAX;
     const int64_t regular_ms = run->started_ms + settings->interval_s * INT64_C(1000);
     const int64_t retry_ms = run->ended_ms + ((int64_t)BACKUP_RETRY_MS << doublings) / 2;
+    /* Each repeat of a partial backup pauses the healthy volumes again. */
+    const bool retries =
+        run->failures > 0 && (run->backup[0] == '\0' || run->failures < PARTIAL_TRIES);
+    const int64_t next_ms = retries && retry_ms < regular_ms ? retry_ms : regular_ms;
 
-    return run->failures > 0 && retry_ms < regular_ms ? retry_ms : regular_ms;
+    /* If backups take longer than the interval, a waiting restore must still get its turn. */
+    return next_ms > run->ended_ms + REST_MS ? next_ms : run->ended_ms + REST_MS;
 }
 
 bool backup_is_due(const struct backup_view *v, int64_t now_ms)

@@ -277,9 +277,31 @@ static void test_volume_states(void **state)
     assert_string_equal(backup_volume_state(&w.settings, &v, MONDAY_MS), "failed");
 }
 
+static void test_partial_and_slow_backups(void **state)
+{
+    Fly__V1__BackupRepository repository = FLY__V1__BACKUP_REPOSITORY__INIT;
+    Fly__V1__BackupSettings settings = FLY__V1__BACKUP_SETTINGS__INIT;
+    Fly__V1__BackupReport report = FLY__V1__BACKUP_REPORT__INIT;
+    Fly__V1__BackupRun run = FLY__V1__BACKUP_RUN__INIT;
+    char id[] = "91dc35ac";
+
+    (void)state;
+    settings.repository = &repository;
+    settings.interval_s = DAY_MS / 1000;
+    report.run = &run;
+    run.started_ms = run.ended_ms = MONDAY_MS;
+    run.failures = 3;
+    assert_true(backup_next_ms(&settings, &report) < MONDAY_MS + DAY_MS);
+    run.backup = id;
+    assert_int_equal(backup_next_ms(&settings, &report), MONDAY_MS + DAY_MS);
+    run.ended_ms = MONDAY_MS + 2 * DAY_MS;
+    assert_true(backup_next_ms(&settings, &report) > run.ended_ms);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_partial_and_slow_backups),
         cmocka_unit_test(test_repositories),
         cmocka_unit_test(test_location_hides_its_password),
         cmocka_unit_test(test_sftp_words_stay_words),
