@@ -224,7 +224,9 @@ static enum fly_status check_export(struct transfer *t, const Fly__V1__OpenVolum
         return fly_error_set(error, FLY_NOT_FOUND, "no snapshot %u exists", q->snapshot);
     }
     t->estimate_bytes = v->pb.used_bytes;
-    return folders_check_disk(t->agent, v->pb.used_bytes, "a temporary snapshot", error);
+    /* A reflink needs no space, and each other way to capture a volume checks for itself. */
+    return folders_check_disk(t->agent, q->snapshot != 0 ? v->pb.used_bytes : 0,
+                              "a temporary snapshot", error);
 }
 
 static enum fly_status check_import(struct transfer *t, const Fly__V1__OpenVolumeTransfer *q,

@@ -54,6 +54,17 @@ static void copy_range(int target, uint64_t start, uint64_t end)
     }
 }
 
+static uint64_t count_allocated(uint64_t size)
+{
+    uint64_t bytes = 0;
+
+    for (uint64_t start = 0, end = 0; snapshot_next(SNAPSHOT_ALLOCATED, &start, &end, size);
+         start = end) {
+        bytes += end - start;
+    }
+    return bytes;
+}
+
 void capture_run(const char *device)
 {
     static const Fly__V1__StandbyAnswer done = FLY__V1__STANDBY_ANSWER__INIT;
@@ -74,6 +85,8 @@ void capture_run(const char *device)
     (void)close(mount);
     require(ftruncate(target, (off_t)size) == 0, "write the copy");
     snapshot_select(&g, volume);
+    require_space(count_allocated(size)); /* before other volumes run out of space */
+    snapshot_select(&g, volume);          /* which rewinds the map */
     for (uint64_t start = 0, end = 0; snapshot_next(SNAPSHOT_ALLOCATED, &start, &end, size);
          start = end) {
         copy_range(target, start, end);
