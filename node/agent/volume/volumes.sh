@@ -135,7 +135,7 @@ capture_tracked() {
 capture() {
     exec 8<disk
     if flock -n 8; then
-        copy disk
+        if can_reflink; then copy disk; else "$tool" volume mirror disk new sums || exit 1; fi
     elif ! capture_tracked; then
         set -- "$tool" volume mirror disk new sums
         mounted sync -f mount 2>/dev/null
@@ -178,11 +178,16 @@ can_grow_online() {
 grow_online() (
     can_grow_online || exit 1
     [ ! -e standby ] || { exec 6<standby && flock -w 60 6; } || exit 1
+    have=$(stat -c %s disk)
+    if [ -e standby ] && [ "$wanted" -gt "$have" ] && [ "$(label disk)" != fly-thin ]; then
+        # qemu-storage-daemon reserves only space beyond the end
+        fallocate -o "$have" -l $((wanted - have)) disk || fail "not enough disk space on the host"
+    fi
     allocate disk "$wanted" "$(label disk)"
     sync disk || exit 1
     exec 8<disk
     if flock -n 8; then
-        mkdir -p mount || exit 1
+        exec 5>>disk.users && flock -w 5 5 && mkdir -p mount || exit 1 # no VM may join this loop device
         # shellcheck disable=SC2016
         unshare -m sh -c 'mount -n -t ext4 -o "loop,$0" disk mount &&
             resize2fs "$(findmnt -no SOURCE mount)" && umount -n mount' "$options"

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <linux/loop.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -103,7 +104,13 @@ int volume_mount(const char *image, const char *target, bool shared)
 
     (void)snprintf(path, sizeof path, "%s.users", image);
     const int users = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (users < 0 || mount_locked(users, image, target, shared)) {
+    if (users < 0) {
+        return -1;
+    }
+    /* volumes.sh takes this lock while it has a loop device of its own. That device does not hold
+     * the image's lock, so a VM that joined it would not keep a second device away. */
+    if (flock(users, LOCK_SH | LOCK_NB) == 0 && mount_locked(users, image, target, shared)) {
+        (void)flock(users, LOCK_UN);
         return users;
     }
     const int error = errno;
