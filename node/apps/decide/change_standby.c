@@ -374,11 +374,28 @@ static bool spares(const struct change *c, const Fly__V1__AppStandby *entry,
     return true;
 }
 
+/* Without the app, nobody could promote the only copy that is left. */
+static bool may_destroy(const struct change *c)
+{
+    for (size_t i = 0; i < c->d->app.n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = c->d->app.standbys[i];
+        const Fly__V1__StandbyReport *report =
+            entry->standby != 0 ? standbys_report(view_host(c->v, entry->standby), entry->id)
+                                : NULL;
+        if (view_host(c->v, entry->primary)->up == NULL && report != NULL &&
+            entry_can_promote(entry, report)) {
+            return REFUSE(c, "run `flyrpc volume promote` first, or start the volume's host",
+                          "only the standby of volume '%s' is reachable", entry->volumes[0]);
+        }
+    }
+    return true;
+}
+
 bool change_spares_standbys(const struct change *c)
 {
     const Fly__V1__AppRollout *rollout = c->q->rollout;
     const bool deploys = c->q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
-    bool ok = true;
+    bool ok = c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY || may_destroy(c);
 
     for (size_t i = 0; deploys && ok && i < c->d->app.n_standbys; i++) {
         const Fly__V1__AppStandby *entry = c->d->app.standbys[i];

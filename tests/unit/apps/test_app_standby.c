@@ -121,7 +121,10 @@ static void test_promotion(void **state)
     expect("an incomplete copy", FLY_FAILED_PRECONDITION, "no complete copy");
     report.time_ms = 499;
     expect("an older copy than the user saw", FLY_FAILED_PRECONDITION, "loses its latest writes");
-    report.time_ms = 500;
+    prepare(CHANGE(DESTROY));
+    expect("a destroy would strand the copy", FLY_FAILED_PRECONDITION, "only the standby");
+    prepare_action(ACTION(PROMOTE), "");
+    change.accept_loss_ms = report.time_ms = 500;
     expect("that copy", FLY_OK, NULL);
     assert_string_equal(spread(), "010");
     assert_int_equal(x.app->standbys[0]->epoch, 2);
