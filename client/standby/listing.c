@@ -162,6 +162,11 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
                             "remove it with "
                             "`flyrpc volume remove %.63s --old`",
                             copy->machine, g->volumes[0], size, age, g->volumes[0]);
+            } else if (g->standby_machine[0] == '\0') {
+                command_say(command,
+                            "%.63s still has a former standby of volume '%.63s' (%s): "
+                            "`flyrpc volume remove %.63s --old` removes it",
+                            copy->machine, g->volumes[0], size, g->volumes[0]);
             }
         }
     }

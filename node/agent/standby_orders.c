@@ -2,6 +2,7 @@
  * flyvolume. */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "proto/base/id.h"
 
 enum { PATH_SIZE = PATH_MAX + 256, PAGE_COPIES = 64, ANSWER_MAX = 16384, RUNS_MAX = 64 };
+enum { SMALL_FILE_BYTES = 32 << 20 }; /* may use the host's reserve */
 
 struct run {
     struct fly_list link;
@@ -23,7 +25,8 @@ struct run {
     uint64_t ticket;
     uint64_t group;
     bool exclusive; /* no VM may start meanwhile */
-    int answer;     /* a file in memory, since the disk may be full */
+    bool hashes;
+    int answer; /* a file in memory, since the disk may be full */
 };
 
 static void tell(struct agent *a, uint64_t ticket, const Fly__V1__StandbyAnswer *answer)
@@ -123,6 +126,17 @@ static size_t count_runs(const struct standbys *s, uint64_t group)
     return count;
 }
 
+/* Hashing reads the whole copy under its lock, and a promoted app must not wait for that. */
+static void end_hashing(const struct standbys *s, uint64_t group)
+{
+    for (struct fly_list *at = s->runs.next; at != &s->runs; at = at->next) {
+        const struct run *run = FLY_CONTAINER(at, struct run, link);
+        if (run->hashes && run->group == group) {
+            (void)kill(run->child.pid, SIGKILL);
+        }
+    }
+}
+
 static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct fly_bytes packed,
                      uint64_t ticket)
 {
@@ -136,6 +150,9 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
     if (order->verb == STANDBY_VERB(TRACK) && host_is_stopping(a)) {
         tell_error(a, ticket, "cannot start the tracker", "the host is shutting down");
         return;
+    }
+    if (order->verb == STANDBY_VERB(ACTIVATE)) {
+        end_hashing(standbys_of(a), order->copy->id);
     }
     if (count_runs(standbys_of(a), 0) >= RUNS_MAX) {
         tell_error(a, ticket, "flyvolume", "too many operations are in progress");
@@ -152,6 +169,7 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
     } else {
         run->ticket = ticket;
         run->group = order->copy->id;
+        run->hashes = order->verb == STANDBY_VERB(HASH);
         run->exclusive = order->verb != STANDBY_VERB(CUT) && order->verb != STANDBY_VERB(REMOVE);
         if (run->exclusive) {
             permits_set(a, run->group, false);
@@ -299,8 +317,10 @@ static bool write_piece(int dir, const Fly__V1__StandbyOrder *order)
         return false;
     }
     errno = ENOSPC;
-    const bool written = pwrite(fd, order->data.data, order->data.len, (off_t)order->offset) ==
-                         (ssize_t)order->data.len;
+    const bool fits =
+        order->offset < SMALL_FILE_BYTES || layout_spare_bytes(dir) >= order->data.len;
+    const bool written = fits && pwrite(fd, order->data.data, order->data.len,
+                                        (off_t)order->offset) == (ssize_t)order->data.len;
     const int error = errno;
     (void)close(fd);
     if (!written) { /* a part of a round must not keep the disk full */

@@ -71,7 +71,7 @@ void duty_observe(struct duty *d, const struct duty_facts *f)
     }
     if (e->move != d->move) {
         d->move = e->move;
-        d->progress_ms = f->now_ms;
+        d->failing = false;
         d->retry_ms = 0;
         d->move_rounds = 0;
         d->peer_unpaired = false;
@@ -131,6 +131,9 @@ static enum duty_step next_round(struct duty *d, const struct duty_facts *f)
 {
     const bool urgent = is_moving(d) || d->round_peer != f->entry->standby;
 
+    if (d->round_ms - f->now_ms > (int64_t)f->entry->interval_ms + STANDBY_INTERVAL_MS) {
+        d->round_ms = f->now_ms; /* the interval was shortened */
+    }
     if (!urgent && (f->now_ms < d->round_ms || f->entry->interval_ms == 0)) {
         return DUTY_WAIT;
     }
@@ -243,7 +246,7 @@ void duty_done(struct duty *d, const struct duty_facts *f, enum duty_step step,
         d->lease_s = 0;
     }
     if (o->ok) {
-        d->progress_ms = f->now_ms;
+        d->failing = false;
         if (step == DUTY_ROUND) {
             round_done(d, f, o);
         }
@@ -251,7 +254,9 @@ void duty_done(struct duty *d, const struct duty_facts *f, enum duty_step step,
     }
     /* While the volumes are sealed the app is down, so the first failure ends the move. */
     const bool stopped = step == DUTY_SEAL || step == DUTY_HAND_OVER || o->last;
-    if (is_moving(d) && (stopped || f->now_ms - d->progress_ms >= DUTY_MOVE_MS)) {
+    d->failing_ms = d->failing ? d->failing_ms : f->now_ms;
+    d->failing = true;
+    if (is_moving(d) && (stopped || f->now_ms - d->failing_ms >= DUTY_MOVE_MS)) {
         d->failed_move = d->move;
     }
     d->may_seal = d->delivered = false;

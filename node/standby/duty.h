@@ -16,7 +16,7 @@ enum {
     DUTY_PROOF_MS = 1500,   /* between two renewals of a lease */
     DUTY_QUICK_MS = 700,    /* after a round this short, a move stops the app */
     DUTY_MOVE_ROUNDS = 5,   /* or after this many */
-    DUTY_MOVE_MS = 30000,   /* a move without progress is abandoned */
+    DUTY_MOVE_MS = 30000,   /* a move is abandoned if its steps fail for so long */
     DUTY_STALE_MS = 600000, /* a copy that is this far overdue is not promoted automatically */
 };
 
@@ -50,7 +50,8 @@ struct duty {
 
     uint64_t move;
     uint64_t failed_move;
-    int64_t progress_ms;
+    bool failing; /* every step has failed since `failing_ms` */
+    int64_t failing_ms;
     uint32_t move_rounds; /* complete ones */
     bool may_seal;
     bool delivered; /* the standby has applied a round that was cut after the seal */

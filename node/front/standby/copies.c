@@ -65,17 +65,14 @@ static bool is_asked(const Fly__V1__StandbyCopiesRequest *q, const Fly__V1__Stan
            (q->volume[0] == '\0' || app_names_include(copy->volumes, copy->n_volumes, q->volume));
 }
 
-/* An old copy, or the standby of a group that no longer has one and whose primary is gone. */
+/* An old copy, or the standby of a group that no longer has one. */
 static bool is_removable(const struct front *f, const Fly__V1__StandbyCopy *copy)
 {
     const Fly__V1__AppStandby *entry = groups_entry(apps_find(f, copy->owner, copy->app), copy->id);
-    const struct gossip_member *primary =
-        entry != NULL ? directory_host(f->config.directory, entry->primary) : NULL;
 
     return copy->role == ROLE_OLD ||
            (copy->role == ROLE_STANDBY && entry != NULL && entry->standby == 0 &&
-            entry->epoch >= copy->epoch && entry->primary != f->config.tag &&
-            (primary == NULL || front_host_is_gone(f, primary)));
+            entry->epoch >= copy->epoch && entry->primary != f->config.tag);
 }
 
 /* A group without a copy can still have a failure to tell. */

@@ -6,8 +6,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "proto/base/disk_space.h"
 #include "proto/base/id.h"
 #include "proto/model/volume/mounts.h"
 
@@ -80,6 +82,19 @@ void layout_remove(int dir, const char *prefix)
 static int open_lease(int dir)
 {
     return openat(dir, "lease", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+}
+
+uint64_t layout_spare_bytes(int dir)
+{
+    struct statvfs fs;
+
+    if ((dir == AT_FDCWD ? statvfs(".", &fs) : fstatvfs(dir, &fs)) != 0) {
+        return 0;
+    }
+    const uint64_t free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    const uint64_t kept =
+        disk_space_reserve((uint64_t)fs.f_blocks * fs.f_frsize) + DISK_SPACE_RESERVE_MIN;
+    return free_bytes > kept ? free_bytes - kept : 0;
 }
 
 bool layout_is_tracked(int dir)

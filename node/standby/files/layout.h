@@ -37,6 +37,9 @@ Fly__V1__StandbyCopy *layout_read(int dir);
 void layout_free(Fly__V1__StandbyCopy *copy);
 /* Removes the files whose names begin with `prefix`. */
 void layout_remove(int dir, const char *prefix);
+/* The free bytes on the disk of `dir` that copies and rounds may take. They leave the host's
+ * reserve and a margin, in which thin volumes can still write. */
+uint64_t layout_spare_bytes(int dir);
 
 bool layout_is_tracked(int dir);
 /* Tells the tracker when its lease ends. False: there is no tracker. */

@@ -127,6 +127,11 @@ void apply_recover(const struct group *g)
     }
 }
 
+static void remove_round(void)
+{
+    (void)unlink("round");
+}
+
 void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
 {
     static struct images images;
@@ -139,6 +144,7 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
         fail("the round does not match the copy's volumes");
     }
     require(rename(layout_name(LAYOUT_IN, round->id, name), "round") == 0, "find the round");
+    on_failure(remove_round);
     const int fd = open("round", O_RDONLY | O_CLOEXEC);
     require(fd >= 0 && round_file_digest(fd, digest, &size), "read the round");
     if (size != round->file_bytes || memcmp(digest, round->digest.data, sizeof digest) != 0) {
@@ -151,6 +157,7 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
     (void)close(fd);
     open_images(g, &images);
     require_space(images.thin_bytes);
+    on_failure(NULL);
     copy_store(g->copy, round);
     group_store(g);
     write_images(g, &images);

@@ -14,6 +14,7 @@
 enum {
     BLOCK = 4096,
     FIRST_TRANSFER_BYTES = 256 << 20, /* in one round */
+    SMALL_ROUND_BYTES = FIRST_TRANSFER_BYTES + (64 << 20),
     SPACE_CHECK_BYTES = 32 << 20,
     GROWTH_LOCK_MS = 60000,
 };
@@ -40,7 +41,8 @@ static void add(struct cut *c, uint64_t offset, uint64_t size, const uint8_t *da
     c->round->changed_bytes += data != NULL ? size : 0;
     if (c->round->changed_bytes - c->checked_bytes >= SPACE_CHECK_BYTES) {
         c->checked_bytes = c->round->changed_bytes;
-        require_space(0);
+        require_minimal_space();
+        require_space(c->round->changed_bytes > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
     }
 }
 
@@ -190,6 +192,12 @@ static void exclude_growth(const struct group *g)
     }
 }
 
+static void abandon(void)
+{
+    snapshot_release();
+    layout_remove(AT_FDCWD, LAYOUT_OUT);
+}
+
 bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
 {
     static struct cut c;
@@ -215,7 +223,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     round->reserved = reserved;
     round->n_sizes = round->n_reserved = count;
     layout_remove(AT_FDCWD, LAYOUT_OUT);
-    require_space(0);
+    require_minimal_space();
     const int fd =
         open(layout_name(LAYOUT_OUT, round->id, name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     require(fd >= 0, "write the round");
@@ -225,6 +233,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     round->time_ms = fly_clock_wall_ms();
     keepers_sync(g);
     snapshot_take(g, volumes, tracked ? round->base_round : 0, round->id);
+    on_failure(abandon);
     add_volumes(&c, g, tracked);
     snapshot_release();
     require(round_writer_finish(c.writer) && round_file_digest(fd, digest, &round->file_bytes),

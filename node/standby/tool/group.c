@@ -16,7 +16,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { LOCK_POLL_MS = 5, VOLUME_LOCK_MS = 20000, SPARE_BYTES = 256 << 20, OPEN_DIRECTORIES = 8 };
+enum { LOCK_POLL_MS = 5, VOLUME_LOCK_MS = 20000, MINIMAL_BYTES = 256 << 20, OPEN_DIRECTORIES = 8 };
 
 static void (*failure_undo)(void);
 
@@ -88,14 +88,22 @@ bool lock_within(int fd, int64_t patience_ms)
 
 void require_space(uint64_t bytes)
 {
+    const uint64_t spare_bytes = layout_spare_bytes(AT_FDCWD);
+
+    if (spare_bytes < bytes) {
+        fail("not enough disk space: %llu MiB are needed, and %llu MiB are free above the host's "
+             "reserve",
+             (unsigned long long)(bytes >> 20) + 1, (unsigned long long)(spare_bytes >> 20));
+    }
+}
+
+void require_minimal_space(void)
+{
     struct statvfs fs;
 
     require(statvfs(".", &fs) == 0, "read the free disk space");
-    const uint64_t free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-    if (free_bytes < SPARE_BYTES || free_bytes - SPARE_BYTES < bytes) {
-        fail("not enough disk space: %llu MiB are needed, and %llu MiB are free",
-             (unsigned long long)(bytes >> 20) + (SPARE_BYTES >> 20),
-             (unsigned long long)(free_bytes >> 20));
+    if ((uint64_t)fs.f_bavail * fs.f_frsize < MINIMAL_BYTES) {
+        fail("not enough disk space: less than %d MiB are free", MINIMAL_BYTES >> 20);
     }
 }
 

@@ -27,8 +27,10 @@ void on_failure(void (*undo)(void));
 void pause_ms(int ms);
 /* False: the lock was held for all of that time. */
 bool lock_within(int fd, int64_t patience_ms);
-/* Fails unless the disk keeps some free space after `bytes` more. */
+/* Fails unless the disk keeps its reserve after `bytes` more. */
 void require_space(uint64_t bytes);
+/* For small rounds, which may use the host's reserve so that a volume can leave a full host. */
+void require_minimal_space(void);
 
 /* Enters and locks the directory `name`. */
 void group_open(struct group *g, const char *state_dir, const char *name, bool create);
