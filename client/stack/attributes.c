@@ -63,6 +63,16 @@ static enum fly_status put_record(void *user, const FTSENT *entry, const char *p
     return FLY_OK;
 }
 
+static enum fly_status put_nested(void *user, const FTSENT *entry, const char *path)
+{
+    const struct listing *l = user;
+
+    if (entry->fts_level > 0 && entry->fts_info != FTS_DP) {
+        (void)fprintf(l->records, SEED_ATTRIBUTES_DATA "%s%s%c", l->inner, path, '\0');
+    }
+    return FLY_OK;
+}
+
 /* Outside a git repository, nothing tells data from source files. */
 static void put_untracked(FILE *records, const char *directory)
 {
@@ -76,6 +86,10 @@ static void put_untracked(FILE *records, const char *directory)
     }
     while (getdelim(&path, &capacity, '\0', paths) > 0) {
         (void)fprintf(records, SEED_ATTRIBUTES_DATA "%s%c", path, '\0');
+        if (path[0] != '\0' && path[strlen(path) - 1] == '/') { /* a nested repository */
+            const struct context nested = {.root = stack_format("%s/%s", directory, path)};
+            (void)context_walk(&nested, put_nested, &(struct listing){records, path, false}, NULL);
+        }
     }
     free(path);
     (void)fclose(paths);

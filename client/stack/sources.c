@@ -17,8 +17,8 @@
 #include "proto/base/id.h"
 #include "proto/model/archive.h"
 
-#define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger dump.rdb appendonlydir"
-#define DATABASE_SUFFIXES ".db .sqlite .sqlite3 .duckdb .db-wal .sqlite-wal .sqlite3-wal"
+#define DATABASE_FILES "PG_VERSION ibdata1 aria_log_control WiredTiger appendonlydir"
+#define DATABASE_SUFFIXES ".db .sqlite .sqlite3 .duckdb .rdb .db-wal .sqlite-wal .sqlite3-wal"
 #define PLACEHOLDERS ".gitkeep .keep .gitignore .DS_Store"
 
 enum use { FOLLOW, ONCE, OMIT };

@@ -68,6 +68,15 @@ expect_exit 0 in_volume "$tmp/owned" flylayer volume seed 0 0
 expect_text "$out" "the project no longer has them: 1"
 expect_equal "$(attributes)" "33:34 750,9:9 600,0:0 644" "the attributes after a later merge"
 
+step "files that the first merge marks as data are never removed, also from an imported volume"
+printf '%s\0' "data gone/file" "7 7 0 1 text" >"$tmp/old/.flylight-attributes"
+new_volume
+cp -r "$tmp"/old/* "$tmp/volume/data"
+expect_exit 0 in_volume "$tmp/old" flylayer volume seed 0 0
+expect_equal "$(stat -c %u "$tmp/volume/data/text")" 0 "the owner of an imported file"
+expect_exit 0 in_volume "$tmp/new" flylayer volume seed 0 0
+expect_exit 0 cmp "$tmp"/{old,volume/data}/gone/file
+
 step "a second pass follows writes, new holes and filled holes"
 truncate -s 9000001 "$tmp/image"
 put() { dd if=/dev/urandom of="$tmp/image" bs=1000 seek="$1" count="$2" conv=notrunc status=none; }

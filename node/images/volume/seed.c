@@ -135,10 +135,9 @@ static void plan_path(struct seed *s, const char *path)
     }
 }
 
-static bool takes_attributes(const struct seed *s)
+static bool brings_first_attributes(void)
 {
-    return access(MANIFEST, F_OK) != 0 && faccessat(PROJECT, SEED_ATTRIBUTES_FILE, F_OK, 0) == 0 &&
-           beneath_is_empty(s->data);
+    return access(MANIFEST, F_OK) != 0 && faccessat(PROJECT, SEED_ATTRIBUTES_FILE, F_OK, 0) == 0;
 }
 
 static void plan_removals(struct seed *s)
@@ -159,8 +158,10 @@ static void plan_removals(struct seed *s)
 static void plan(struct seed *s)
 {
     tool_check(mkdir(NEW, 0700) == 0, "cannot write to the volume");
-    if (takes_attributes(s)) {
-        stage_file(SEED_ATTRIBUTES_FILE, MERGE_FILE, NEW "/attributes");
+    if (brings_first_attributes()) {
+        stage_file(SEED_ATTRIBUTES_FILE, MERGE_FILE, NEW "/first");
+        tool_check(!beneath_is_empty(s->data) || link(NEW "/first", NEW "/attributes") == 0,
+                   "cannot write to the volume"); /* imported files keep their own attributes */
     }
     plan_removals(s);
     for (size_t i = 0; i < s->project.count; i++) {
@@ -267,7 +268,7 @@ static void apply(struct seed *s)
     }
     attributes_apply(s->data, READY "/attributes");
     manifest_fini(&s->plan);
-    tool_check((rename(READY "/attributes", FIRST) == 0 || errno == ENOENT) &&
+    tool_check((rename(READY "/first", FIRST) == 0 || errno == ENOENT) &&
                    (rename(READY "/manifest", MANIFEST) == 0 || errno == ENOENT) &&
                    rename(READY, NEW) == 0,
                "cannot write to the volume");
@@ -322,7 +323,7 @@ void volume_seed(char **arguments)
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
-    if (differs(&s) || takes_attributes(&s)) {
+    if (differs(&s) || brings_first_attributes()) {
         plan(&s);
         apply(&s);
     }
