@@ -62,6 +62,7 @@ struct deploy_target {
     Fly__V1__AppFailover failover;
     uint32_t failover_s;
     char what[64];       /* for the history: "secrets changed" */
+    bool record_changes; /* the kept options need a release, even if no service changes */
     bool secrets_change; /* two hosts must store the release before it starts */
     bool installs;       /* each replica installs packages, and needs more time to start */
     /* Completes the files of a new release, and returns the exit code. May be NULL. */

@@ -201,3 +201,32 @@ int deploy_volumes_locate(struct deploy_target *t)
     }
     return code;
 }
+
+/* False also if a host that may have the volume is only unreachable. */
+static bool has_left_host(const struct deploy_target *t, const Fly__V1__AppProcess *live)
+{
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.name = live->volumes[0];
+    request.subject = (char *)(uintptr_t)t->owner;
+    bool left = command_try(t->command, &rpc_edge_volumes, &request.base, &reply, NULL) == FLY_OK;
+    const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
+    left = left && found->n_unreachable == 0;
+    for (size_t i = 0; left && i < found->n_volumes; i++) {
+        left = found->volumes[i]->slice != live->slice;
+    }
+    rpc_reply_fini(&reply);
+    return left && !is_host_present(t->command, live->slice);
+}
+
+bool deploy_volumes_lack_host(const struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->live->n_processes; i++) {
+        const Fly__V1__AppProcess *live = t->live->processes[i];
+        if (live->n_volumes > 0 && live->slice != 0 && has_left_host(t, live)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -6,5 +6,7 @@
 
 /* Sets `slice` and `volumes_held` of each process. The exit code; a refusal was shown. */
 int deploy_volumes_locate(struct deploy_target *t);
+/* Whether a live process waits for a volume on a host that was given up. */
+bool deploy_volumes_lack_host(const struct deploy_target *t);
 
 #endif

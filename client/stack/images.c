@@ -217,11 +217,14 @@ static const struct image *find_loaded(const struct stack_service *service, bool
     return NULL;
 }
 
-static bool is_built_by_other(const struct stack_service *service)
+/* The project builds the image, or an edge pulls it in place of a build. */
+static bool is_own_image(const struct stack_service *service)
 {
     for (size_t i = 0; i < service->stack->count; i++) {
         const struct stack_service *other = &service->stack->services[i];
-        if (is_built(other) && same_value(service, other, "platform") &&
+        const bool builds = service->stack->builds ? is_built(other)
+                                                   : stack_get(SERVICE_KEY(other, "build")) != NULL;
+        if (builds && same_value(service, other, "platform") &&
             same_value(service, other, "image")) {
             return true;
         }
@@ -244,7 +247,7 @@ static int choose_source(const struct loading *l, const struct stack_service *se
               : strcmp(policy, "always") == 0 ? SOURCE_TAG
                                               : SOURCE_OTHER;
     if (*source != SOURCE_OTHER || live == NULL || l->target->current == NULL ||
-        strchr(name, '@') != NULL || is_built_by_other(service)) {
+        strchr(name, '@') != NULL || is_own_image(service)) {
         return EXIT_DONE;
     }
     const int code = deploy_target_load_live(l->target, &before, live);

@@ -146,7 +146,7 @@ static void identify(const struct stack *stack, struct deploy_release *of)
     }
 }
 
-static void write_record(const struct stack *stack, const struct deploy *d, const json_t *selection)
+static void write_record(const struct stack *stack, struct deploy *d, const json_t *selection)
 {
     json_t *own = json_deep_copy(selection);
     json_t *memory = json_object();
@@ -163,6 +163,9 @@ static void write_record(const struct stack *stack, const struct deploy *d, cons
     (void)json_object_set_new(own, STATED_MEMORY, memory);
     (void)json_object_set_new(own, STATED_COUNT, count);
     json_t *options = json_pack("{s:o}", RECORD_COMPOSE, own);
+    json_t *earlier = record_read(&d->target.previous->variables);
+    d->target.record_changes = !json_equal(options, json_object_get(earlier, "options"));
+    json_decref(earlier);
     record_write(&stack->services[0].process.program->variables, options, d->plan.source.origin,
                  d->plan.source.repository, names);
     json_decref(options);

@@ -174,7 +174,8 @@ services:
 YAML
 touch "$tmp"/tags/files/{tracked,obsolete}
 commit_all "$tmp/tags"
-touch "$tmp/tags/files/uploads/photo"
+touch "$tmp"/tags/files/{uploads/photo,dump.rdb}
+cp -r "$tmp/library" "$tmp/tags/files"
 stack_deploy "$tmp/tags"
 expect_text "$err" "compose.yaml:1: version: has no effect"
 push_version 2
@@ -188,9 +189,17 @@ inside tags/kept 'echo $VERSION' 2
 inside tags/exact 'echo $VERSION' 1
 
 step "a checkout without the untracked data removes only the files that git tracked"
-rm -r "$tmp"/tags/files/{uploads,obsolete}
+rm -r "$tmp"/tags/files/{uploads,obsolete,library}
 stack_deploy "$tmp/tags"
-inside tags/kept 'cd /files; echo * uploads/*' "tracked uploads uploads/photo"
+inside tags/kept 'cd /files; echo * uploads/* library/sub/w*' \
+    "dump.rdb library tracked uploads uploads/photo library/sub/word"
+
+step "later deploys keep a variables file that changed no service"
+touch "$tmp/tags/empty.env"
+stack_deploy "$tmp/tags" --env-file "$tmp/tags/empty.env" --json
+expect_json '.started == 0'
+stack_deploy "$tmp/tags"
+expect_text "$err" "keeping --env-file"
 
 step "a git repository, and an archive on an edge"
 mkdir "$tmp/notes"
