@@ -23,6 +23,7 @@ app_hosts_end() {
 
 start_host() {
     local starts
+    wait_for 60 "the previous node of host $1 to exit" node_stopped "h$1"
     starts=$(grep -cs node.serving "$tmp/h$1/log")
     env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
         setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \

@@ -93,8 +93,9 @@ start_container '{capabilities: [], no_new_privileges: true, groups: ["video", "
 started
 says "33 34 44 999 33 /made/here" 'echo $(id -u) $(id -G) $(setuid-id -u) $PWD'
 end_keeper
-start_container '{capabilities: []}' "$idle"
+start_container '{capabilities: []}' "echo without-capabilities; $idle"
 started
+expect_log without-capabilities
 says "" 'grep -h ^Cap /proc/1/status /proc/self/status | grep -v 0000000000000000'
 fails_with "Operation not permitted" 'chroot / id'
 end_keeper

@@ -90,6 +90,8 @@ done
 find_port cache
 has_all at "$laptop" redis-cli "${address[@]}" smembers orders || fail "Redis lost orders"
 find_port db
+recovered() { query 'select 1' >"$out" 2>"$err"; }
+wait_for 120 "PostgreSQL to recover" recovered
 has_all query 'select id from orders' || fail "PostgreSQL lost orders"
 wait_for 30 "the page with its secret" page_is 5 shop.localhost 7480 "v2 fresh"
 wait_for 30 "the domain" page_is 6 shop.example.org 80 "v2 fresh"

@@ -36,6 +36,10 @@ load() {
     done >"$tmp/failures" 2>&1
 }
 is_well() { fly doctor >"$out" 2>"$err"; }
+key_holders_are() {
+    fly keys --json >"$out" 2>"$err" &&
+        jq -e "[.nodes[] | select(.has_token_key and .has_ca_key) | .name] == $1" "$out" >/dev/null
+}
 made_rounds() { [ "$(wc -l <"$tmp/rounds")" -ge "$1" ]; }
 
 step "a laptop signs in while the cluster has one host"
@@ -109,5 +113,4 @@ for i in 2 3 4; do
 done
 wait
 wait_for 120 "a new user" signs_in eve
-expect_exit 0 fly keys --json
-expect_json '[.nodes[] | select(.has_token_key and .has_ca_key) | .name] == ["host2", "host3", "host4"]'
+wait_for 60 "three key holders" key_holders_are '["host2", "host3", "host4"]'

@@ -108,7 +108,7 @@ step "a rotation waits for a live node, and the cluster finishes it without the 
 expect_exit 0 flyrpc keys --json
 before=$(json_get '.gossip_keys[0].id')
 freeze d
-expect_exit 75 flyrpc keys rotate gossip --timeout 1s
+expect_exit 75 flyrpc keys rotate gossip --timeout 2s
 expect_text "$err" "waiting for"
 keys_are a '.gossip_keys | map(.state) == ["staged", "active"]' || fail "the key was used too early"
 staged=$(json_get '.gossip_keys[0].id')

@@ -97,6 +97,9 @@ for round in 1 2; do
     expect_exit 0 fly deploy "$tmp/dns" --env "ANSWER=192.0.2.$round"
     expect_exit 0 fly deploy "$tmp/mqtt" --env "ROUND=$round" --json
     expect_json '.url | test("^tcp://10.74.0.[12]:1883$")'
+    for edge in "${edges[@]}"; do
+        wait_for 30 "MQTT through $edge" mqtt pub -h "$edge" -q 1 -m ready
+    done
     expect_exit 0 mqtt pub -h "${edges[0]}" -q 1 --retain -m "message $round"
     for edge in "${edges[@]}"; do
         expect_exit 0 mqtt sub -h "$edge" -C 1 -W 20

@@ -42,7 +42,7 @@ cp "$root/tests/e2e/sleep.py" "$tmp/files"
 start caller --region NRT --link web:8080 --link echo:5353 --port 8000 --dir "$tmp/files" -- \
     python3 -m http.server
 start web --region SIN --port 8080 --sleep 1s -- python3 -c "$web"
-start echo --region SIN --port 8080 --health none --link caller:8000 --sleep 1s -- python3 -c "$udp"
+start echo --region SIN --port 8080 --health none --link caller:8000 --sleep 5s -- python3 -c "$udp"
 
 step "200 links at once cause one start"
 sleeps web

@@ -12,6 +12,7 @@ services:
     <<: *httpd
     command: sh -c 'wget -qO /tmp/runs db:5432/runs && echo "$$ANSWER" >/tmp/index.html && exec httpd -f -p 80 -h /tmp'
     environment: {ANSWER: "${WEB:-web}"}
+    healthcheck: {<<: *quick, test: [CMD, nc, -z, 127.0.0.1, "80"]}
     ports: ["8085:80"]
     networks: [front, back]
     links: ["db:database"]
