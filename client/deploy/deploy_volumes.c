@@ -3,13 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
-
-enum { MACHINES_MAX = 4000 };
 
 /* A VM with the app's name is a replica, which may be newer than the status that was read. */
 static bool is_held_by_app(const struct deploy_target *t, const Fly__V1__HostVolume *volume)
@@ -106,22 +105,22 @@ static const Fly__V1__AppProcess *find_user(const struct deploy_target *t, const
     return NULL;
 }
 
-static bool is_host_present(struct command *command, uint32_t slice)
+/* The cluster places a volume anew only if the slice of its host was forgotten. */
+static bool is_forgotten(struct command *command, uint32_t slice)
 {
-    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    bool found = false;
+    bool forgotten = false;
 
-    request.limit = MACHINES_MAX;
-    if (command_try(command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
-        for (size_t i = 0; i < list->n_machines && !found; i++) {
-            found = strtoul(list->machines[i]->slice, NULL, 16) == slice &&
-                    strcmp(list->machines[i]->state, "unreachable") != 0;
+    if (command_try(command, &rpc_admin_slices, &request.base, &reply, NULL) == FLY_OK) {
+        const Fly__V1__SlicesReply *list = (const Fly__V1__SlicesReply *)reply.message;
+        for (size_t i = 0; i < list->n_slices && !forgotten; i++) {
+            forgotten = strtoul(list->slices[i]->slice, NULL, 16) == slice &&
+                        strcmp(list->slices[i]->state, "forgotten") == 0;
         }
     }
     rpc_reply_fini(&reply);
-    return found;
+    return forgotten;
 }
 
 /* A key holder that does not answer may have backups. */
@@ -138,19 +137,21 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
-/* If the volume's host answers, a user has removed the volume. Otherwise an empty replacement would
- * hide the loss from a restore, and the next backup would store it as the newest copy. */
+/* An empty replacement would hide the loss from a restore, and the next backup would store it as
+ * the newest copy. */
 static int check_missing(const struct deploy_target *t, const Fly__V1__AppProcess *user,
                          const char *volume)
 {
-    if (!is_host_present(t->command, user->slice) && may_have_backups(t->command)) {
+    if (is_forgotten(t->command, user->slice) && may_have_backups(t->command)) {
         return deploy_refuse(t->command, INVALID,
                              "volume '%s' was lost with its host: run `flyrpc backup restore --app "
                              "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
                              "flyrpc volume import %s`",
                              volume, t->name, volume);
     }
-    command_say(t->command, "warning: no host has the app's volume '%s', so it starts empty",
+    command_say(t->command,
+                "warning: no running host has the app's volume '%s': if it was removed or lost, it "
+                "starts empty",
                 volume);
     return EXIT_DONE;
 }
@@ -202,29 +203,11 @@ int deploy_volumes_locate(struct deploy_target *t)
     return code;
 }
 
-/* False also if a host that may have the volume is only unreachable. */
-static bool has_left_host(const struct deploy_target *t, const Fly__V1__AppProcess *live)
-{
-    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-
-    request.name = live->volumes[0];
-    request.subject = (char *)(uintptr_t)t->owner;
-    bool left = command_try(t->command, &rpc_edge_volumes, &request.base, &reply, NULL) == FLY_OK;
-    const Fly__V1__VolumesReply *found = (const Fly__V1__VolumesReply *)reply.message;
-    left = left && found->n_unreachable == 0;
-    for (size_t i = 0; left && i < found->n_volumes; i++) {
-        left = found->volumes[i]->slice != live->slice;
-    }
-    rpc_reply_fini(&reply);
-    return left && !is_host_present(t->command, live->slice);
-}
-
 bool deploy_volumes_lack_host(const struct deploy_target *t)
 {
     for (size_t i = 0; i < t->live->n_processes; i++) {
         const Fly__V1__AppProcess *live = t->live->processes[i];
-        if (live->n_volumes > 0 && live->slice != 0 && has_left_host(t, live)) {
+        if (live->n_volumes > 0 && live->slice != 0 && is_forgotten(t->command, live->slice)) {
             return true;
         }
     }
