@@ -88,9 +88,9 @@ expect_equal "$standby" "$from" "the standby after a move"
 
 step "a shorter interval takes effect at once"
 expect_exit 0 fly volume standby "${volumes[0]}" --interval 24h
-await_group '.age_ms > 3000'
+await_group '.copy.age_ms > 3000'
 expect_exit 0 fly volume standby "${volumes[0]}" --interval 1s
-await_group '.age_ms < 3000'
+await_group '.copy != null and .copy.age_ms < 3000'
 
 step "a deploy, a snapshot and a growth work as without a standby"
 deploy --env RELEASE=2

@@ -116,6 +116,7 @@ thaw() {
 }
 
 can_reflink() {
+    [ ! -e standby ] || return 1 # `disk` is a FUSE mount
     echo >sums && cp --reflink=always sums new 2>/dev/null
     set -- $?
     rm -f sums new

@@ -9,7 +9,7 @@
 
 #include "node/standby/files/round_file.h"
 
-enum { STAT_BLOCK = 512 };
+enum { STAT_BLOCK = 512, SMALL_ROUND_BYTES = 32 << 20 };
 
 struct images {
     const Fly__V1__StandbyRound *round;
@@ -156,7 +156,8 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
             "store the round");
     (void)close(fd);
     open_images(g, &images);
-    require_space(images.thin_bytes);
+    require_minimal_space();
+    require_space(images.thin_bytes > SMALL_ROUND_BYTES ? images.thin_bytes : 0);
     on_failure(NULL);
     copy_store(g->copy, round);
     group_store(g);

@@ -20,6 +20,7 @@ enum {
 };
 
 struct cut {
+    int fd;
     struct round_writer *writer;
     Fly__V1__StandbyRound *round;
     uint32_t volume;
@@ -42,7 +43,7 @@ static void add(struct cut *c, uint64_t offset, uint64_t size, const uint8_t *da
     if (c->round->changed_bytes - c->checked_bytes >= SPACE_CHECK_BYTES) {
         c->checked_bytes = c->round->changed_bytes;
         require_minimal_space();
-        require_space(c->round->changed_bytes > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
+        require_space(lseek(c->fd, 0, SEEK_CUR) > SMALL_ROUND_BYTES ? SPACE_CHECK_BYTES : 0);
     }
 }
 
@@ -227,6 +228,7 @@ bool cut_round(const struct group *g, Fly__V1__StandbyRound *round)
     const int fd =
         open(layout_name(LAYOUT_OUT, round->id, name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     require(fd >= 0, "write the round");
+    c.fd = fd;
     c.round = round;
     c.budget = FIRST_TRANSFER_BYTES;
     c.writer = round_writer_create(fd);
