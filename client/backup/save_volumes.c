@@ -103,6 +103,17 @@ static bool answers(const struct saving *s, const Fly__V1__VolumesReply *found, 
     return false;
 }
 
+/* Such an app's volumes cannot be removed, but are unreadable while their tracker is down. */
+static bool has_standby(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A volume that no host lists was removed only if all hosts answer, and its own host is one of
  * them. The last copy from a host that was given up stays. */
 static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
@@ -115,7 +126,8 @@ static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
         const Fly__V1__App *app = s->apps->apps[i]->app;
         for (size_t k = 0; app->current != NULL && k < app->current->n_processes; k++) {
             const Fly__V1__AppProcess *p = app->current->processes[k];
-            const bool expected = silent[0] != '\0' || (p->count > 0 && !app->stopped);
+            const bool expected =
+                silent[0] != '\0' || has_standby(app) || (p->count > 0 && !app->stopped);
             for (size_t n = 0; expected && p->slice != 0 && n < p->n_volumes; n++) {
                 if (find(s->manifest, app->owner, p->volumes[n]) == NULL) {
                     keep_previous(s, app->owner, p->volumes[n],
