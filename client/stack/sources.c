@@ -134,6 +134,10 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
 
     if (context.root != NULL) {
         (void)context_walk(&context, visit, &s, NULL);
+        /* A dump alone is the directory of Redis. Beside other files, it may be a leftover. */
+        s.is_database =
+            s.is_database ||
+            (s.entries == 2 && access(stack_format("%s/dump.rdb", context.root), F_OK) == 0);
     }
     if (exists && (s.problem != NULL || (s.is_database && is_deployed(live, volume)))) {
         report(stack->notes, source,
