@@ -121,5 +121,10 @@ expect_equal "$(json_get .token)" "$FLYRPC_TOKEN" "the token"
 call POST /v1/login --json "{\"code\":\"${opened#*=}\"}"
 http_error 404 NOT_FOUND
 refuse_text "$tmp/a/log" hunter2
+
+step "a long value is shown whole, and a quoted secret is not shown"
+expect_exit 0 flyrpc deploy "$tmp/shop" --env "LONG=$(printf 'x%.0s' {1..3000})" --secret "KEY=it's hunter2" -- \
+    sh run.sh "it's hunter2"
+shows config '.processes[0] | .command == null and any(.env[]; .name == "LONG" and (.value | length) == 3000)'
 expect_exit 0 flyrpc apps destroy shop
 stop_node a

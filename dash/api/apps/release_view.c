@@ -26,6 +26,23 @@ static bool begins(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+/* Also finds the secret as a shell word quotes it. */
+static bool contains(const char *text, const char *secret)
+{
+    static const char apostrophe[] = "'\\''";
+
+    for (const char *from = text; *from != '\0' && strchr(secret, '\'') != NULL; from++) {
+        const char *rest = secret;
+        for (const char *at = from; *rest != '\0' && *at == *rest; rest++) {
+            at += begins(at, apostrophe) ? strlen(apostrophe) : 1;
+        }
+        if (*rest == '\0') {
+            return true;
+        }
+    }
+    return strstr(text, secret) != NULL;
+}
+
 /* Whether a text contains a secret of the release, as a database URL may. */
 static bool reveals(const struct release_view *release, const char *text)
 {
@@ -33,8 +50,7 @@ static bool reveals(const struct release_view *release, const char *text)
         const Fly__V1__Workload *all = release->processes[i].variables;
         for (size_t k = 0; k < all->n_env; k++) {
             const Fly__V1__Variable *v = all->env[k];
-            if (v->secret && strlen(v->value) >= SECRET_SEARCH_MIN &&
-                strstr(text, v->value) != NULL) {
+            if (v->secret && strlen(v->value) >= SECRET_SEARCH_MIN && contains(text, v->value)) {
                 return true;
             }
         }
@@ -42,9 +58,17 @@ static bool reveals(const struct release_view *release, const char *text)
     return false;
 }
 
+/* shape_text cuts long texts, and the page sends a value back when the user edits it. */
+static json_t *whole_text(const char *text)
+{
+    json_t *whole = json_string(text);
+
+    return whole != NULL ? whole : shape_text(text);
+}
+
 static json_t *visible(const struct release_view *release, const char *text)
 {
-    return reveals(release, text) ? json_null() : shape_text(text);
+    return reveals(release, text) ? json_null() : whole_text(text);
 }
 
 /* The user's command at the end of a start script. NULL: the text is no such script. */
@@ -198,7 +222,7 @@ static void add_data(struct facts *f, const char *kind, const char *name, const 
     FLY_CHECK(asprintf(&key, "%s %s", strcmp(kind, "secret") == 0 ? "variable" : kind, name) >= 0);
     (void)json_object_set_new_nocheck(f->all, key,
                                       json_pack("[s,o,s,o]", kind, shape_text(name), hex,
-                                                hidden ? json_null() : shape_text(text)));
+                                                hidden ? json_null() : whole_text(text)));
     free(key);
 }
 
