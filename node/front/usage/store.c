@@ -115,12 +115,14 @@ static void write_samples(struct usage_store *s, const struct usage_job *job)
 {
     const char *cause = NULL;
 
-    if (llabs(job->range.from_s - s->swept_s) >= SWEEP_S) {
-        sweep(s, job->range.from_s);
-    }
     for (size_t i = 0; i < job->count; i++) {
         const char *lost = write_sample(s, job, i);
         cause = lost != NULL ? lost : cause;
+    }
+    /* Last, because until then a jump of the clock makes the files of running apps look outdated.
+     */
+    if (llabs(job->range.from_s - s->swept_s) >= SWEEP_S) {
+        sweep(s, job->range.from_s);
     }
     if (cause != NULL && !s->failing) {
         fly_log_warn("metrics.not_stored", F_STR("directory", s->path), F_STR("error", cause));
