@@ -50,6 +50,19 @@ expect_exit 0 as "$(cat "$out")" flyrpc regions
 expect_exit 0 flyrpc token list --json
 expect_json '(map(select(.kind == "subject")) | length) == 1 and any(.[]; .subject == "bob" and .revoked_at == null)'
 
+# a sanitizer takes no preload
+if LD_PRELOAD=$FLY_BIN/fly_clock.so flynode version >/dev/null 2>&1; then
+    step "a revocation survives a start with the clock behind"
+    kill9_node a
+    FLY_CLOCK_AHEAD_S=-3600 LD_PRELOAD=$FLY_BIN/fly_clock.so start_node a
+    FLY_CLOCK_AHEAD_S=-3600 LD_PRELOAD=$FLY_BIN/fly_clock.so use a admin,regions
+    expect_exit 0 flyrpc token revoke --subject nobody # rewrites the file
+    stop_node a
+    start_node a
+    use a regions,launch,read,destroy,watch,admin
+    expect_exit 77 as "$ada" flyrpc regions
+fi
+
 step "a token that the folder made is ended like others; what is no token is refused"
 made=$(token_of a regions)
 expect_exit 0 as "$made" flyrpc regions

@@ -85,7 +85,10 @@ void token_notes_load(struct front_tokens *t, const struct folder *folder, int64
                 : NULL;
         for (size_t i = 0; all != NULL && i < all->n_tokens; i++) {
             struct token_note note;
-            if (token_note_read(all->tokens[i], wall_ms, &note)) {
+            /* A clock that is behind at boot must not undo a revocation. */
+            const int64_t revoked_ms = all->tokens[i]->revoked_at_ms;
+            const bool is_ahead = revoked_ms > wall_ms && revoked_ms < INT64_MAX / 2;
+            if (token_note_read(all->tokens[i], is_ahead ? revoked_ms : wall_ms, &note)) {
                 (void)token_book_merge(t->book, &note, NULL);
             }
         }
