@@ -312,10 +312,9 @@ static int64_t pull(struct key_sync *y, const struct members *all, int64_t now_m
     return chosen != NULL ? y->pull_ms : INT64_MAX;
 }
 
-/* A node that hears nobody tries all contacts in turn. Others try only recent key holders. */
+/* A node that hears nobody tries all contacts in turn. Others try only key holders. */
 static int64_t call_absent(struct key_sync *y, const struct members *all, int64_t now_ms)
 {
-    const int64_t wall_ms = fly_clock_wall_ms();
     uint32_t count = 0;
     struct contact *contacts = accepted_contacts(y, &count);
     uint32_t absent = 0;
@@ -326,8 +325,7 @@ static int64_t call_absent(struct key_sync *y, const struct members *all, int64_
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct gossip_member *m = find(all, &contacts[i]);
-        if (alone || (contact_is_holder(&contacts[i]) && (m == NULL || m->state == GOSSIP_DEAD) &&
-                      wall_ms - contacts[i].seen_ms < CONTACT_FRESH_MS)) {
+        if (alone || (contact_is_holder(&contacts[i]) && (m == NULL || m->state == GOSSIP_DEAD))) {
             contacts[absent++] = contacts[i];
         }
     }

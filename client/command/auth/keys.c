@@ -62,22 +62,25 @@ static const char *retire_step(const Fly__V1__ListKeysReply *list,
                : "retiring the previous token keys";
 }
 
-static void save_login(const struct command *command, const char *token)
+static bool save_login(const struct command *command, const char *token)
 {
     struct settings saved = {.addr = ""};
     struct fly_error error;
+    const bool ok = context_read(command->settings.context, &saved, &error) == FLY_OK &&
+                    fly_copy_string(saved.token, sizeof saved.token, token) &&
+                    context_write(command->settings.context, &saved, NULL, &error) == FLY_OK;
 
-    if (context_read(command->settings.context, &saved, &error) != FLY_OK ||
-        !fly_copy_string(saved.token, sizeof saved.token, token) ||
-        context_write(command->settings.context, &saved, NULL, &error) != FLY_OK) {
+    if (!ok) {
         command_say(command, "cannot save your renewed login: %s", error.text);
     }
     explicit_bzero(&saved, sizeof saved);
+    return ok;
 }
 
 /* The caller's own token may end with its key. A login is renewed and saved; any other token is
- * replaced by a short-lived one, with which this command can finish. */
-static void replace_own_token(struct command *command)
+ * replaced by a short-lived one, with which this command can finish. False: a login would
+ * end. */
+static bool replace_own_token(struct command *command)
 {
     const Fly__V1__RenewRequest renew = FLY__V1__RENEW_REQUEST__INIT;
     Fly__V1__CreateTokenRequest create = FLY__V1__CREATE_TOKEN_REQUEST__INIT;
@@ -86,6 +89,7 @@ static void replace_own_token(struct command *command)
 
     const bool is_login = token_claims_peek(command->settings.token, &claims) &&
                           claims.renew_s != 0 && command->settings.context[0] != '\0';
+    bool safe = !is_login;
     create.subject = claims.subject;
     create.scope = (char *)"admin";
     create.life_s = WATCH_TOKEN_S;
@@ -93,15 +97,14 @@ static void replace_own_token(struct command *command)
                     is_login ? &renew.base : &create.base, &reply, NULL) == FLY_OK) {
         const char *token = ((const Fly__V1__LoginReply *)reply.message)->token;
         const char *ca_pem = command->session.ca_pem;
-        if (is_login) {
-            save_login(command, token);
-        }
+        safe = safe || save_login(command, token);
         session_fini(&command->session);
         (void)fly_copy_string(command->settings.token, sizeof command->settings.token, token);
         session_init(&command->session, command->settings.addr, command->settings.token);
         command->session.ca_pem = ca_pem;
     }
     rpc_reply_fini(&reply);
+    return safe;
 }
 
 static void report_key(struct command *command, const struct key_change *change, const char *kind,
@@ -127,7 +130,9 @@ static int retire_keys(struct command *command)
     struct key_change change = {.what = FLY__V1__KEY_CHANGE__KEY_CHANGE_RETIRE_TOKEN,
                                 .step = retire_step};
 
-    replace_own_token(command);
+    if (!replace_own_token(command)) {
+        return command_fail_text(command, "cannot renew your login, so no key was retired");
+    }
     const int code = key_change_run(command, &change);
     if (code == EXIT_DONE) {
         report_key(command, &change, "token", true);
