@@ -75,6 +75,17 @@ wait_for 60 "all deliveries" all_delivered true
 notifier=$(json_get .last.node)
 power_off "${notifier#host}"
 wait_for 180 "the dead host" has_heard host_down firing
+
+step "the host stays down for nodes that have restarted, and so no longer list it"
+wait_for 60 "all deliveries" all_delivered true
+mapfile -t others < <(seq 3 | grep -vx "${notifier#host}")
+for i in "${others[@]}"; do kill -KILL "${node_pid[h$i]}"; done
+for i in "${others[@]}"; do start_host "$i"; done
+wait_for 60 "the restarted nodes" all_delivered true
+certificate new '1 day ago' '80 days'
+wait_for 180 "the new certificate" has_heard certificate_expiring resolved
+wait_for 60 "all deliveries" all_delivered true
+expect_equal "$(heard host_down resolved)" 0 "the recoveries of a dead host"
 power_on "${notifier#host}"
 
 step "everything recovers"
@@ -83,7 +94,6 @@ wait_for 120 "the app's replica" repairs
 mv "$tmp/elsewhere" "$tmp/repository"
 backs_up() { fly backup now >"$out" 2>"$err" </dev/null; }
 wait_for 120 "a backup" backs_up
-certificate new '1 day ago' '80 days'
 wait_for 240 "all recoveries" all_delivered '.alerts == []'
 for event in app_down host_down backup_failed disk_low certificate_expiring; do
     expect_equal "$(heard "$event" firing) $(heard "$event" resolved)" "1 1" "the events of the kind $event"

@@ -166,6 +166,8 @@ static void look_at_app(struct doctor *d, const Fly__V1__AppStatus *status)
     }
     if (check.down) { /* an app that is starting or being deployed has not recovered yet */
         doctor_unknown(d, "app:%s/%s", status->app->owner, status->app->name);
+    }
+    if (check.down || status->healthy < status->desired) {
         doctor_unknown(d, "disk:app/%s/%s", status->app->owner, status->app->name);
     }
     app_findings(status, put_app_finding, &check);
@@ -319,6 +321,16 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     look_at_token(d, now_ms);
 }
 
+/* A worker's findings must fit into one reply. Its alerts are complete. */
+static void limit_findings(json_t *findings)
+{
+    enum { FINDINGS_MAX = 300 };
+
+    while (json_array_size(findings) > FINDINGS_MAX) {
+        (void)json_array_remove(findings, json_array_size(findings) - 1);
+    }
+}
+
 static int run(int argc, char **argv, bool as_worker)
 {
     const struct command_spec spec = {
@@ -341,6 +353,7 @@ static int run(int argc, char **argv, bool as_worker)
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
         look_at_all(&d, (const Fly__V1__MembersReply *)reply.message);
         if (as_worker) {
+            limit_findings(d.findings);
             command_put_json(json_pack("{s:O,s:O,s:O}", "findings", d.findings, "alerts", d.alerts,
                                        "unknown", d.unknown));
         } else if (command.json) {

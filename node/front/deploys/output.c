@@ -57,7 +57,7 @@ void deploy_output_add_text(struct deploy_output *o, const char *text, size_t si
 
 void deploy_output_add_result(struct deploy_output *o, const char *text, size_t size)
 {
-    if (o->result_size + size > RESULT_MAX) {
+    if (o->result_size + size > (o->result_max != 0 ? o->result_max : RESULT_MAX)) {
         return;
     }
     char *grown = realloc(o->result, o->result_size + size + 1);

@@ -19,6 +19,7 @@ struct deploy_output {
     size_t partial_size;
     char *result; /* ends with a NUL; NULL: nothing yet */
     size_t result_size;
+    size_t result_max; /* 0: as much as fits into a reply */
 };
 
 void deploy_output_add_text(struct deploy_output *o, const char *text, size_t size);

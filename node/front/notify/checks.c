@@ -9,6 +9,8 @@
 
 enum { FRESH_MS = 5000, KEPT_MS = 60000, RUNNING_MAX = 4 };
 
+enum { OUTPUT_MAX = 16 << 20 }; /* for the alerts of all apps at once */
+
 bool notify_run_start(struct notify_run *run, struct front *f, const char *option,
                       const char *token, const char *input, int64_t wall_ms)
 {
@@ -16,7 +18,8 @@ bool notify_run_start(struct notify_run *run, struct front *f, const char *optio
     const struct deploy_arguments arguments = {(char *)(uintptr_t)text, strlen(text)};
     struct fly_error error;
 
-    *run = (struct notify_run){.worker.option = option, .began_ms = wall_ms};
+    *run = (struct notify_run){
+        .worker.option = option, .output.result_max = OUTPUT_MAX, .began_ms = wall_ms};
     if (deploy_worker_start(&run->worker, f, &arguments, token, -1, &error) != FLY_OK) {
         (void)fly_copy_string(run->error, sizeof run->error, error.text);
         return false;

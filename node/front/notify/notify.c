@@ -89,12 +89,48 @@ static bool observe(struct notify *n, const json_t *alerts, const json_t *unknow
     return changed;
 }
 
+/* Gossip drops a dead member after a day, and a restarted node does not learn of it. */
+static bool has_vanished(const struct front *f, const char *name)
+{
+    const struct peers *peers = f->config.peers;
+
+    for (uint32_t i = 0; i < f->config.directory->member_count; i++) {
+        if (strcmp(f->config.directory->members[i].credential.name, name) == 0) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; peers != NULL && f->config.key_store != NULL && i < peers_count(peers);
+         i++) {
+        const struct peers_member *p = peers_at(peers, i);
+        if (strcmp(p->name, name) == 0 && key_store_accepts(f->config.key_store, &p->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The checks see only members, so they would take a vanished host for a recovered one. */
+static void add_vanished_hosts(const struct notify *n, json_t *unknown)
+{
+    static const char prefix[] = "host:";
+
+    for (size_t i = 0; i < n->alerts->count; i++) {
+        const char *key = n->alerts->list[i].key;
+        if (strncmp(key, prefix, strlen(prefix)) == 0 && has_vanished(n->f, key + strlen(prefix))) {
+            (void)json_array_append_new(unknown, json_string(key));
+        }
+    }
+}
+
 /* Takes `printed` over, which may be NULL. */
 static void end_observation(struct notify *n, json_t *printed)
 {
     const json_t *alerts = json_object_get(printed, "alerts");
     const char *error = alerts != NULL ? "" : n->observation.error;
 
+    if (alerts != NULL && n->alerts != NULL) {
+        add_vanished_hosts(n, json_object_get(printed, "unknown"));
+    }
     if (alerts == NULL) {
         n->token_until_ms = 0; /* the cluster may have another key by now */
     } else if (n->alerts != NULL && observe(n, alerts, json_object_get(printed, "unknown"))) {
