@@ -25,6 +25,8 @@ enum fly_status domain_proxy_write(struct domain_proxy *d, int dir, const struct
 void domain_proxy_put_first(const struct domain_proxy *d, FILE *file);
 /* There, after txn.host, txn.pool and the forwarding headers are set. */
 void domain_proxy_put_last(const struct domain_proxy *d, FILE *file);
+/* The part of those rules that sets txn.pool for a domain. */
+void domain_proxy_put_routes(const struct domain_proxy *d, FILE *file);
 
 bool domain_proxy_needs_reload(struct domain_proxy *d);
 /* Brings the running HAProxy up to date. Call it before and after the plan's steps, so that no

@@ -68,6 +68,13 @@ static void put_redirects(const struct domain_proxy *d, FILE *file)
     (void)fprintf(file, rule, "", "");
 }
 
+void domain_proxy_put_routes(const struct domain_proxy *d, FILE *file)
+{
+    if (d->has_map) {
+        (void)fputs(route_rules, file);
+    }
+}
+
 void domain_proxy_put_last(const struct domain_proxy *d, FILE *file)
 {
     if (d->config->settings->trusted_proxies[0] != '\0') {
@@ -75,9 +82,7 @@ void domain_proxy_put_last(const struct domain_proxy *d, FILE *file)
                     "{ var(txn.secure) -m found }\n",
                     file);
     }
-    if (d->has_map) {
-        (void)fputs(route_rules, file);
-    }
+    domain_proxy_put_routes(d, file);
     if (d->has_map && d->https.port != 0) {
         put_redirects(d, file);
     }

@@ -86,23 +86,28 @@ static const char undelivered[] = "HTTP/1.1 425 Too Early\r\n"
                                   "content-length: 0\r\n"
                                   "connection: close\r\n\r\n";
 
+#define SET_HOST "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
+#define SET_POOL                                                                                   \
+    "  http-request set-var(txn.pool) var(txn.host),field(1,.),map(names.map) if "                 \
+    "{ var(txn.host),field(2,.,0) -m str -f domains }\n"
+#define USE_POOL                                                                                   \
+    "  use_backend %%[var(txn.pool)] if { var(txn.pool) -m found }\n"                              \
+    "  default_backend nobody\n"
+
 /* Behind "frontend names" and its addresses. Each rule here costs every request something: what is
  * for a name that nobody has stands in a backend of its own. */
 static const char names_rules[] =
     "  option idle-close-on-response\n" /* a reload fails no request on an idle connection */
     "  timeout client 1h\n" /* a gRPC stream may be idle while its request is still open */
     "  http-response return status 503 content-type text/html file 503.html if "
-    "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n"
-    "  http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)\n"
+    "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n" SET_HOST
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
     "  http-request del-header forwarded\n"
     "  http-request set-header x-real-ip %%[src]\n"
     "  option forwardfor\n"
     "  http-request set-header x-forwarded-proto %%[ssl_fc,iif(https,http)]\n"
-    "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n"
-    "  http-request set-var(txn.pool) var(txn.host),field(1,.),map(names.map) if "
-    "{ var(txn.host),field(2,.,0) -m str -f domains }\n";
+    "  http-request set-header x-forwarded-host %%[req.hdr(host)]\n" SET_POOL;
 
 /* Follows the rules for the domains of apps, which may also set txn.pool.
  *
@@ -116,9 +121,7 @@ static const char names_routes[] =
     "{ fe_conn lt %u } { be_conn(once) lt %u }\n"
     "  use_backend gzip if { req.hdr(accept-encoding) -m beg gzip } { var(txn.pool) -m found } "
     "!{ req.hdr(upgrade) -m found } !{ req.hdr(content-type) -m beg application/grpc } "
-    "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n"
-    "  use_backend %%[var(txn.pool)] if { var(txn.pool) -m found }\n"
-    "  default_backend nobody\n"
+    "!{ req.hdr(accept) -m beg text/event-stream } { be_conn(gzip) lt %u }\n" USE_POOL
     "backend nobody from all\n"
     "  http-request return status 200 content-type text/plain string %s if "
     "{ var(txn.host) -m str " HAPROXY_OWN_NAME " }\n"
@@ -133,7 +136,6 @@ static const char inner_backend[] =
     "  compression algo gzip\n"
     "  compression type text/html text/css text/plain text/javascript application/javascript "
     "application/json image/svg+xml\n"
-    "  http-request set-header x-flylight-pool %%[var(txn.pool)]\n"
     "  http-response del-header content-encoding if { res.hdr(content-encoding) -m str streamed }\n"
     "  http-error status 502 content-type text/html file 503.html\n"
     "  http-error status 503 content-type text/html file 503.html\n"
@@ -141,17 +143,17 @@ static const char inner_backend[] =
     "  %s\n"
     "  server inner unix@gzip.sock pool-max-conn %u pool-purge-delay 1s\n";
 
+/* It looks the host up again, because the request may come from the HAProxy of an earlier node,
+ * whose backends have other numbers. The rules for domains and USE_POOL follow. */
 static const char inner_frontend[] =
     "frontend gzip_inner from all\n"
     "  bind unix@gzip.sock mode 600\n"
     "  timeout client 1h\n"
     "  timeout http-keep-alive 1h\n"
     "  option idle-close-on-response\n"
-    "  http-request set-var(txn.pool) req.hdr(x-flylight-pool)\n"
-    "  http-request del-header x-flylight-pool\n"
     "  http-response set-header content-encoding streamed unless "
-    "{ res.hdr(content-length) -m found } || { res.hdr(content-encoding) -m found }\n"
-    "  use_backend %%[var(txn.pool)]\n";
+    "{ res.hdr(content-length) -m found } || { res.hdr(content-encoding) -m found }\n" SET_HOST
+        SET_POOL;
 
 /* Precedes the backends of the names. */
 static const char copies[] =
@@ -387,7 +389,9 @@ static bool write_configuration(const struct haproxy_config *c, int dir, const s
                       haproxy_connections_max() / 4, spare_connections() / 2, c->cluster);
         (void)fprintf(file, inner_backend, "gzip", "http-reuse safe", spare_connections() / 4);
         (void)fprintf(file, inner_backend, "once", "option http-server-close", 0U);
-        (void)fprintf(file, inner_frontend);
+        (void)fputs(inner_frontend, file);
+        domain_proxy_put_routes(layout->domains, file);
+        (void)fprintf(file, USE_POOL);
         write_backends(file, plan, layout->backends);
     }
     return end(file);

@@ -216,7 +216,10 @@ bool haproxy_tell(int dir, const struct plan_step *s)
                        s->action == PLAN_DRAIN ? "maint" : "ready");
         break;
     }
-    return ask(dir, runtime, command, answer) && strstr(answer, expected) != NULL;
+    /* HAProxy may have done a removal whose answer came too late. */
+    return ask(dir, runtime, command, answer) &&
+           (strstr(answer, expected) != NULL ||
+            (s->action == PLAN_REMOVE && strstr(answer, "No such server") != NULL));
 }
 
 bool haproxy_give_up(int dir, const struct plan_entry *entry, bool aborts)
