@@ -123,6 +123,16 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
     return rest(l, good ? LIFE_STOPPED : LIFE_FAILED);
 }
 
+enum life_step life_refused_again(struct life *l, const char *words, int64_t now_ms)
+{
+    if (l->state != LIFE_CREATING || l->restart == LIFE_NEVER) {
+        return life_refused(l, words);
+    }
+    l->since_ms = now_ms; /* or an earlier long run would reset the pause each time */
+    return life_ended(l, (struct life_end){.known = true, .code = LIFE_EXIT_NOT_RUN}, words,
+                      now_ms);
+}
+
 enum life_step life_drained(struct life *l, int64_t now_ms)
 {
     if (!l->draining) {

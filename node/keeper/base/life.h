@@ -20,6 +20,7 @@ enum {
     LIFE_REASON_SIZE = 320,
     LIFE_PAUSE_MIN_MS = 1000, /* before the first restart; each further one waits twice as long */
     LIFE_PAUSE_MAX_MS = 60000,
+    LIFE_EXIT_NOT_RUN = 127,
     LIFE_GOOD_MS = 600000, /* who ran so long begins with the shortest pause again */
 };
 
@@ -77,6 +78,8 @@ void life_health(struct life *l, bool well, const char *words);
 enum life_step life_unhealthy(struct life *l, int64_t grace_ms, int64_t now_ms);
 /* No processes could be made: it is not tried again. */
 enum life_step life_refused(struct life *l, const char *words);
+/* The same for a VM that has run before. The cause may pass, so the restart policy applies. */
+enum life_step life_refused_again(struct life *l, const char *words, int64_t now_ms);
 /* `words` (borrowed, or NULL): a better reason than the number. */
 enum life_step life_ended(struct life *l, struct life_end end, const char *words, int64_t now_ms);
 /* No request is in flight any more. */

@@ -1,6 +1,6 @@
 #include "node/keeper/base/sleep.h"
 
-enum { LOOKS = 8, EXIT_NOT_RUN = 127 };
+enum { LOOKS = 8 };
 
 static bool serves(const struct life *l)
 {
@@ -84,7 +84,7 @@ bool sleep_prepared(struct sleep *s, struct life *l, int64_t now_ms)
 
 enum life_step sleep_refused(struct sleep *s, struct life *l, const char *words, int64_t now_ms)
 {
-    const struct life_end end = {.known = true, .code = EXIT_NOT_RUN};
+    const struct life_end end = {.known = true, .code = LIFE_EXIT_NOT_RUN};
 
     return s->phase == SLEEP_WAKING && l->state == LIFE_CREATING ? life_ended(l, end, words, now_ms)
                                                                  : life_refused(l, words);

@@ -94,6 +94,15 @@ bool state_was_sleeping(uint32_t turn, bool at_first)
     return sleeping;
 }
 
+bool state_has_turn(uint32_t turn)
+{
+    json_t *all = json_load_file("state.json", 0, NULL);
+    const bool same = all != NULL && json_integer_value(json_object_get(all, "turn")) == turn;
+
+    json_decref(all);
+    return same;
+}
+
 void state_read_boot_id(char out[static STATE_BOOT_SIZE])
 {
     int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);

@@ -50,6 +50,9 @@ bool state_store(const char *line, bool lasting);
 /* Shell: whether the previous keeper left its program sleeping in this turn. Returns `at_first` if
  * there was no previous keeper. */
 bool state_was_sleeping(uint32_t turn, bool at_first);
+/* Shell: whether a previous keeper had the VM in this turn, so that no user asked for this start.
+ */
+bool state_has_turn(uint32_t turn);
 void state_read_boot_id(char out[static STATE_BOOT_SIZE]);
 
 #endif

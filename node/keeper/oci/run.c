@@ -395,7 +395,10 @@ enum fly_status run_prepare(struct run *run, struct fly_error *error)
     char note[RUN_WORDS_SIZE];
 
     if (!run->vm->container.given) {
-        return FLY_OK;
+        /* The host may have lost a file in /etc that the bundle mounts. */
+        return run->is_refused && run->vm->layers == NULL
+                   ? bundle_write(run->vm, run->cgroup, NULL, error)
+                   : FLY_OK;
     }
     if (mount_setattr(AT_FDCWD, "bundle/" ROOT_FOLDER, 0, &with_setuid, sizeof with_setuid) != 0) {
         return fly_error_set(error, FLY_UNAVAILABLE, "cannot allow set-user-ID programs: %s",
