@@ -183,11 +183,13 @@ uint32_t agent_core_uses(const struct agent_core *c, const struct fly_workload *
 static void retreat(struct slot *slot, const char *text, int64_t now_ms)
 {
     struct agent_folder *folder = &slot->folder;
+    /* After a boot, disks and devices may take minutes to appear. */
+    const uint32_t tries_max = folder->past ? 2 * AGENT_TRIES_MAX : AGENT_TRIES_MAX;
 
     slot->tries++;
     slot->act_ms = now_ms + pause_after(slot->tries);
     if (slot->logged && slot->vm.want == VM_WANT_RUN && !is_over(slot->vm.state) && !folder->held &&
-        !slot->vm.cached && slot->tries >= AGENT_TRIES_MAX) {
+        !slot->vm.cached && slot->tries >= tries_max) {
         folder->turn = slot->vm.turn;
         folder->state = VM_FAILED;
         folder->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;
