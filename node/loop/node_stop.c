@@ -8,6 +8,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/grpc/listener.h"
 
 void node_begin_drain(struct node *n)
 {
@@ -53,7 +54,8 @@ void node_let_go(struct node *n)
 {
     empty_mailbox(n);
     if ((n->server != NULL && !rpc_server_idle(n->server)) ||
-        (n->links != NULL && !links_idle(n->links)) || !router_idle(n->router)) {
+        (n->links != NULL && !links_idle(n->links)) || !router_idle(n->router) ||
+        (!grpc_listener_idle(n->grpc) && fly_clock_boot_ms() < n->drain_until_ms)) {
         node_turn_in(n, LET_GO_MS);
         return;
     }

@@ -208,6 +208,17 @@ void grpc_listener_drain(struct grpc_listener *listener)
     (void)pthread_mutex_unlock(&listener->lock);
 }
 
+bool grpc_listener_idle(struct grpc_listener *listener)
+{
+    if (listener == NULL) {
+        return true;
+    }
+    (void)pthread_mutex_lock(&listener->lock);
+    const bool idle = listener->listed == 0;
+    (void)pthread_mutex_unlock(&listener->lock);
+    return idle;
+}
+
 void grpc_listener_destroy(struct grpc_listener *listener)
 {
     if (listener == NULL) {
