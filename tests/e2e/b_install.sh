@@ -13,6 +13,8 @@ grep -qx 'FLY_SANITIZE:STRING=' "$FLY_BIN/../CMakeCache.txt" ||
 # shellcheck disable=SC2016
 away=(unshare --mount sh -c 'root=$1; shift; mount -t tmpfs none "$root" && exec "$@"' - "$root")
 
+call_s=$((5 * call_s)) # the install makes a manual page for each command, and other steps compile
+
 step "install"
 expect_exit 0 cmake --install "$FLY_BIN/.." --prefix "$tmp/p"
 export PATH=$tmp/p/bin:$PATH

@@ -53,8 +53,9 @@ expect_exit 0 client crowd localhost 200
 expect_equal "$(cat "$out")" "200 2" "responses"
 
 step "a request that arrives while the program exits is served by the next start"
-in_vm touch /data/hold-exit
+sleeps
 exits=$(count 'out exit')
+in_vm touch /data/hold-exit
 wait_for 60 "the stop signal" more_than "$exits" 'out exit'
 before=$(starts)
 ask_later
@@ -97,8 +98,11 @@ for signal in KILL TERM; do
     expect_exit 0 flykeeper "$vm"
     sleeps
 done
+touch "$(data hold-exit)"
 expect_exit 0 curl -sS "http://127.0.0.1:$port/"
 expect_equal "$(cat "$out")" $((before + 1)) "starts"
+settles '.sleeping == null'
+rm "$(data hold-exit)"
 
 step "a program that fails to wake fails its callers, is unhealthy, and recovers"
 sleeps

@@ -201,7 +201,7 @@ fault() {
         if hit; then
             between=$((between + 1))
         else # these launches did not come by there
-            armed_action='kill'
+            armed_action=missed
             node_kill "$armed"
         fi
         if [ "$armed_action" = stop ]; then
@@ -209,7 +209,7 @@ fault() {
             node_thaw "$armed"
         else
             wait_for 20 "node $armed to be gone" node_gone "$armed"
-            ! hit || node_collect "$armed"
+            [ "$armed_action" = missed ] || node_collect "$armed"
             some_time 0 15
             node_start "$armed"
         fi

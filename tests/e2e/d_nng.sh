@@ -90,6 +90,7 @@ step "flyrpc watch over nng: every event once and in order, across a restart of 
 cursor=$(call Events '' | cut -d '"' -f 2)
 flyrpc watch --addr "nng+$EDGE" --json --since "$cursor" >watched 2>watch.err </dev/null &
 watcher=$!
+wait_for 30 "the watcher to connect" metric_is flynode_watchers -eq 1
 launch --region SIN --count 300
 kill -KILL "${node_pid[edge]}"
 node_ended edge

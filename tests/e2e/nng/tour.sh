@@ -13,11 +13,11 @@ call() {
     printf -- "$(sed -n 's/%/%%/g; s/^body: "\(.*\)"$/\1/p' reply)" | pb decode "$1Reply"
 }
 
+nngcat --sub --dial "$EVENTS" --subscribe vm_started.SIN --count 1 --recv-timeout 60 --raw >event &
 size='region: "SIN" cores: 1 memory_bytes: 1000000000'
 call Regions '' | grep city:
 candidates=$(call Candidates "$size count: 3" | sed -n 's/^ *machine:/candidates:/p')
 cursor=$(call Events '' | sed -n 's/^cursor:/since:/p')
-nngcat --sub --dial "$EVENTS" --subscribe vm_started.SIN --count 1 --recv-timeout 60 --raw >event &
 sleep 1 # a SUB socket receives only what is published after it has connected
 
 # A key is a zero byte and 15 unique bytes. A retry with the same key returns the same VM.
