@@ -25,12 +25,7 @@ static void obey(struct keeper *k, enum life_step step);
 
 static void refuse(struct keeper *k, const char *words)
 {
-    const int64_t now_ms = fly_clock_boot_ms();
-    const bool has_run = k->life.restarts > 0 || k->resumed;
-
-    obey(k, has_run && k->sleep.phase == SLEEP_AWAKE
-                ? life_refused_again(&k->life, words, now_ms)
-                : sleep_refused(&k->sleep, &k->life, words, now_ms));
+    obey(k, sleep_refused(&k->sleep, &k->life, words, fly_clock_boot_ms()));
 }
 
 static void begin(struct keeper *k)
@@ -468,7 +463,6 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
     fly_list_init(&k->children);
     k->tick.due = on_tick;
     k->sleep_tick.due = on_sleep_tick;
-    k->resumed = state_has_turn(k->vm.turn);
     status_init(k);
     k->turn = k->ending ? 0 : k->vm.turn; /* no want's: what was wanted has ended */
     state_read_boot_id(k->boot_id);
@@ -483,6 +477,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
         return fly_error_set(error, FLY_UNAVAILABLE, "%s", strerror(errno));
     }
     (void)life_init(&k->life, k->vm.restart, health_is_enabled(&k->health));
+    k->life.resumed = state_has_turn(k->vm.turn);
     k->life.max_restarts = service_max_restarts(&k->vm);
     open_gate(k);
     if (k->ending) {

@@ -70,8 +70,7 @@ struct keeper {
     bool looking;            /* `look` is set */
     uint64_t forks_refused;  /* when that was looked at last */
     char over[KEEPER_OVER_SIZE];
-    bool resumed; /* an earlier keeper had this VM */
-    bool ending;  /* with the VM, so does the keeper; nobody can change that */
+    bool ending; /* with the VM, so does the keeper; nobody can change that */
     int64_t turn;
     int64_t since_ms;
     enum life_state since_state;

@@ -123,9 +123,10 @@ enum life_step life_ended(struct life *l, struct life_end end, const char *words
     return rest(l, good ? LIFE_STOPPED : LIFE_FAILED);
 }
 
-enum life_step life_refused_again(struct life *l, const char *words, int64_t now_ms)
+enum life_step life_refused_for_now(struct life *l, const char *words, int64_t now_ms)
 {
-    if (l->state != LIFE_CREATING || l->restart == LIFE_NEVER) {
+    if (l->state != LIFE_CREATING || l->restart == LIFE_NEVER ||
+        (l->restarts == 0 && !l->resumed)) {
         return life_refused(l, words);
     }
     l->since_ms = now_ms; /* or an earlier long run would reset the pause each time */
@@ -192,6 +193,7 @@ enum life_step life_start(struct life *l)
     }
     l->pause_ms = LIFE_PAUSE_MIN_MS;
     l->restarts = 0;
+    l->resumed = false;
     l->end.known = false;
     say(l, "%s", "");
     return run(l);

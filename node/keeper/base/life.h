@@ -54,6 +54,7 @@ struct life {
     enum life_state state;
     bool healthy;
     uint32_t restarts; /* without being told to */
+    bool resumed;      /* an earlier keeper had the VM in this turn */
     struct life_end end;
     char reason[LIFE_REASON_SIZE]; /* for people; "": nothing to say */
 
@@ -78,8 +79,8 @@ void life_health(struct life *l, bool well, const char *words);
 enum life_step life_unhealthy(struct life *l, int64_t grace_ms, int64_t now_ms);
 /* No processes could be made: it is not tried again. */
 enum life_step life_refused(struct life *l, const char *words);
-/* The same for a VM that has run before. The cause may pass, so the restart policy applies. */
-enum life_step life_refused_again(struct life *l, const char *words, int64_t now_ms);
+/* The same, but if the VM has run before, the cause may pass, and its restart policy applies. */
+enum life_step life_refused_for_now(struct life *l, const char *words, int64_t now_ms);
 /* `words` (borrowed, or NULL): a better reason than the number. */
 enum life_step life_ended(struct life *l, struct life_end end, const char *words, int64_t now_ms);
 /* No request is in flight any more. */

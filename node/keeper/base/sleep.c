@@ -86,6 +86,9 @@ enum life_step sleep_refused(struct sleep *s, struct life *l, const char *words,
 {
     const struct life_end end = {.known = true, .code = LIFE_EXIT_NOT_RUN};
 
+    if (s->phase == SLEEP_AWAKE) {
+        return life_refused_for_now(l, words, now_ms);
+    }
     return s->phase == SLEEP_WAKING && l->state == LIFE_CREATING ? life_ended(l, end, words, now_ms)
                                                                  : life_refused(l, words);
 }
