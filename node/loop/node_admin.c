@@ -351,17 +351,36 @@ static void fill_slice(struct node *n, struct slice_message *m, const struct str
     judge(n, st, owner, now_ms, &m->pb);
 }
 
+/* A node that has restarted keeps no stream for such a slice. */
+static void fill_forgotten_slice(struct slice_message *m, uint32_t tag)
+{
+    m->pb = (Fly__V1__SliceInfo)FLY__V1__SLICE_INFO__INIT;
+    slice_format(tag, m->slice);
+    m->pb.slice = m->slice;
+    m->pb.state = (char *)"forgotten";
+    m->pb.reason = (char *)"declared lost";
+}
+
 static void slices(struct node *n, struct rpc_call *call, struct owner_now now)
 {
     uint32_t count = streams_count(n->streams);
     Fly__V1__SlicesReply reply = FLY__V1__SLICES_REPLY__INIT;
-    struct slice_message *messages = calloc(count + 1, sizeof *messages);
-    Fly__V1__SliceInfo **pointers = calloc(count + 1, sizeof(void *));
+    const uint32_t seen = n->seen != NULL ? seen_count(n->seen) : 0;
+    struct slice_message *messages = calloc(count + seen + 1, sizeof *messages);
+    Fly__V1__SliceInfo **pointers = calloc(count + seen + 1, sizeof(void *));
 
     FLY_CHECK(messages != NULL && pointers != NULL);
     for (uint32_t i = 0; i < count; i++) {
         fill_slice(n, &messages[i], streams_at(n->streams, i), now.boot_ms);
         pointers[i] = &messages[i].pb;
+    }
+    for (uint32_t i = 0; i < seen; i++) {
+        const struct seen_slice *s = seen_at(n->seen, i);
+        if (s->forgotten && streams_find(n->streams, s->tag) == NULL) {
+            fill_forgotten_slice(&messages[count], s->tag);
+            pointers[count] = &messages[count].pb;
+            count++;
+        }
     }
     reply.n_slices = count;
     reply.slices = pointers;

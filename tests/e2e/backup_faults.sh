@@ -219,6 +219,9 @@ slice=$(json_get '.[] | select(.owner == "d") | .slice')
 stop_node d
 wait_for 30 "d to leave" members_are left d
 expect_exit 0 flyrpc slice forget "$slice" --yes
+stop_node c # it must remember the lost slice
+host c
+wait_for 30 "the host" sh -c 'flyrpc machines --json | jq -e "any(.programs)" >/dev/null'
 for change in "deploy $tmp/app --name left" "secrets set left KEY=new"; do
     # shellcheck disable=SC2086
     expect_exit 64 flyrpc $change
