@@ -266,6 +266,10 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
         (void)fly_copy_string(out->text, sizeof out->text, reason);
         out->seen.reason = find_reason(out, code >= 0 || signal != 0);
         if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "refused"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;
+        }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
             json_is_true(json_object_get(all, "evicted"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY;
         }

@@ -28,7 +28,7 @@ kill -KILL "$(cat "$vm/lock")"
 wait_for 30 "the keeper to end" keeper_ended
 take_port
 expect_exit 0 flykeeper "$vm"
-settles '.state == "creating" and .exit_code == 127'
+settles '.state == "creating" and .refused'
 release_port
 settles '.state == "started"'
 end_keeper

@@ -130,8 +130,9 @@ enum life_step life_refused_for_now(struct life *l, const char *words, int64_t n
         return life_refused(l, words);
     }
     l->since_ms = now_ms; /* or an earlier long run would reset the pause each time */
-    return life_ended(l, (struct life_end){.known = true, .code = LIFE_EXIT_NOT_RUN}, words,
-                      now_ms);
+    return life_ended(l,
+                      (struct life_end){.known = true, .code = LIFE_EXIT_NOT_RUN, .refused = true},
+                      words, now_ms);
 }
 
 enum life_step life_drained(struct life *l, int64_t now_ms)

@@ -44,6 +44,7 @@ struct life_end {
     int code;
     bool evicted;     /* the host was short of memory, and killed it */
     bool over_memory; /* it exceeded its own memory limit */
+    bool refused;     /* the host could not start it */
 };
 
 struct life {

@@ -54,6 +54,10 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
     if (life->end.known && life->end.over_memory) {
         (void)json_object_set_new(all, "over_memory", json_true());
     }
+    if (life->end.known && life->end.refused && life->state != LIFE_STARTED &&
+        life->state != LIFE_STOPPED) {
+        (void)json_object_set_new(all, "refused", json_true());
+    }
     if (life->state == LIFE_CREATING && life->trial != LIFE_UNTRIED) {
         (void)json_object_set_new(all, life->trial == LIFE_OVERDUE ? "overdue" : "checking",
                                   json_true());
