@@ -156,7 +156,9 @@ void apply_round(const struct group *g, Fly__V1__StandbyRound *round)
             "store the round");
     (void)close(fd);
     open_images(g, &images);
-    require_minimal_space();
+    if (images.thin_bytes > 0) {
+        require_minimal_space();
+    }
     require_space(images.thin_bytes > SMALL_ROUND_BYTES ? images.thin_bytes : 0);
     on_failure(NULL);
     copy_store(g->copy, round);
