@@ -103,12 +103,15 @@ static bool answers(const struct saving *s, const Fly__V1__VolumesReply *found, 
     return false;
 }
 
-/* Such an app's volumes cannot be removed, but are unreadable while their tracker is down. */
-static bool has_standby(const Fly__V1__App *app)
+/* Such a volume cannot be removed, but is unreadable while its tracker is down. */
+static bool has_standby(const Fly__V1__App *app, const char *volume)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (app->standbys[i]->standby != 0) {
-            return true;
+        const Fly__V1__AppStandby *group = app->standbys[i];
+        for (size_t k = 0; group->standby != 0 && k < group->n_volumes; k++) {
+            if (strcmp(group->volumes[k], volume) == 0) {
+                return true;
+            }
         }
     }
     return false;
@@ -126,10 +129,10 @@ static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
         const Fly__V1__App *app = s->apps->apps[i]->app;
         for (size_t k = 0; app->current != NULL && k < app->current->n_processes; k++) {
             const Fly__V1__AppProcess *p = app->current->processes[k];
-            const bool expected =
-                silent[0] != '\0' || has_standby(app) || (p->count > 0 && !app->stopped);
-            for (size_t n = 0; expected && p->slice != 0 && n < p->n_volumes; n++) {
-                if (find(s->manifest, app->owner, p->volumes[n]) == NULL) {
+            const bool expected = silent[0] != '\0' || (p->count > 0 && !app->stopped);
+            for (size_t n = 0; p->slice != 0 && n < p->n_volumes; n++) {
+                if ((expected || has_standby(app, p->volumes[n])) &&
+                    find(s->manifest, app->owner, p->volumes[n]) == NULL) {
                     keep_previous(s, app->owner, p->volumes[n],
                                   silent[0] != '\0' ? silent : "its app's host does not have it");
                 }
