@@ -80,7 +80,7 @@ static bool save_login(const struct command *command, const char *token)
 /* The caller's own token may end with its key. A login is renewed and saved; any other token is
  * replaced by a short-lived one, with which this command can finish. False: a login would
  * end. */
-static bool replace_own_token(struct command *command)
+static bool replace_own_token(struct command *command, struct failure *failure)
 {
     const Fly__V1__RenewRequest renew = FLY__V1__RENEW_REQUEST__INIT;
     Fly__V1__CreateTokenRequest create = FLY__V1__CREATE_TOKEN_REQUEST__INIT;
@@ -94,7 +94,7 @@ static bool replace_own_token(struct command *command)
     create.scope = (char *)"admin";
     create.life_s = WATCH_TOKEN_S;
     if (command_try(command, is_login ? &rpc_edge_renew : &rpc_edge_create_token,
-                    is_login ? &renew.base : &create.base, &reply, NULL) == FLY_OK) {
+                    is_login ? &renew.base : &create.base, &reply, failure) == FLY_OK) {
         const char *token = ((const Fly__V1__LoginReply *)reply.message)->token;
         const char *ca_pem = command->session.ca_pem;
         safe = safe || save_login(command, token);
@@ -129,11 +129,12 @@ static int retire_keys(struct command *command)
 {
     struct key_change change = {.what = FLY__V1__KEY_CHANGE__KEY_CHANGE_RETIRE_TOKEN,
                                 .step = retire_step};
+    struct failure failure = {0};
+    const int code = replace_own_token(command, &failure) ? key_change_run(command, &change)
+                     : failure.status != FLY_OK           ? command_fail(command, &failure)
+                                                : command_fail_text(command, "no key was retired");
 
-    if (!replace_own_token(command)) {
-        return command_fail_text(command, "cannot renew your login, so no key was retired");
-    }
-    const int code = key_change_run(command, &change);
+    failure_fini(&failure);
     if (code == EXIT_DONE) {
         report_key(command, &change, "token", true);
     }
