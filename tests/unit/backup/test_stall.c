@@ -20,8 +20,10 @@ static pid_t start(void (*on_interrupt)(int), bool works)
 
     assert_int_equal(sigaction(SIGINT, &action, &before), 0);
     const pid_t child = fork();
-    while (child == 0) {
-        (void)(works ? getppid() : pause());
+    if (child == 0) {
+        for (;;) {
+            (void)(works ? getppid() : pause());
+        }
     }
     assert_int_equal(sigaction(SIGINT, &before, NULL), 0);
     assert_true(child > 0);

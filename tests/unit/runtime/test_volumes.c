@@ -240,7 +240,8 @@ static int script(const char *verb, const char *a, const char *b, const char *c)
     int status = 0;
 
     if (pid == 0) {
-        (void)execlp("sh", "sh", "-c", volumes_script(), "volume", verb, a, b, c, NULL);
+        (void)execlp("sh", "sh", "-c", volumes_script(), FLY_BINARY "/bin/flylayer", verb, a, b, c,
+                     NULL);
         _exit(127);
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
