@@ -11,7 +11,9 @@ static void deliver_call(struct node *n, struct rpc_call *call, struct owner_now
         rpc_call_turn_away(call, FLY_CANCELLED, "the call was abandoned before it started",
                            (struct fly_bytes){.size = 0});
     } else {
+        rpc_call_hold(call); /* the request stays readable after a handler has refused it */
         front_call(n->front, call, now);
+        rpc_call_drop(call);
     }
 }
 

@@ -80,6 +80,11 @@ expect_exit 64 flyrpc rpc call fly.v1.Edge/Status --trace=00-0-0-0
 expect_exit 1 flyrpc rpc call fly.v1.Edge/Status '{"vm": "000000000000"}' --json
 expect_json '.error | .code == "NOT_FOUND" and .reason == "NOT_FOUND" and (.hint | length > 0)'
 
+step "a refusal does not free a request that its handler still reads"
+run flyrpc rpc call --json fly.v1.Domains/List "{\"app\":\"absent\",\"after\":\"$(printf 'x%.0s' {1..4000})\"}"
+expect_text "$err" "no such app"
+expect_exit 0 flyrpc regions
+
 step "metrics, as Prometheus reads them"
 expect_exit 0 flyrpc rpc metrics
 awk '/^#/ { next }

@@ -198,10 +198,11 @@ static bool take_filter(struct front *f, const struct front_request *in, struct 
                         NULL, "invalid domain: %s", invalid);
         return false;
     }
-    if (q->app[0] != '\0') {
-        out->app = domains_find_app(f, in->call, in->user, q->owner, q->app);
+    if (q->app[0] == '\0') {
+        return true;
     }
-    return q->app[0] == '\0' || out->app != NULL;
+    out->app = domains_find_app(f, in->call, in->user, q->owner, q->app);
+    return out->app != NULL;
 }
 
 void domains_serve_list(struct front *f, const struct front_request *in)
