@@ -24,7 +24,7 @@ struct restic {
     int known_hosts;
     int ca;
     pid_t pid;          /* 0: restic is not running */
-    struct stall stall; /* whoever waits for restic's pipe must use it */
+    struct stall stall; /* ends a hung restic; wait on restic's pipes only through it */
     int output;
     int errors;
     bool warned; /* the last process printed to stderr */

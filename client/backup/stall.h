@@ -28,7 +28,7 @@ struct stall {
     int steps_stalled;
 };
 
-/* Call it after each `step_ms` of waiting for the child in vain. */
+/* Call it whenever a wait of `step_ms` for the child has timed out. */
 void stall_step(struct stall *s);
 /* Waits until the child's pipe has one of the poll `events`, or is closed. */
 void stall_await_pipe(struct stall *s, int fd, short events);

@@ -39,7 +39,7 @@ expect_equal "$(cat "$out")" $'first line\nlast line'
 expect_exit 0 get large -H "Accept-Encoding: gzip"
 expect_equal "$(gunzip <"$out" | wc -c)" 50000
 expect_exit 0 get headers --compressed -H "X-Forwarded-For: 192.0.2.1"
-expect_json '.["x-forwarded-for"] == "127.0.0.1"'
+expect_json '.["x-forwarded-for"] == "127.0.0.1" and .["x-flylight-pool"] == null'
 
 step "an HTTP/2 client is not told to repeat a POST that the program received"
 for encoding in identity gzip; do
