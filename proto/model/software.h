@@ -49,6 +49,7 @@ enum {
     SOFTWARE_DOMAINS = 13 << 8,          /* domains of apps, and their certificates */
     SOFTWARE_CONTAINERS = 13 << 8,       /* Workload.container */
     SOFTWARE_APPS = 13 << 8,             /* app records, which nodes reconcile */
+    SOFTWARE_DATA_SAFETY = 14 << 8,      /* the trash, and the checks that protect volumes */
 };
 
 #endif
