@@ -1,5 +1,20 @@
 # Labels: unit, sim, fuzz (corpus replay), e2e, lint; slow: only for `tests/run --ci`.
 
+# fly_test(NAME name COMMAND words... [NEEDS targets...]): add_test, in namespaces of its own. `tests/run` builds only
+# the targets that the command names and those in NEEDS. Exit code 77 skips the test, and its last line says why.
+function(fly_test)
+    cmake_parse_arguments(PARSE_ARGV 0 ARG "" NAME "COMMAND;NEEDS")
+    list(POP_FRONT ARG_COMMAND program)
+    if(TARGET ${program})
+        set(program $<TARGET_FILE:${program}>)
+    endif()
+    list(TRANSFORM ARG_NEEDS REPLACE ".+" "$<TARGET_FILE:\\0>")
+    add_test(NAME ${ARG_NAME} COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/isolate ${program} ${ARG_COMMAND})
+    set_tests_properties(${ARG_NAME} PROPERTIES SKIP_RETURN_CODE 77 REQUIRED_FILES "${ARG_NEEDS}")
+endfunction()
+
+set(product flynode flyrpc flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume)
+
 add_library(fly_everything INTERFACE)
 target_link_libraries(fly_everything INTERFACE fly_node fly_keeper fly_volume_tool fly_commands fly_options fly_sanitize)
 target_compile_definitions(fly_everything INTERFACE FLY_SOURCE="${CMAKE_SOURCE_DIR}")
@@ -19,11 +34,19 @@ foreach(source ${unit_tests})
     target_link_libraries(${name} PRIVATE fly_oracles fly_everything PkgConfig::CMOCKA)
     target_compile_definitions(${name} PRIVATE FLY_VECTORS="${vectors}"
         FLY_BINARY="${CMAKE_BINARY_DIR}")
-    add_test(NAME unit.${name} COMMAND ${name})
+    # the test's own code is not worth optimising, and compiles in half the time
+    target_compile_options(${name} PRIVATE $<$<NOT:$<BOOL:${FLY_SANITIZE}>>:-O0 -g1>)
+    fly_test(NAME unit.${name} COMMAND ${name})
     # cmocka goes on after a failure, and the threads that the failed test left would hang the next
     set_tests_properties(unit.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)
 endforeach()
 set_tests_properties(unit.test_journal unit.test_journal_disk unit.test_segment PROPERTIES COST 50)
+foreach(name admin cli hostile image_run program rpc vm_word)
+    add_dependencies(test_client_${name} flyrpc)
+endforeach()
+add_dependencies(test_agent flykeeper flyinit)
+add_dependencies(test_agent_layers flylayer)
+add_dependencies(test_volumes flylayer)
 target_link_libraries(test_round_file PRIVATE fly_round_file)
 foreach(name test_client_image test_client_image_run) # which write images
     target_link_libraries(${name} PRIVATE PkgConfig::ARCHIVE)
@@ -31,6 +54,8 @@ endforeach()
 
 # Every decoder has a target; without libFuzzer it replays its committed corpus.
 file(GLOB fuzz_targets CONFIGURE_DEPENDS fuzz/fuzz_*.c)
+add_library(fly_replay OBJECT fuzz/replay.c)
+target_link_libraries(fly_replay PRIVATE fly_options fly_sanitize)
 foreach(source ${fuzz_targets})
     get_filename_component(name ${source} NAME_WE)
     string(REPLACE "fuzz_" "" short ${name})
@@ -38,13 +63,13 @@ foreach(source ${fuzz_targets})
         add_executable(${name} ${source})
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     else()
-        add_executable(${name} ${source} fuzz/replay.c)
+        add_executable(${name} ${source} $<TARGET_OBJECTS:fly_replay>)
     endif()
     target_link_libraries(${name} PRIVATE fly_everything)
     # the same target under a driver for very many inputs (tests/fuzz/mill.c)
     add_executable(mill_${short} EXCLUDE_FROM_ALL ${source} fuzz/mill.c)
     target_link_libraries(mill_${short} PRIVATE fly_everything)
-    add_test(NAME fuzz.${short}
+    fly_test(NAME fuzz.${short}
         COMMAND ${name} -runs=0 ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${short})
     set_tests_properties(fuzz.${short} PROPERTIES LABELS fuzz)
 endforeach()
@@ -64,7 +89,7 @@ endforeach()
 if(FLY_SANITIZE STREQUAL "thread")
     add_executable(planted_race tsan/planted_race.c)
     target_link_libraries(planted_race PRIVATE fly_everything)
-    add_test(NAME unit.planted_race COMMAND planted_race)
+    fly_test(NAME unit.planted_race COMMAND planted_race)
     set_tests_properties(unit.planted_race PROPERTIES LABELS unit
         ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp"
         PASS_REGULAR_EXPRESSION "data race .*planted_race")

@@ -1,23 +1,50 @@
-# unpacked.sh - programs of Debian that tests and benches start beside ours: from PATH, or from packages (`bench`
-# in deploy/packages) that are unpacked below build/ and not installed, since some would start a service.
+# unpacked.sh - programs of Debian that tests and benches start beside ours: from PATH, or from packages (`unpacked`
+# and `bench` in deploy/packages) that are unpacked below build/ and not installed, since some would start a service.
 # After ../e2e/lib.sh:
 #
 #   unpacked etcd etcd-server      # sets `program` to where it is
+#   unpack_into "$tmp/root" nginx
+#
+# The script is skipped if a package cannot be downloaded.
 # shellcheck shell=bash disable=SC2034,SC2154
 
-unpacked() { # PROGRAM PACKAGE...
-    local folder=$root/build/bench name=$1 library
-    shift
-    program=$(command -v "$name") && return 0
-    program=$folder/unpacked/usr/bin/$name
-    mkdir -p "$folder/unpacked"
+# need_debs PACKAGE... - afterwards each is $debs/PACKAGE.deb
+debs=$root/build/debs
+need_debs() {
+    local said
+    said=$("$root/tests/runner/fetch" debs "$@") || skip "${said##*skipped: }"
+}
+
+# unpack_into DIRECTORY PACKAGE... - without their dependencies and documentation
+unpack_into() {
+    local package
+    need_debs "${@:2}"
+    mkdir -p "$1"
+    for package in "${@:2}"; do
+        dpkg-deb --fsys-tarfile "$debs/$package.deb" |
+            tar -x -C "$1" --keep-directory-symlink --exclude=./usr/share/{doc,man,locale} ||
+            fail "cannot unpack $package"
+    done
+}
+
+# unpack_once PACKAGE... - sets `unpacked_root` to a directory with these packages, which tests share and only read
+unpack_once() {
+    unpacked_root=$root/build/bench/$1
+    [ ! -e "$unpacked_root/.complete" ] || return 0
+    need_debs "$@"
+    mkdir -p "$unpacked_root"
     (
-        cd "$folder" && exec 9>lock && flock 9 || exit # tests run at the same time
-        [ ! -x "$program" ] || exit 0
-        apt-get download -q "$@" || { apt-get update -q && apt-get download -q "$@"; }
-        for package in "$@"; do dpkg-deb -x "$package"_*.deb unpacked; done
-    ) >>"$folder/log" 2>&1 </dev/null || fail "no $name: $(tail -n 1 "$folder/log")"
-    [ -x "$program" ] || fail "$* have no /usr/bin/$name"
-    library=$(find "$folder/unpacked" -name '*.so*' -print -quit)
-    [ -z "$library" ] || export LD_LIBRARY_PATH=${library%/*}
+        exec 9>"$unpacked_root/.lock" && flock 9 || exit # tests run at the same time
+        [ -e "$unpacked_root/.complete" ] || { unpack_into "$unpacked_root" "$@" && touch "$unpacked_root/.complete"; }
+    ) || fail "cannot unpack $*"
+}
+
+unpacked() { # PROGRAM PACKAGE...
+    local library
+    program=$(command -v "$1") && return 0
+    unpack_once "${@:2}"
+    program=$unpacked_root/usr/bin/$1
+    [ -x "$program" ] || fail "${*:2} have no /usr/bin/$1"
+    library=$(find "$unpacked_root" -name '*.so*' -print -quit)
+    [ -z "$library" ] || export LD_LIBRARY_PATH=${library%/*}${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
 }

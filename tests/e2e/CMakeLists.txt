@@ -42,12 +42,12 @@ if(TARGET flynode AND TARGET flyrpc)
     file(GLOB scripts CONFIGURE_DEPENDS [a-z]_*.sh)
     foreach(script ${scripts})
         get_filename_component(name ${script} NAME_WE)
-        add_test(NAME e2e.${name} COMMAND bash ${script})
-        set_tests_properties(e2e.${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77
+        fly_test(NAME e2e.${name} COMMAND bash ${script} NEEDS ${product})
+        set_tests_properties(e2e.${name} PROPERTIES LABELS e2e
             ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin")
     endforeach()
-    add_test(NAME e2e.d_chaos_members_60 COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/d_chaos_members.sh)
-    set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" SKIP_RETURN_CODE 77 COST 200
+    fly_test(NAME e2e.d_chaos_members_60 COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/d_chaos_members.sh NEEDS ${product})
+    set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" COST 200
         ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;CHAOS_FAULTS=60")
     set_tests_properties(e2e.d_app_builds PROPERTIES LABELS "e2e;slow" COST 50)
     set_tests_properties(e2e.d_app_neighbours PROPERTIES LABELS "e2e;slow" COST 50)
@@ -56,8 +56,8 @@ if(TARGET flynode AND TARGET flyrpc)
     set_tests_properties(e2e.d_backup_restore PROPERTIES LABELS "e2e;slow" COST 90)
     set_tests_properties(e2e.d_founder_lost PROPERTIES LABELS "e2e;slow" COST 90)
     set_tests_properties(e2e.d_host_access PROPERTIES LABELS "e2e;slow" COST 40)
-    add_test(NAME e2e.b_container_runc COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/b_container.sh)
-    set_tests_properties(e2e.b_container_runc PROPERTIES LABELS "e2e;slow" SKIP_RETURN_CODE 77
+    fly_test(NAME e2e.b_container_runc COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/b_container.sh NEEDS ${product})
+    set_tests_properties(e2e.b_container_runc PROPERTIES LABELS "e2e;slow"
         ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;RUNTIME=runc")
     set_tests_properties(e2e.d_dockerfile PROPERTIES LABELS "e2e;slow" COST 40)
     set_tests_properties(e2e.d_app_metrics PROPERTIES LABELS "e2e;slow" COST 60)
@@ -75,7 +75,7 @@ if(TARGET flynode AND TARGET flyrpc)
             d_members d_real_software d_replicas d_rescue d_revoke d_silent d_watch)
         set_tests_properties(e2e.${name} PROPERTIES COST 50)
     endforeach()
-    foreach(name e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work) # dist_rebuild makes build/web
-        set_tests_properties(e2e.${name} PROPERTIES DEPENDS lint.dist_rebuild COST 60 RESOURCE_LOCK browser)
+    foreach(name e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work)
+        set_tests_properties(e2e.${name} PROPERTIES COST 60 RESOURCE_LOCK browser)
     endforeach()
 endif()

@@ -7,16 +7,9 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 
 # They are unpacked and not installed: the packages would start the daemon and change nsswitch.conf.
-avahi_root=$root/build/bench/avahi
-unpack_avahi() (
-    mkdir -p "$avahi_root" && cd "$avahi_root" && exec 9>lock && flock 9 || exit
-    [ ! -e complete ] || exit 0
-    set -- avahi-daemon libavahi-common3 libavahi-core7 libdaemon0 libdbus-1-3 libexpat1 libnss-mdns
-    apt-get download -q "$@" || { apt-get update -q && apt-get download -q "$@"; } || exit
-    for package; do dpkg-deb -x "$package"_*.deb . || exit; done
-    touch complete
-)
-unpack_avahi >"$out" 2>"$err" </dev/null || fail "cannot download avahi"
+. "$root/tests/unpacked.sh"
+unpack_once avahi-daemon libavahi-common3 libavahi-core7 libdaemon0 libdbus-1-3 libexpat1 libnss-mdns
+avahi_root=$unpacked_root
 avahi_libraries=$(find "$avahi_root" -name '*.so*' -printf '%h\n' | sort -u | paste -sd :)
 
 start_avahi() {

@@ -5,11 +5,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/disk.sh"
 
-skip() {
-    printf '%s: skipped: %s\n' "$script" "$*"
-    exit 77
-}
-
 mkdir -p "$tmp/disk" "$tmp/a"
 [ "$(id -u)" -eq 0 ] || skip "mounting needs root"
 small_disk "$tmp/disk" 96M || skip "nothing can be mounted here"

@@ -6,10 +6,6 @@
 
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-skip() {
-    printf '%s: SKIPPED: %s\n' "$script" "$*" >&2
-    exit 77
-}
 [ "$(id -u)" -eq 0 ] || skip "only root may name a host"
 unshare --uts true 2>"$err" || skip "no namespace for a host's name: $(cat "$err")"
 [ "$(nproc)" -ge 2 ] || skip "it needs two processors"

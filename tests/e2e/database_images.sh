@@ -2,6 +2,7 @@
 #
 #   postgres_image "$tmp/postgres.tar"; redis_image "$tmp/redis.tar"
 # shellcheck shell=bash disable=SC2154
+. "$root/tests/unpacked.sh"
 
 postgres_bin=/usr/lib/postgresql/15/bin
 
@@ -34,10 +35,8 @@ pack_image() {
 postgres_image() {
     local from=/ files=("${postgres_bin#/}"/{postgres,initdb} usr/lib/postgresql/15/lib/{plpgsql,dict_snowball}.so)
     if [ ! -x "$postgres_bin/postgres" ]; then # installing the package would start a server
-        from=$1.package
-        mkdir "$from"
-        (cd "$from" && apt-get download -q postgresql-15 && dpkg-deb -x ./*.deb .) >"$out" 2>"$err" ||
-            fail "cannot download postgresql-15"
+        unpack_once postgresql-15
+        from=$unpacked_root
     fi
     base_tree "$1.root"
     (cd "$from" && cp -r --parents -t "$1.root" "${files[@]}" usr/share/postgresql/15) || fail "cannot copy PostgreSQL"

@@ -1,10 +1,7 @@
 #!/bin/bash
 # A day's work in the dashboard, in Chromium at 390 px and by keyboard: paste a Compose file with two nginx services,
 # deploy a bad setting, find its errors in the chart and the log, and roll back. The script has its own network.
-packages=$(realpath -m "$(dirname "${BASH_SOURCE[0]}")/../../build/bench/nginx")
-nginx=$packages/usr/sbin/nginx
 if [ -z "${FLY_OWN_NET:-}" ] && unshare --net --mount true 2>/dev/null; then
-    [ -x "$nginx" ] || (mkdir -p "$packages" && cd "$packages" && apt-get download -q nginx && dpkg-deb -x nginx_*.deb .)
     FLY_OWN_NET=1 exec unshare --net --mount bash "$0" "$@"
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
@@ -13,7 +10,9 @@ fi
 . "$root/tests/e2e/names.sh"
 . "$root/tests/e2e/git_server.sh"
 [ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
-[ -x "$nginx" ] || fail "cannot download Debian's nginx"
+. "$root/tests/unpacked.sh"
+unpack_once nginx
+nginx=$unpacked_root/usr/sbin/nginx
 
 # blob TYPE FILE - stores the file in the registry, and prints its descriptor
 blob() {

@@ -11,6 +11,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/netns.sh"
 export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
+etcd_members=0 # the hosts behave alike whether or not this machine has etcd; with_etcd changes that
 
 space() { printf '%s%s\n' "$FLY_NETNS_PREFIX" "$1"; }
 
@@ -22,7 +23,8 @@ host() {
     ip -n "$(space lan)" link set "p$1" master br0 up
     ip -n "$(space "$1")" link set eth0 up
     mkdir -p "$tmp/h$1" "$tmp/home$1/.config/flylight"
-    printf '{"state": "%s"}\n' "$tmp/home$1/state" >"$tmp/home$1/.config/flylight/flynode.json"
+    printf '{"state": "%s", "members": %d}\n' "$tmp/home$1/state" "$etcd_members" \
+        >"$tmp/home$1/.config/flylight/flynode.json"
 }
 
 hosts_up() {

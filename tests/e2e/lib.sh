@@ -23,13 +23,13 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$root/deploy/lib.sh"
 
 FLY_BIN=${FLY_BIN:-$root/build/release/bin}
-export PATH=$FLY_BIN:$PATH LC_ALL=C
+export PATH=$FLY_BIN:$PATH:/usr/sbin:/sbin LC_ALL=C
 # a sanitizer's report must not look like an answer; nothing of the caller's may leak in
 export ASAN_OPTIONS=${ASAN_OPTIONS:-exitcode=99}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$root/tests/lsan.supp:print_suppressions=0}
 unset FLYRPC_ADDR FLYRPC_EDGE FLYRPC_CA FLYRPC_TOKEN FLYNODE_FAILPOINTS
 # a door of its own, and HAProxy, would take a port that another script chose
-tmp=$(mktemp -d "${TMPDIR:-/tmp}/fly-e2e.XXXXXX")
+tmp=$(mktemp -d "${TMPDIR:-/tmp}/e2e.XXXX")
 # Scripts start these thousands of times. jq 1.6 takes ten times as long to start as gojq, and so does a python3
 # behind a version manager.
 mkdir "$tmp/tools"
@@ -49,8 +49,9 @@ now_at=
 declare -A node_pid=() node_port=() node_gossip=() node_pub=() serving_seen=()
 founder=
 join_token=
-call_s=${FLY_CALL_S:-$((60 * ${FLY_SLOW:-1}))} # no single command may take longer
-ready_s=${FLY_READY_S:-60}                      # sanitizer builds on a busy machine are slow
+cpu_count=$(nproc)
+call_s=${FLY_CALL_S:-$((180 * ${FLY_SLOW:-1}))} # ends a command that hangs
+ready_s=${FLY_READY_S:-60}                       # sanitizer builds on a busy machine are slow
 
 cleanup() {
     local code=$? name
@@ -65,7 +66,7 @@ cleanup() {
     rm -rf "${TMPDIR:-/tmp}/fly-ports-$(id -u)"/*."$$"
     if [ -n "${FLY_KEEP:-}" ] && [ "$code" -ne 0 ]; then
         printf '%s: left for you: %s\n' "$script" "$tmp" >&2
-    else
+    elif [ -z "${FLY_ISOLATED:-}" ]; then # else tests/runner/isolate looks for cgroups there first
         rm -rf "$tmp"
     fi
     exit "$code"
@@ -92,6 +93,28 @@ fail() {
     [ "$BASHPID" = "$$" ] || kill -TERM "$$"
     exit 1
 }
+
+# skip WORDS - ends the script as skipped; not from a subshell
+skip() {
+    printf '%s: skipped: %s\n' "$script" "$*"
+    exit 77
+}
+
+# skip_part WORDS - the script leaves a part out, and `tests/run` lists why
+skip_part() { printf '%s: skipped: %s\n' "$script" "$*"; }
+
+# needs PROGRAM... - skips the script unless these are installed; "python3:NAME" is a Python module
+needs() {
+    local each
+    for each; do
+        case $each in
+        python3:*) python3 -c 'import importlib.util, sys; sys.exit(not importlib.util.find_spec(sys.argv[1]))' "${each#*:}" ;;
+        *) [ -x "$(command -v "$each")" ] ;;
+        esac 2>/dev/null || skip "needs ${each/#python3:/the Python module }"
+    done
+}
+
+needs_root() { [ "$EUID" -eq 0 ] || skip "needs root"; }
 
 # step WORDS - what the script is about to show; printed, and named when it fails
 step() {
@@ -167,14 +190,19 @@ expect_equal() {
 }
 
 # wait_for SECONDS WHAT COMMAND... - polls until the command is content; what takes long is asked less often,
-# for each question costs other tests their processor
+# for each question costs other tests their processor. SECONDS are those of an idle machine: while N processes wait
+# for each core, the limit runs N times slower, and at most ten times.
 wait_for() {
-    local limit=$(($1 * ${FLY_SLOW:-1})) what=$2 start=$SECONDS turn=0
+    local limit=$(($1 * ${FLY_SLOW:-1})) what=$2 start=$SECONDS turn=0 spent_us=0 polled_us=${EPOCHREALTIME/[.,]/} runnable
     shift 2
     until "$@"; do
-        [ $((SECONDS - start)) -lt "$limit" ] || fail "waited $limit s for $what"
+        [ "$spent_us" -lt $((limit * 1000000)) ] || fail "waited $((SECONDS - start)) s for $what"
         sleep "0.$((turn < 10 ? 0 : 2))5"
         turn=$((turn + 1))
+        IFS=' /' read -r _ _ _ runnable _ </proc/loadavg
+        runnable=$((runnable < cpu_count ? cpu_count : runnable > 10 * cpu_count ? 10 * cpu_count : runnable))
+        spent_us=$((spent_us + (${EPOCHREALTIME/[.,]/} - polled_us) * cpu_count / runnable))
+        polled_us=${EPOCHREALTIME/[.,]/}
     done
 }
 

@@ -11,18 +11,12 @@
 
 export FLY_NETNS_PREFIX=fly$$- FLY_NETNS_DIR=$tmp/netns FLY_BIN
 
-netns_skip() {
-    printf '%s: SKIPPED: %s\n' "$script" "$*" >&2
-    exit 77
-}
-
 netns_need() {
     local why
-    [ "$(id -u)" -eq 0 ] || netns_skip "only root may make network namespaces"
-    command -v ip >/dev/null || netns_skip "there is no ip: apt-get install iproute2"
-    command -v nft >/dev/null || netns_skip "there is no nft: apt-get install nftables"
+    needs_root
+    needs ip nft
     why=$(ip netns add "${FLY_NETNS_PREFIX}try" 2>&1) ||
-        netns_skip "this kernel or container gives no network namespaces: $why"
+        skip "needs network namespaces: $why"
     ip netns del "${FLY_NETNS_PREFIX}try"
 }
 

@@ -3,18 +3,9 @@
 # shellcheck shell=bash disable=SC2154
 
 chromium=${CHROMIUM:-/usr/bin/chromium}
-skip() {
-    echo "$script: skipped: $*"
-    exit 77
-}
-[ -x "$chromium" ] || skip "no $chromium"
-node_is=$(node -p 'const [a, b] = process.versions.node.split("."); a > 20 || (a == 20 && b >= 19)' \
-    2>/dev/null) || skip "no node"
-[ "$node_is" = true ] || skip "node is older than 20.19"
-for FLY_WEB in "$root/dash/web" "$root/build/web" none; do
-    [ ! -d "$FLY_WEB/node_modules/playwright-core" ] || break
-done
-[ "$FLY_WEB" != none ] || skip "no packages: cd dash/web && npm ci, or tests/lint/dist_rebuild"
+needs "$chromium"
+said=$("$root/tests/runner/fetch" web) || skip "${said##*skipped: }"
+FLY_WEB=$root/build/web
 export FLY_WEB CHROMIUM=$chromium
 
 # browse SCRIPT SECONDS - a script of tests/e2e/web, with the dashboard at $DASH_URL

@@ -1,13 +1,17 @@
 # Lints read the sources and the release archives, so they run in one build: without sanitizers.
 
 if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
+    set(calls_needs ${product})
+    set(purity_needs ${product})
+    set(tidy_needs ${product} test_plugin test_rpc_interop) # for their generated headers
     foreach(lint arrows banned calls dist dist_rebuild docs eslint folders format older purity recursion shell size
             python tidy types)
-        add_test(NAME lint.${lint}
-            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${lint} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-        set_tests_properties(lint.${lint} PROPERTIES LABELS lint SKIP_RETURN_CODE 77)
+        fly_test(NAME lint.${lint}
+            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${lint} ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} NEEDS ${${lint}_needs})
+        set_tests_properties(lint.${lint} PROPERTIES LABELS lint)
     endforeach()
-    add_test(NAME lint.selftest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest ${CMAKE_BINARY_DIR})
+    fly_test(NAME lint.selftest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest ${CMAKE_BINARY_DIR}
+        NEEDS ${product})
     set_tests_properties(lint.dist_rebuild PROPERTIES COST 200)
     set_tests_properties(lint.eslint lint.selftest lint.shell lint.tidy lint.types PROPERTIES LABELS "lint;slow"
         COST 40 PROCESSORS 3)

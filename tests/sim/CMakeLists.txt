@@ -8,15 +8,15 @@ else()
     set(seeds 150)
     set(few 20)
 endif()
-add_test(NAME sim.seeds COMMAND sim_run --seed 2000 --seeds ${seeds})
-add_test(NAME sim.replay COMMAND sim_run --seed 5000 --seeds ${few} --twice)
-add_test(NAME sim.long COMMAND sim_run --seed 9000 --seeds ${few} --steps 30000)
-add_test(NAME sim.today COMMAND bash -c
+fly_test(NAME sim.seeds COMMAND sim_run --seed 2000 --seeds ${seeds})
+fly_test(NAME sim.replay COMMAND sim_run --seed 5000 --seeds ${few} --twice)
+fly_test(NAME sim.long COMMAND sim_run --seed 9000 --seeds ${few} --steps 30000)
+fly_test(NAME sim.today COMMAND bash -c
     "exec $<TARGET_FILE:sim_run> --seed $(date -u +%Y%m%d)000 --seeds ${seeds}")
 set_tests_properties(sim.seeds sim.replay sim.long sim.today PROPERTIES LABELS sim)
 if(NOT FLY_SANITIZE)
-    add_test(NAME sim.cover COMMAND sim_run --seed 1 --seeds 1000 --cover) # of fewer, not every case is seen
-    add_test(NAME sim.mutants # the runner builds by itself
+    fly_test(NAME sim.cover COMMAND sim_run --seed 1 --seeds 1000 --cover) # of fewer, not every case is seen
+    fly_test(NAME sim.mutants # the runner builds by itself
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run ${CMAKE_CURRENT_BINARY_DIR}/mutants)
     set_tests_properties(sim.cover sim.mutants PROPERTIES LABELS "sim;slow" COST 100 PROCESSORS 2)
 endif()

@@ -7,16 +7,16 @@ target_link_options(sim_gossip PRIVATE -Wl,--wrap=crypto_sign_final_verify
     -Wl,--wrap=crypto_scalarmult -Wl,--wrap=crypto_sign_ed25519_pk_to_curve25519)
 
 if(FLY_SANITIZE) # a seed takes ten times as long
-    add_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 1)
+    fly_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 1)
     set(all sim.gossip)
 else()
-    add_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 4)
-    add_test(NAME sim.gossip_sweep COMMAND sim_gossip --seed 5 --seeds 16)
+    fly_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 4)
+    fly_test(NAME sim.gossip_sweep COMMAND sim_gossip --seed 5 --seeds 16)
     set_tests_properties(sim.gossip_sweep PROPERTIES LABELS "sim;slow" COST 40)
-    add_test(NAME sim.gossip_replay COMMAND sim_gossip --seed 500 --seeds 1 --twice)
-    add_test(NAME sim.gossip_today COMMAND bash -c
+    fly_test(NAME sim.gossip_replay COMMAND sim_gossip --seed 500 --seeds 1 --twice)
+    fly_test(NAME sim.gossip_today COMMAND bash -c
         "exec $<TARGET_FILE:sim_gossip> --seed $(date -u +%Y%m%d)00 --seeds 4")
-    add_test(NAME sim.gossip_mutants # the runner builds by itself
+    fly_test(NAME sim.gossip_mutants # the runner builds by itself
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run ${CMAKE_CURRENT_BINARY_DIR}/mutants)
     set(all sim.gossip sim.gossip_replay sim.gossip_today sim.gossip_mutants)
 endif()

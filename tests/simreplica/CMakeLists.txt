@@ -5,13 +5,13 @@ add_executable(sim_replica ${simreplica_sources})
 target_link_libraries(sim_replica PRIVATE fly_replica fly_options fly_sanitize)
 
 if(FLY_SANITIZE) # a seed takes ten times as long
-    add_test(NAME sim.replica COMMAND sim_replica --seeds 20)
+    fly_test(NAME sim.replica COMMAND sim_replica --seeds 20)
     set(all sim.replica)
 else()
-    add_test(NAME sim.replica COMMAND sim_replica --seeds 200 --cover)
-    add_test(NAME sim.replica_today COMMAND bash -c
+    fly_test(NAME sim.replica COMMAND sim_replica --seeds 200 --cover)
+    fly_test(NAME sim.replica_today COMMAND bash -c
         "exec $<TARGET_FILE:sim_replica> --seed $(date -u +%Y%m%d)000 --seeds 200")
-    add_test(NAME sim.replica_mutants # the runner builds by itself
+    fly_test(NAME sim.replica_mutants # the runner builds by itself
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run ${CMAKE_CURRENT_BINARY_DIR}/mutants)
     set(all sim.replica sim.replica_today sim.replica_mutants)
 endif()

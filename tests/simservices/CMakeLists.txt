@@ -5,8 +5,8 @@ add_executable(sim_services ${simservices_sources})
 target_link_libraries(sim_services PRIVATE fly_apps fly_options fly_sanitize)
 
 if(FLY_SANITIZE) # a seed takes ten times as long
-    add_test(NAME sim.services COMMAND sim_services 1 15)
+    fly_test(NAME sim.services COMMAND sim_services 1 15)
 else()
-    add_test(NAME sim.services COMMAND sim_services 1 150)
+    fly_test(NAME sim.services COMMAND sim_services 1 150)
 endif()
 set_tests_properties(sim.services PROPERTIES LABELS sim)

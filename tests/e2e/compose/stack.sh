@@ -22,21 +22,6 @@ registry=127.0.0.1:5000
 # image_add FILE... - copies installed files or directories into the image
 image_add() { cp -rL --parents -t "$tree" "$@" || fail "cannot copy $*"; }
 
-# image_unpack PACKAGE... - without dependencies. The packages are cached below build/bench.
-image_unpack() {
-    local cache=$root/build/bench/packages package
-    mkdir -p "$cache"
-    for package in "$@"; do
-        (
-            cd "$cache" && exec 9>lock && flock 9 || exit
-            compgen -G "${package}_*.deb" || apt-get download -q "$package" ||
-                { apt-get update -q && apt-get download -q "$package"; } || exit
-            dpkg-deb --fsys-tarfile "${package}"_*.deb |
-                tar -x -C "$tree" --keep-directory-symlink --exclude=./usr/share/{doc,man,locale}
-        ) >"$out" 2>"$err" </dev/null || fail "cannot unpack $package"
-    done
-}
-
 # image_begin NAME [PACKAGE...] - sets `tree` to a new root directory with a shell, basic tools and the packages
 image_begin() {
     local name
@@ -48,7 +33,7 @@ image_begin() {
     image_add /usr/bin/{sh,cat,chmod,chown,cp,env,grep,id,ls,mkdir,mv,rm,sed,setpriv,sleep,sync,touch}
     printf 'root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n' >"$tree/etc/passwd"
     printf 'root:x:0:\nnogroup:x:65534:\n' >"$tree/etc/group"
-    image_unpack "${@:2}"
+    unpack_into "$tree" "${@:2}"
 }
 
 # image_user NAME ID - adds a user and a group

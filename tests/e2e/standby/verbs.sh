@@ -9,6 +9,7 @@ volumes=()
 with_etcd() {
     unpacked etcd etcd-server
     PATH=$PATH:${program%/*}
+    etcd_members=3
 }
 has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
 await_quorum() {

@@ -16,6 +16,7 @@
 #include "client/remote/sandbox.h"
 #include "proto/base/check.h"
 #include "proto/model/edge_worker.h"
+#include "tests/unit/support/skip.h"
 
 enum { OPENED, DENIED, BROKEN };
 
@@ -56,7 +57,7 @@ static void test_only_its_directory_and_the_system(void **state)
     (void)state;
     if (syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) <
         EDGE_WORKER_LANDLOCK_MIN) {
-        skip();
+        skip_because("needs a kernel with Landlock");
     }
     (void)snprintf(environment, sizeof environment, "/proc/%d/environ", (int)getpid());
     assert_true(scratch_folder(root));

@@ -18,6 +18,7 @@
 #include "gossip/udp_address.h"
 #include "gossip/udp_socket.h"
 #include "proto/base/clock.h"
+#include "tests/unit/support/skip.h"
 
 enum { PATIENCE_MS = 30000 };
 
@@ -320,7 +321,7 @@ static void test_trouble_of_another(void **state)
         if (!say_icmp(rows[i].v6, rows[i].type, rows[i].code, a.port)) {
             udp_socket_close(&a);
             udp_socket_close(&b);
-            skip();
+            skip_because("needs root, for raw sockets");
         }
         await(a.fd, POLLERR);
         if (!udp_socket_send(&a, &to, "x", 1)) {

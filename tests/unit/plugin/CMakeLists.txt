@@ -23,6 +23,6 @@ target_compile_definitions(test_plugin PRIVATE FLY_DESCRIPTORS="${CMAKE_CURRENT_
 # The plug-in as built with this preset's sanitizers, against .proto files with mistakes.
 add_executable(protoc-gen-flyrpc-checked ${PROJECT_SOURCE_DIR}/proto/plugin/main.c)
 target_link_libraries(protoc-gen-flyrpc-checked PRIVATE fly_plugin fly_options fly_sanitize)
-add_test(NAME unit.plugin_mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes
+fly_test(NAME unit.plugin_mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes
     $<TARGET_FILE:protoc-gen-flyrpc-checked> ${PROJECT_SOURCE_DIR}/proto)
 set_tests_properties(unit.plugin_mistakes PROPERTIES LABELS unit TIMEOUT 120)

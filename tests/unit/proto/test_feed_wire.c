@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 
 #include "tests/unit/support/feed_fixture.h"
+#include "tests/unit/support/skip.h"
 
 /* --- who speaks the transport, but is none of ours --- */
 
@@ -326,7 +327,7 @@ static void test_full(void **state)
     limit.rlim_cur = limit.rlim_max;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     if (limit.rlim_cur < 4 * FEED_URLS_MAX) {
-        skip();
+        skip_because("needs a higher limit of open files");
     }
     mute_begin(&m, true);
     reader_init(&r, 1);

@@ -29,6 +29,7 @@
 #include "proto/model/vmid.h"
 #include "proto/model/workload.h"
 #include "tests/unit/support/fork_quietly.h"
+#include "tests/unit/support/skip.h"
 
 enum { TICKET = 42, PORT_MIN = 21000, PORT_MAX = 21099 };
 
@@ -345,7 +346,7 @@ static void test_life(void **state)
 
     (void)state;
     if (!can_run()) {
-        skip();
+        skip_because("needs root and crun");
     }
     init_log(&slice);
     start_in_another_process(&slice, command, FLY_ARRAY_COUNT(command));
@@ -380,7 +381,7 @@ static void test_refused(void **state)
 
     (void)state;
     if (!can_run()) {
-        skip();
+        skip_because("needs root and crun");
     }
     init_log(&slice);
     begin_agent(&slice);
@@ -396,7 +397,7 @@ static void test_useless(void **state)
 {
     (void)state;
     if (!can_run()) {
-        skip();
+        skip_because("needs root and crun");
     }
     init_log(&slice);
     begin_agent(&slice);

@@ -23,6 +23,7 @@
 #include "node/agent/agent_parts.h"
 #include "proto/base/id.h"
 #include "proto/model/workload.h"
+#include "tests/unit/support/skip.h"
 #include "tests/unit/support/state_folder.h"
 
 enum { BLOCK = 512, PART = 700 };
@@ -311,7 +312,7 @@ static void test_full(void **state)
 
     (void)state;
     if (!small_disk) {
-        skip();
+        skip_because("needs a file system that it can mount");
     }
     build(&old, "a", "old");
     build(&older, "a", "older");
@@ -380,7 +381,7 @@ int main(void)
 
     if (geteuid() != 0) {
         (void)puts("skipped: flylayer needs root");
-        return 0;
+        return 77;
     }
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -18,6 +18,7 @@
 #include "node/names/haproxy.h"
 #include "node/names/plan.h"
 #include "proto/base/clock.h"
+#include "tests/unit/support/skip.h"
 
 enum { PATIENCE_MS = 120000 };
 
@@ -104,7 +105,7 @@ static void test_growth(void **state)
 
     (void)state;
     if (access("/usr/sbin/haproxy", X_OK) != 0) {
-        skip();
+        skip_because("needs /usr/sbin/haproxy");
     }
     const int app = listen_anywhere(&port);
     (void)close(listen_anywhere(&config.names.address.port));

@@ -17,6 +17,7 @@
 #include "tests/unit/support/fork_quietly.h"
 #include "tests/unit/support/journal_fault.h"
 #include "tests/unit/support/journal_room.h"
+#include "tests/unit/support/skip.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -429,8 +430,7 @@ static void test_a_really_full_disk(void **state)
     snprintf(slice, sizeof slice, "%s/slice", dir);
     snprintf(fill, sizeof fill, "%s/fill", dir);
     if (geteuid() != 0 || !small_disk_mount(dir, slice, fill)) {
-        print_message("no small file system can be mounted here\n");
-        skip();
+        skip_because("needs a file system that it can mount");
     }
     life_init(slice);
     room.config.snapshot_bytes = 64 * 1024 * 1024; /* which would make room */
