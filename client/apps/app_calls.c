@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_departures.h"
 #include "client/spec/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -16,6 +17,7 @@ enum {
     POLL_FIRST_MS = 10, /* plus a fiftieth of the time waited */
     POLL_MAX_MS = 100,
     START_MS = 60000,
+    SILENT_MS = 15000, /* as long as the cluster waits before it replaces a host's replicas */
     FIRST_PROGRESS_MS = 3000,
     PROGRESS_MS = 10000,
 };
@@ -309,18 +311,34 @@ int app_wait(struct command *command, const char *owner, const char *name,
              const struct app_wait *wait, struct app_view *view)
 {
     const int64_t began_ms = fly_clock_boot_ms();
-    const int64_t until_ms = began_ms + wait->timeout_ms;
-    int code = app_get(command, owner, name, view);
+    const int64_t until_ms = wait->timeout_ms != 0 ? began_ms + wait->timeout_ms : INT64_MAX;
+    struct app_departures departures = {0};
+    int64_t silent_ms = 0; /* since when only a silent host has kept the wait from ending */
 
-    while (code == EXIT_DONE && view->status != NULL && !wait->done(wait->user, view->status)) {
-        if (wait->timeout_ms != 0 && fly_clock_boot_ms() >= until_ms) {
-            return EXIT_DEADLINE;
+    app_departures_see_vm(&departures, wait->replica);
+    app_departures_see(&departures, view->status);
+    int code = app_get(command, owner, name, view);
+    while (code == EXIT_DONE && view->status != NULL) {
+        app_departures_see(&departures, view->status);
+        const bool done = wait->done(wait->user, view->status);
+        if (done && app_departures_confirm(&departures, command, view->status)) {
+            break;
         }
-        const int64_t pause_ms = POLL_FIRST_MS + (fly_clock_boot_ms() - began_ms) / 50;
-        if (!session_pause(pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS)) {
-            return EXIT_INTERRUPTED;
+        const int64_t now_ms = fly_clock_boot_ms();
+        silent_ms = !done ? 0 : silent_ms != 0 ? silent_ms : now_ms;
+        if (done && (now_ms >= until_ms || now_ms - silent_ms >= SILENT_MS)) {
+            app_departures_warn(&departures, command, view->status);
+            break;
         }
-        code = app_get(command, view->app->owner, view->app->name, view);
+        const int64_t pause_ms = POLL_FIRST_MS + (now_ms - began_ms) / 50;
+        if (now_ms >= until_ms) {
+            code = EXIT_DEADLINE;
+        } else if (!session_pause(pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS)) {
+            code = EXIT_INTERRUPTED;
+        } else {
+            code = app_get(command, view->app->owner, view->app->name, view);
+        }
     }
+    app_departures_fini(&departures);
     return code;
 }

@@ -58,7 +58,8 @@ struct app_wait {
     /* Called with each status that is read. It may print progress. */
     bool (*done)(void *user, const Fly__V1__AppStatus *status);
     void *user;
-    int64_t timeout_ms; /* 0: no limit */
+    int64_t timeout_ms;         /* 0: no limit */
+    const Fly__V1__Vm *replica; /* one that the caller knows from elsewhere; may be NULL */
 };
 
 /* A condition for `done`, which ignores `user`. */
@@ -79,8 +80,9 @@ void app_say_stopping(struct app_progress *progress, const Fly__V1__AppStatus *s
 void app_say_killed(struct command *command, const Fly__V1__Vm *before);
 
 /* Reads the app until `done` is true, and tolerates an edge or a coordinator that restarts. `view`
- * then has the last status. EXIT_DEADLINE (the timeout passed) and EXIT_INTERRUPTED are returned
- * without a message. */
+ * then has the last status. A replica that the status stops listing must have ended; after 15 s
+ * without an answer from its host, the wait ends with a warning. EXIT_DEADLINE (the timeout passed)
+ * and EXIT_INTERRUPTED are returned without a message. */
 int app_wait(struct command *command, const char *owner, const char *name,
              const struct app_wait *wait, struct app_view *view);
 

@@ -126,7 +126,7 @@ static int report(struct command *command, const Fly__V1__App *app, const char *
 {
     struct watch watch = {.progress.command = command, .service = service};
     struct app_wait wait = {runs ? start_has_ended : has_stopped, &watch,
-                            command->timeout_given_ms};
+                            .timeout_ms = command->timeout_given_ms};
     struct app_view view = {0};
 
     if (runs && wait.timeout_ms == 0) {

@@ -117,7 +117,7 @@ static int ask(struct command *command, const struct move *move, struct app_view
 static int wait_for_move(struct command *command, struct move *move, struct app_view *view,
                          char why[static RPC_TEXT_SIZE])
 {
-    const struct app_wait wait = {.done = move_has_ended, .user = move};
+    const struct app_wait wait = {.done = move_has_ended, .user = move, .replica = move->vm};
 
     move->until_ms = fly_clock_boot_ms() + app_start_limit_ms(view->app);
     const int code = app_wait(command, move->vm->subject, move->vm->name, &wait, view);
@@ -140,8 +140,10 @@ static bool is_gone(void *user, const Fly__V1__AppStatus *status)
 /* The replica has already stopped, and its host only has to destroy it. */
 static int wait_for_removal(struct command *command, struct move *move, struct app_view *view)
 {
-    const struct app_wait wait = {
-        .done = is_gone, .user = move, .timeout_ms = app_start_limit_ms(view->app)};
+    const struct app_wait wait = {.done = is_gone,
+                                  .user = move,
+                                  .replica = move->vm,
+                                  .timeout_ms = app_start_limit_ms(view->app)};
     const int code = app_wait(command, move->vm->subject, move->vm->name, &wait, view);
 
     return code == EXIT_DEADLINE ? EXIT_DONE : code;

@@ -29,7 +29,8 @@ static void say_kept_volumes(const struct command *command, const Fly__V1__AppRe
 static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *before)
 {
     struct app_progress progress = {.command = command};
-    const struct app_wait wait = {replicas_are_gone, &progress, command->timeout_given_ms};
+    const struct app_wait wait = {replicas_are_gone, &progress,
+                                  .timeout_ms = command->timeout_given_ms};
     struct app_view view = {0};
     const int code = app_wait(command, before->app->owner, before->app->name, &wait, &view);
 

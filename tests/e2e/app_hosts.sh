@@ -7,7 +7,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/hosts.sh"
-[ -x /usr/sbin/haproxy ] || { echo "$script: skipped: needs haproxy"; exit 77; }
+needs /usr/sbin/haproxy
 
 kill_processes_of() { ip netns pids "$(space "$1")" | xargs -r kill -KILL 2>/dev/null || true; }
 

@@ -42,6 +42,18 @@ find_replica() {
     vm=$(json_get '.[0].id')
 }
 
+status_omits_replica() { flyrpc rpc call --json fly.v1.Apps/Get '{"name":"shop"}' >"$out" && ! grep -q "\"$vm\"" "$out"; }
+
+# outlasts_silent_host PID - the drain does not take a host that stops answering for one whose replica has ended
+outlasts_silent_host() {
+    freeze two
+    wait_for 60 "the app's status to omit the replica" status_omits_replica
+    expect_exit 0 flyrpc apps show shop # the drain reads the status at least as often
+    thaw two
+    process_mark "$1" >/dev/null || grep -q "replica $vm may still run" "$tmp/command" ||
+        fail "drain returned while the host was silent: $(cat "$tmp/command")"
+}
+
 # stops_in_order SIGNAL COMMAND... - the command stops $vm during a POST
 stops_in_order() {
     local command
@@ -54,6 +66,7 @@ stops_in_order() {
     wait_for 60 "the keeper to drain" keeper_is_stopping
     wait_for 60 "the VM to leave the load balancer" not_routed
     ! recorded SIG || fail "the signal came during the request"
+    [ "$3" != drain ] || outlasts_silent_host "$command"
     printf id >&7
     timeout "$call_s" cat <&7 >"$out"
     exec 7>&-

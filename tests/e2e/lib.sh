@@ -132,11 +132,11 @@ lock_port() {
     [ "$(find "$locks" -name "$1.*" | wc -l)" -eq 1 ] || { rm -f "$locks/$1.$$"; return 1; }
 }
 
-# Takes a TCP port that nobody listens on, below the kernel's own choices. Sets `port`.
+# Takes a TCP port that nobody listens on, below the stable ports of apps and the kernel's own choices. Sets `port`.
 free_port() {
     local turn
     for ((turn = 0; turn < 200; turn++)); do
-        port=$((20000 + RANDOM % 12000))
+        port=$((20000 + RANDOM % 10000))
         lock_port "$port" || continue
         (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || return 0
     done

@@ -1,7 +1,7 @@
 # names.sh - the verbs of scripts that ask VMs by their names, after lib.sh and run.sh: an edge that listens at $at,
 # and a host whose HAProxy listens at $hosts. Ends the script as skipped where there is no HAProxy.
 # shellcheck shell=bash disable=SC2034,SC2154
-[ -x /usr/sbin/haproxy ] || { echo "$script: skipped: needs haproxy"; exit 77; }
+needs /usr/sbin/haproxy
 
 # HAProxy outlives its node, and a script must not leave one
 # proxies NODE - its processes; *: those of all
@@ -61,7 +61,7 @@ launch() {
     expect_exit 0 flyrpc launch "${small[@]}" --name "$1" -- python3 -c "$program"
     vm=$(json_get .id)
 }
-ask() { curl -sS -m 20 -o "$out" -w '%{http_code}' -H "Host: $1" "http://$at/${2:-}" 2>"$err"; }
+ask() { curl -sS -m "$call_s" -o "$out" -w '%{http_code}' -H "Host: $1" "http://$at/${2:-}" 2>"$err"; }
 answers() { [ "$(ask "$1")" = "$2" ]; }
 # comes_to NAME VM - a request for the name is answered by it
 comes_to() { answers "$1" 200 && [ "$(cat "$out")" = "$2" ]; }
@@ -76,7 +76,7 @@ wrong, count, answered = [], [0], set()
 def ask():
     while not os.path.exists(sys.argv[2]):
         try:
-            c = http.client.HTTPConnection(sys.argv[1], timeout=30)
+            c = http.client.HTTPConnection(sys.argv[1], timeout=180)
             c.request("GET", "/", headers={"Host": "shop.localhost"})
             r = c.getresponse()
             vm = r.read().decode()

@@ -2,8 +2,8 @@
 # they are about. Ends the script as skipped where nothing can run.
 # shellcheck shell=bash disable=SC2034,SC2154
 
-[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root"; exit 77; }
-command -v crun >/dev/null || { echo "$script: skipped: needs crun"; exit 77; }
+needs_root
+needs crun slirp4netns mke2fs
 vm=
 # ports that no other script's VMs get: theirs would answer where ours had gone. Sets `vm_ports`. Hosts that start
 # VMs at the same moment need a range each.

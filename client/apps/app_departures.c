@@ -1,0 +1,106 @@
+#include "client/apps/app_departures.h"
+
+#include <string.h>
+
+#include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
+
+/* A standby reports the replicas of a lost host with VM_REASON_HOST; commands explain that case. */
+static bool may_run(const Fly__V1__Vm *vm)
+{
+    return vm->state != FLY__V1__VM_STATE__VM_STATE_STOPPED &&
+           vm->state != FLY__V1__VM_STATE__VM_STATE_FAILED &&
+           vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
+           vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
+}
+
+void app_departures_fini(struct app_departures *d)
+{
+    json_decref(d->running);
+    d->running = NULL;
+}
+
+void app_departures_see_vm(struct app_departures *d, const Fly__V1__Vm *vm)
+{
+    if (vm == NULL) {
+        return;
+    }
+    if (d->running == NULL) {
+        d->running = json_object();
+        FLY_CHECK(d->running != NULL);
+    }
+    if (may_run(vm)) {
+        (void)json_object_set_new(d->running, vm->id, json_string(vm->machine));
+    } else {
+        (void)json_object_del(d->running, vm->id);
+    }
+}
+
+void app_departures_see(struct app_departures *d, const Fly__V1__AppStatus *status)
+{
+    for (size_t i = 0; status != NULL && i < status->n_replicas; i++) {
+        app_departures_see_vm(d, status->replicas[i]->vm);
+    }
+}
+
+static bool is_listed(const Fly__V1__AppStatus *status, const char *id)
+{
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        if (status->replicas[i]->vm != NULL && strcmp(status->replicas[i]->vm->id, id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_ended(struct command *command, const char *id)
+{
+    Fly__V1__StatusRequest request = FLY__V1__STATUS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+
+    request.vm = (char *)(uintptr_t)id;
+    const enum fly_status status =
+        command_try(command, &rpc_edge_status, &request.base, &reply, NULL);
+    const Fly__V1__Vm *vm =
+        status == FLY_OK ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
+    /* A token that may not read the VM would wait in vain. */
+    const bool ended =
+        vm != NULL ? !may_run(vm) : status == FLY_NOT_FOUND || status == FLY_PERMISSION_DENIED;
+    rpc_reply_fini(&reply);
+    return ended;
+}
+
+bool app_departures_confirm(struct app_departures *d, struct command *command,
+                            const Fly__V1__AppStatus *status)
+{
+    const char *id = NULL;
+    json_t *machine = NULL;
+    void *next = NULL;
+
+    json_object_foreach_safe(d->running, next, id, machine)
+    {
+        if (is_listed(status, id)) {
+            continue;
+        }
+        if (!has_ended(command, id)) {
+            return false;
+        }
+        (void)json_object_del(d->running, id);
+    }
+    return true;
+}
+
+void app_departures_warn(const struct app_departures *d, struct command *command,
+                         const Fly__V1__AppStatus *status)
+{
+    const char *id = NULL;
+    json_t *machine = NULL;
+
+    json_object_foreach(d->running, id, machine)
+    {
+        if (!is_listed(status, id) && !has_ended(command, id)) {
+            command_say(command, "host %s does not answer: replica %s may still run there",
+                        json_string_value(machine), id);
+        }
+    }
+}
