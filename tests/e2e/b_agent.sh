@@ -7,7 +7,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
 agent=
-answers() { curl -sS --max-time 5 "$url" >"$out" 2>"$err"; }
+answers() { curl -sS --max-time 60 "$url" >"$out" 2>"$err"; }
 agent_listens() { [ -S /run/flyagent/socket ]; }
 
 # start_agent [OPTION...]

@@ -2,6 +2,7 @@
 # The clients of docs/guides/CLIENTS.md, one idempotency key across all entry points, and the scopes of HTTP routes.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/grpc.sh"
+needs python3:grpc python3:google.protobuf grpc_python_plugin nngcat
 
 step "the guide shows the examples as they are"
 for file in "$clients"/* "$root/tests/e2e/nng/tour.sh"; do

@@ -7,7 +7,6 @@
 . "$root/tests/e2e/container_image.sh"
 
 runtime=${RUNTIME:-crun}
-command -v "$runtime" >/dev/null || { echo "$script: skipped: needs $runtime"; exit 77; }
 idle='while :; do sleep 1000 & wait; done'
 make_layer
 expect_exit 0 cc -D_GNU_SOURCE -static -o "$layer/usr/bin/system-calls" "$root/tests/e2e/system_calls.c"
@@ -55,6 +54,7 @@ expect_log changed
 runs_as_33() { grep -qsP "^Uid:\t$((ids + 33))\t" /proc/[0-9]*/status; }
 runs_as_33 || fail "the program does not run"
 kill -KILL "$(cat "$vm/lock")"
+wait_for 30 "the keeper to end" keeper_ended
 wait_for 30 "the program to end" eval '! runs_as_33'
 expect_exit 0 flykeeper --clean "$vm"
 nothing_left
@@ -141,4 +141,6 @@ if java=$(readlink -e /usr/bin/java); then
     expect_log "Memory Limit: 256.00M"
     expect_log "Effective CPU Count: 1"
     end_keeper
+else
+    skip_part "the limits that a JVM sees: needs java"
 fi

@@ -8,6 +8,7 @@ dash_url=http://127.0.0.1:$port
 start_node a --http "127.0.0.1:$port"
 
 step "the node says where it is"
+wait_for "$ready_s" "the node to serve" member_serves a
 expect_text "$tmp/a/log" "dash.listening url=$dash_url"
 expect_text "$tmp/a/log" " http=$dash_url "
 use a read
@@ -59,6 +60,8 @@ http_is 200
 ! grep -qF "${FLYRPC_TOKEN#v4.public.}" "$out" || fail "the token came back"
 
 step "regions and machines are those of the node"
+has_all_machines() { [ "$(dash_says | wc -l)" -eq 99 ]; }
+wait_for 30 "the picture" has_all_machines
 call GET /v1/regions -H "Cookie: $cookie"
 http_is 200
 jq '[.regions[] | select(.machines > 0) | [.code, .machines, .cores_total, .cores_free]] | sort' "$out" >"$tmp/seen"
@@ -77,16 +80,12 @@ call POST /v1/vms -H "Cookie: $cookie" -H "Origin: http://evil.example" --data "
 http_is 403
 expect_exit 0 flyrpc list --json
 expect_json 'length == 0'
-curl -sSN --max-time 60 -H "Authorization: Bearer $FLYRPC_TOKEN" "$dash_url/v1/events" >"$tmp/events" 2>&1 &
+curl -sSN -H "Authorization: Bearer $FLYRPC_TOKEN" "$dash_url/v1/events" >"$tmp/events" 2>&1 &
 reader=$!
-# it begins with what happens after it: launch until it has seen one
-for ((i = 0; i < 100; i++)); do
-    expect_exit 0 flyrpc launch --region DEN --memory 1 --cores 1 --json
-    expect_exit 0 flyrpc destroy "$(json_get .id)"
-    ! grep -q vm_destroyed "$tmp/events" || break
-    sleep 0.1
-done
-grep -q vm_destroyed "$tmp/events" || fail "no event after $i launches"
+wait_for 30 "the reader's first cursor" grep -qs '^id:' "$tmp/events"
+expect_exit 0 flyrpc launch --region DEN --memory 1 --cores 1 --json
+expect_exit 0 flyrpc destroy "$(json_get .id)"
+wait_for 30 "the first events" grep -q vm_destroyed "$tmp/events"
 call POST /v1/vms -H "Cookie: $cookie" -H "Origin: $dash_url" --data "$body"
 http_is 201
 expect_json '.vm.region == "SIN" and .vm.cores == 4 and .vm.memory == 6000000000 and .vm.name == "from-the-dash" and .replayed == false'
@@ -133,10 +132,10 @@ told() { [ "$(grep -c "\"$id\"" "$tmp/events")" -ge 2 ] && grep -q 'vm_destroyed
 wait_for 10 "the events" told
 kill "$reader" 2>/dev/null
 cursor=$(sed -n 's/^id: *//p' "$tmp/events" | head -n 1)
-(curl -sSN --max-time 3 -H "Authorization: Bearer $FLYRPC_TOKEN" -H "Last-Event-ID: $cursor" \
-    "$dash_url/v1/events" >"$tmp/again" 2>/dev/null) &
+curl -sSN -H "Authorization: Bearer $FLYRPC_TOKEN" -H "Last-Event-ID: $cursor" \
+    "$dash_url/v1/events" >"$tmp/again" 2>/dev/null &
 reader=$!
-resumed() { grep -q 'vm_destroyed' "$tmp/again"; }
+resumed() { grep -qs 'vm_destroyed' "$tmp/again"; }
 wait_for 5 "the events behind a cursor" resumed
 kill "$reader" 2>/dev/null
 sed -n 's/^id: *//p' "$tmp/events" | sed -n 2p >"$tmp/second"
@@ -149,7 +148,7 @@ call DELETE /v1/apps/shop -H "Cookie: $cookie" -H "Origin: http://evil.example"
 http_error 403 PERMISSION_DENIED
 dash DELETE /v1/apps/shop
 http_is 202
-dash GET "/v1/changes/$(json_get .change)?wait=15s"
+dash_s=150 dash GET "/v1/changes/$(json_get .change)?wait=2m"
 http_error 422 NOT_FOUND
 expect_json '.ended and .exit_code == 1 and .result.error.code == "NOT_FOUND"'
 

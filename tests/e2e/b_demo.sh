@@ -1,9 +1,9 @@
 #!/bin/bash
 # deploy/demo: tmux shows a cluster at work; a worker is killed, and the other one does its job.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-command -v tmux >/dev/null || { echo "b_demo.sh: no tmux: skipped"; exit 77; }
+needs tmux
 
-export FLY_BIN DEMO_PAUSE=0 TERM=xterm
+export FLY_BIN DEMO_PAUSE=0 TERM=xterm SHELL=$BASH # script and tmux would use the login shell, such as nologin
 dir="$tmp/a cluster"
 port=$((10000 + RANDOM % 180 * 50)) # as in b_deploy.sh
 pane() { tmux -S "$dir/demo.tmux" capture-pane -J -p -t "$1" 2>/dev/null; }

@@ -2,7 +2,7 @@
 # deploy --plan: ignore files decide what is uploaded, and files that git ignores cause a warning.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-command -v git >/dev/null || { echo "$script: skipped: needs git"; exit 77; }
+needs git
 free_port
 app=$tmp/app
 plan() { flyrpc deploy --plan --edge "tcp://127.0.0.1:$port" --timeout 100ms "$@"; }

@@ -9,7 +9,8 @@ use_edges regions,launch,read,destroy,watch,admin a
 wait_for 30 "both to see each other" members_are alive a b
 
 step "a cluster that is well"
-expect_exit 0 flyrpc doctor --json
+well() { run flyrpc doctor "$@"; [ "$code" -eq 0 ]; }
+wait_for 30 "the doctor to find nothing" well --json
 expect_json 'all(.[]; .ok and .mend == null) and ([.[].about] | contains(["nodes", "ports", "clocks", "certificates", "versions"]))'
 
 step "a node that is stopped, and one that is gone"
@@ -17,7 +18,6 @@ kill -STOP "${node_pid[b]}"
 finds() { run flyrpc doctor --json; [ "$code" -eq 1 ] && jq -e "$1" "$out" >/dev/null; }
 wait_for 30 "the doctor to miss it" finds 'any(.[]; .about == "nodes" and (.mend // "" | test("members revoke b")))'
 kill -CONT "${node_pid[b]}"
-well() { run flyrpc doctor; [ "$code" -eq 0 ]; }
 wait_for 30 "it to be well again" well
 
 step "who did what"

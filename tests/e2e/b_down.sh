@@ -1,11 +1,9 @@
 #!/bin/bash
 # deploy/down stops programs gracefully before it stops the nodes, and deploy/up starts them again.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+needs_root
+needs crun slirp4netns mke2fs haproxy
 
-if [ "$(id -u)" -ne 0 ] || [ -n "$(packages_missing run names)" ]; then
-    echo "$script: skipped: needs root, crun, slirp4netns and HAProxy"
-    exit 77
-fi
 export FLY_BIN
 unset FLYNODE_RUNTIME FLYNODE_NAMES
 dir="$tmp/a cluster"

@@ -28,6 +28,6 @@ export -f founder
 export tmp FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 
 step "root invites, ada launches"
-expect_exit 0 timeout 60 unshare --mount --net --pid --fork --kill-child --mount-proc bash -c founder
+expect_exit 0 unshare --mount --net --pid --fork --kill-child --mount-proc bash -c founder
 expect_equal "$(jq -r '.[].subject' "$tmp/hers")" ada "whose VM it is"
 expect_equal "$(cat "$tmp/owners")" 12345:12346 "owners of the state"

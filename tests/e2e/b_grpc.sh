@@ -2,6 +2,8 @@
 # The gRPC listener with Debian's python3-grpcio: standard services, errors, bad input, settings and shutdown.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/grpc.sh"
+needs python3:grpc python3:google.protobuf grpc_python_plugin
+[ -d /usr/share/grpc-proto ] || skip "needs the package grpc-proto"
 
 step "stubs for Flylight's services, and for gRPC's own from the package grpc-proto"
 make_stubs
@@ -27,6 +29,7 @@ unset FLYNODE_GRPC
 mkdir -p "$XDG_CONFIG_HOME/flylight"
 echo "{\"grpc\": \"$GRPC_EDGE\"}" >"$XDG_CONFIG_HOME/flylight/flynode.json"
 start_node a
+wait_for "$ready_s" "node a to serve" member_serves a
 rm "$XDG_CONFIG_HOME/flylight/flynode.json"
 expect_equal "$(grpc_of a)" "$GRPC_EDGE" "the listener"
 use a regions,launch,read,watch,admin
@@ -45,6 +48,7 @@ expect_text "$err" "grpc: "
 
 step "a node with its own RPC port takes no further port by default"
 start_node b
+wait_for "$ready_s" "node b to serve" member_serves b
 expect_text "$tmp/b/log" grpc=off
 stop_node b
 

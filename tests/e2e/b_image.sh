@@ -2,6 +2,7 @@
 # A VM whose whole file system is an image, and volumes: what flykeeper makes of unpacked layers.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/keeper.sh"
+needs mke2fs
 
 layers=$tmp/layers
 

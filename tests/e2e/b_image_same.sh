@@ -6,14 +6,12 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/keeper.sh"
 
-for program in umoci crun python3; do
-    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
-done
+needs umoci crun python3
 long=
 case "${1:-}" in
 --long)
     long=1
-    command -v buildah >/dev/null || { echo "$script: skipped: needs buildah"; exit 77; }
+    needs buildah debootstrap
     ;;
 '') ;;
 *) fail "unknown argument $1" ;;

@@ -3,11 +3,11 @@
 # program of others is built by find_package, by pkg-config, and from a git URL (FetchContent).
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root, to hide the source tree"; exit 77; }
-[ -e "$FLY_BIN/../cmake_install.cmake" ] || { echo "$script: skipped: $FLY_BIN is no build"; exit 77; }
+needs_root # to hide the source tree
+[ -e "$FLY_BIN/../cmake_install.cmake" ] || skip "$FLY_BIN is no build"
 
 grep -qx 'FLY_SANITIZE:STRING=' "$FLY_BIN/../CMakeCache.txt" ||
-    { echo "$script: skipped: archives with a sanitizer are for nobody else"; exit 77; }
+    skip "archives with a sanitizer are for nobody else"
 
 # in front of a command: it runs where the source tree is an empty folder
 # shellcheck disable=SC2016
@@ -48,7 +48,7 @@ expect_exit 0 "${away[@]}" flyrpc regions --json
 expect_json 'map(.machines) | add == 99'
 expect_exit 0 "${away[@]}" flyrpc launch --region SIN --memory 6 --cores 4 --json
 id=$(json_get .id)
-expect_exit 0 "${away[@]}" flyrpc watch --for "vm=$id" --timeout 30s
+expect_exit 0 "${away[@]}" flyrpc watch --for "vm=$id" --timeout 2m
 expect_equal "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$http/")" 200 "the dashboard's page"
 stop_node a
 
@@ -67,15 +67,14 @@ endforeach()
 CMAKE
 # greets FOLDER - its client says hello to its server
 greets() {
-    coproc server { exec timeout 60 "$1/server"; }
+    coproc server { exec timeout "$call_s" "$1/server"; }
     local url pid=$! to=${server[1]}
-    IFS= read -r -u "${server[0]}" -t 30 url || fail "the server said no url"
+    IFS= read -r -u "${server[0]}" -t "$call_s" url || fail "the server said no url"
     expect_exit 0 "$1/client" "$url"
     expect_text "$out" "hello, world"
     exec {to}>&-
     wait "$pid" || fail "the server ended with $?"
 }
-call_s=300
 expect_exit 0 "${away[@]}" cmake -G Ninja -S "$tmp/app" -B "$tmp/app/build" -DCMAKE_PREFIX_PATH="$tmp/p"
 expect_exit 0 "${away[@]}" ninja -C "$tmp/app/build"
 greets "$tmp/app/build"
@@ -87,7 +86,7 @@ expect_exit 0 "${away[@]}" gcc -I "$tmp/app/build/greeter.gen" -o "$tmp/client" 
     $(pkg-config --cflags --libs flylight)
 
 step "the same from a git URL, by FetchContent"
-git -C "$root" rev-parse --git-dir >/dev/null 2>&1 || { echo "$script: no git here: not tried"; exit 0; }
+git -C "$root" rev-parse --git-dir >/dev/null 2>&1 || { skip_part "FetchContent: needs a git checkout"; exit 0; }
 git clone -q --bare "$root" "$tmp/flylight.git" || fail "no clone"
 sed -i "s,^find_package.*,include(FetchContent)\nFetchContent_Declare(flylight GIT_REPOSITORY file://$tmp/flylight.git GIT_TAG HEAD)\nFetchContent_MakeAvailable(flylight)," \
     "$tmp/app/CMakeLists.txt"

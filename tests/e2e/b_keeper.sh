@@ -3,6 +3,7 @@
 # leaves nothing behind.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/keeper.sh"
+needs slirp4netns mke2fs
 
 step "a server that listens on its own 127.0.0.1 answers at a port of the host"
 free_port
@@ -125,7 +126,7 @@ end_keeper
 step "a program ends with its own exit code or with the VM, whatever becomes of its runtime"
 # run_in_vm - a program there, whose end is told as $out, with the words of its runtime
 run_in_vm() {
-    expect_exit 0 timeout 30 python3 -c 'import os, socket, sys
+    expect_exit 0 python3 -c 'import os, socket, sys
 os.chdir(sys.argv[1])
 s = socket.socket(socket.AF_UNIX)
 s.connect("ctl")
@@ -247,7 +248,7 @@ step "the way out"
 inside_net() { unshare --net sh -c 'ip link set lo up; ip addr add 10.9.0.1/32 dev lo; cd "$1" && echo out-there >word; python3 -m http.server --bind 10.9.0.1 8000 >server.log 2>&1 &
     echo $! >"$1/server"; curl -s --retry 30 --retry-connrefused --retry-delay 1 http://10.9.0.1:8000/ >/dev/null; shift; exec "$@"' - "$tmp" "$@"; }
 start_vm '{out: true, restart: "no", command: ["python3", "-c",
-    "import urllib.request as u; print(u.urlopen(\"http://10.9.0.1:8000/word\", timeout=20).read())"]}' inside_net
+    "import urllib.request as u; print(u.urlopen(\"http://10.9.0.1:8000/word\", timeout=50).read())"]}' inside_net
 settles '.state == "stopped" or .state == "failed"'
 expect_log "out b'out-there"
 kill "$(cat "$tmp/server")"

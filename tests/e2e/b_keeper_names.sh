@@ -5,10 +5,11 @@
 [ "$(id -u)" -ne 0 ] || [ -n "${OWN_NAMESPACES:-}" ] || OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/keeper.sh"
-hash /usr/sbin/dnsmasq dig || { echo "$script: skipped: needs dnsmasq-base and bind9-dnsutils"; exit 77; }
+needs slirp4netns /usr/sbin/dnsmasq dig
 
 ip link set lo up
-for address in 10.0.2.3/24 192.0.2.53/32 2001:db8::53/128; do expect_exit 0 ip address add "$address" dev lo; done
+for address in 10.0.2.3/24 192.0.2.53/32; do expect_exit 0 ip address add "$address" dev lo; done
+expect_exit 0 ip address add 2001:db8::53/128 dev lo nodad # a tentative address cannot be bound
 echo 'nameserver 127.0.0.53
 search home.test' >"$tmp/resolv.conf"
 echo '127.0.0.1 localhost

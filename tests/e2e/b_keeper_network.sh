@@ -5,6 +5,7 @@
 [ "$(id -u)" -ne 0 ] || [ -n "${OWN_NAMESPACES:-}" ] || OWN_NAMESPACES=1 exec unshare --net --mount bash "$0"
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/keeper.sh"
+needs slirp4netns
 
 port=7000
 traffic=$root/tests/e2e/traffic.py

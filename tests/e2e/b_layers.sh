@@ -3,7 +3,8 @@
 # reaches out of its folder or is not what its digest says.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root"; exit 77; }
+needs_root
+needs zstd xz bzip2 strace
 
 # archive NAME <PYTHON - makes the tar file $tmp/NAME; `add(name, type, **rest)` and `tar` are there
 archive() {

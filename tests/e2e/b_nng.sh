@@ -42,9 +42,13 @@ one_vm c-key-000000001
 
 step "a shell, with nngcat"
 cd "$tmp" || exit 1
-KEY=shell-key-00001 expect_exit 0 bash "$examples/call.sh"
-expect_text "$out" Singapore
-one_vm shell-key-00001
+if command -v nngcat >/dev/null; then
+    KEY=shell-key-00001 expect_exit 0 bash "$examples/call.sh"
+    expect_text "$out" Singapore
+    one_vm shell-key-00001
+else
+    skip_part "the shell example: needs nngcat"
+fi
 
 step "flyrpc itself, for unary methods and watch"
 FLYRPC_ADDR=nng+$EDGE

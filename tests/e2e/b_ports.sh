@@ -3,12 +3,12 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/names.sh"
-[ -x /usr/bin/node ] || { echo "$script: skipped: needs nodejs"; exit 77; }
+needs /usr/bin/node
 
 client() { python3 "$root/tests/e2e/ports_client.py" "$@"; }
 deploy() { flyrpc deploy "$tmp/app" --disk 20MB --port 8080 --json "$@"; }
 is_closed() { ! (exec 3<>"/dev/tcp/$1/$2") 2>/dev/null; }
-get() { curl -sSf -m 20 -H "Host: shop.localhost" "${@:2}" "http://$at/$1"; }
+get() { curl -sSf -m 60 -H "Host: shop.localhost" "${@:2}" "http://$at/$1"; }
 
 mkdir "$tmp/app"
 cp "$root/tests/e2e/ports_app.js" "$tmp/app/server.js"

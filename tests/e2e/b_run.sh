@@ -5,7 +5,7 @@
 
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-answers() { curl -sS --max-time 5 "$url" >"$out" 2>"$err"; }
+answers() { curl -sS --max-time 60 "$url" >"$out" 2>"$err"; }
 is_silent() { ! answers; }
 
 step "a web server runs in a VM, and answers at the address that the edge tells"

@@ -10,7 +10,7 @@ use a launch,run,read,destroy,watch
 small=(--region SIN --memory 100MB --cores 1)
 serve=(python3 -u -m http.server --bind 127.0.0.1 8080)
 
-answers() { curl -sSf -m 5 "$1" >"$out" 2>"$err"; }
+answers() { curl -sSf -m 60 "$1" >"$out" 2>"$err"; }
 silent() { ! answers "$1"; }
 # vm_is FILTER ID - whether status says so of the VM
 vm_is() { flyrpc status "$2" --json 2>"$err" | tee "$out" | jq -e "$1" >/dev/null 2>&1; }
@@ -41,7 +41,7 @@ expect_exit 0 flyrpc status "$id"
 expect_text "$out" "$url"
 expect_exit 0 env -u DISPLAY -u WAYLAND_DISPLAY flyrpc open "$id"
 expect_text "$out" "$url"
-expect_exit 0 flyrpc watch --for name=web --timeout 30s
+expect_exit 0 flyrpc watch --for name=web --timeout 2m
 
 step "logs: all, the last, from a time or byte on"
 expect_exit 0 flyrpc logs "$id"

@@ -2,6 +2,7 @@
 # What the release of commit 7850342 stored opens whole: VMs, keys, machines and events; and it goes on.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/stored.sh"
+needs xz
 
 stored=$root/tests/vectors/stored-7850342
 tar -xJf "$stored/states.tar.xz" -C "$tmp"

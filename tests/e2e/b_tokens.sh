@@ -61,6 +61,8 @@ if LD_PRELOAD=$FLY_BIN/fly_clock.so flynode version >/dev/null 2>&1; then
     start_node a
     use a regions,launch,read,destroy,watch,admin
     expect_exit 77 as "$ada" flyrpc regions
+else
+    skip_part "a clock that is behind: a sanitizer takes no preload"
 fi
 
 step "a token that the folder made is ended like others; what is no token is refused"

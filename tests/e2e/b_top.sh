@@ -1,19 +1,21 @@
 #!/bin/bash
 # top: the screen in a terminal of 80 by 24, live; the terminal as it was afterwards; snapshots.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-command -v tmux >/dev/null || { echo "b_top.sh: no tmux: skipped"; exit 77; }
+needs tmux
 
-export LC_ALL=C.UTF-8
+export LC_ALL=C.UTF-8 SHELL=$BASH # tmux would use the login shell, such as nologin
 unset TMUX
 # a name of its own: nobody else's server, and a socket that goes with this script's folder
-tmux_() { TMUX_TMPDIR=$tmp timeout -k 5 20 tmux -L top -f /dev/null "$@"; }
+screens=0
+tmux_() { TMUX_TMPDIR=$tmp timeout -k 5 "$call_s" tmux -L "top$screens" -f /dev/null "$@"; }
 end_tmux() { tmux_ kill-server 2>/dev/null || true; }
 trap 'end_tmux; cleanup' EXIT
 
 # screen WORDS - starts it in a terminal; its exit code goes to $tmp/code
 screen() {
+    screens=$((screens + 1)) # the previous server may still be exiting
     tmux_ new-session -d -x 80 -y 24 "stty -a >'$tmp/stty.before'; $*; echo \$? >'$tmp/code'
-        stty -a >'$tmp/stty.after'; echo the shell again; exec sleep 60" >"$out" 2>"$err" ||
+        stty -a >'$tmp/stty.after'; echo the shell again; exec sleep 1000" >"$out" 2>"$err" ||
         fail "tmux: $(cat "$err")"
 }
 shows() { tmux_ capture-pane -p >"$out" 2>"$err" && grep -qF -- "$1" "$out"; }
@@ -33,25 +35,25 @@ expect_exit 64 flyrpc top --json
 step "the screen: regions, machines, members, and that it is live"
 screen flyrpc top
 wait_for 10 "the screen" shows " LIVE "
-shows "99 machines, free: 3,168 of 3,168 cores" || fail "no totals"
-shows "SIN       10" || fail "no region"
-shows "▀▀▀▀▀▀▀▀▀▀" || fail "no grid"
+wait_for 5 "the totals" shows "99 machines, free: 3,168 of 3,168 cores"
+wait_for 5 "a region" shows "SIN       10"
+wait_for 5 "the grid" shows "▀▀▀▀▀▀▀▀▀▀"
 wait_for 5 "the members" shows "*dev"
-shows "q quit ? help" || fail "no keys"
+wait_for 5 "the keys" shows "q quit ? help"
 
 step "a launch is seen with no touch"
 expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --json
 vm=$(json_get .id)
 machine=$(json_get .machine)
 wait_for 5 "the launch" shows "free: 3,164 of 3,168 cores"
-shows "316/320" || fail "the region's bar did not change"
-shows "started    SIN  $machine" || fail "no event"
+wait_for 5 "the region's bar" shows "316/320"
+wait_for 5 "the event" shows "started    SIN  $machine"
 
 step "keys: filter, pane, help, a small terminal"
 press / s i n -
 press Enter
 wait_for 5 "the filter" shows "Regions 1 /sin-"
-shows "Machines 10" || fail "the filter does not count"
+wait_for 5 "the filter's count" shows "Machines 10"
 press Tab
 wait_for 5 "the grid's cursor" shows " sin-01  SIN  free: "
 press Escape '?'
@@ -59,7 +61,7 @@ wait_for 5 "the help" shows "Shift-Tab"
 press '?'
 tmux_ resize-window -x 50 -y 12
 wait_for 5 "one pane" shows "Machines 99"
-shows_not "Members" || fail "too much for a small terminal"
+wait_for 5 "the other panes to go" shows_not "Members"
 tmux_ resize-window -x 80 -y 24
 wait_for 5 "all panes" shows "Members 1"
 
@@ -67,10 +69,10 @@ step "an edge that is gone is said to be, what it told is old, and all comes bac
 kill9_node a
 wait_for 10 "the loss" shows " LOST "
 wait_for 10 "the hatch" shows "░░░"
-shows "SIN~" || fail "regions are shown as if they were live"
+wait_for 5 "the mark of an old region" shows "SIN~"
 start_node a
 wait_for 15 "the return" shows " LIVE "
-shows "free: 3,164 of 3,168 cores" || fail "not what it was"
+wait_for 5 "the same totals" shows "free: 3,164 of 3,168 cores"
 
 step "q leaves the terminal as it was, and 0"
 press q
@@ -83,7 +85,7 @@ end_tmux
 step "SIGTERM gives the terminal back too"
 screen "NO_COLOR=1 sh -c 'echo \$\$ >$tmp/pid; exec flyrpc top'"
 wait_for 10 "the screen" shows " LIVE "
-shows " GRU .........." || fail "no digits without colours"
+wait_for 5 "digits without colours" shows " GRU .........."
 kill -TERM "$(cat "$tmp/pid")"
 wait_for 5 "the end" shows "the shell again"
 expect_equal "$(cat "$tmp/code")" 130 "exit code"

@@ -5,8 +5,9 @@
 
 case "$FLY_BIN" in
 "$root/build/release/bin") ;;
-*) echo "$script: skipped: once is enough, it runs no program of the build"; exit 77 ;;
+*) skip "once is enough, it runs no program of the build" ;;
 esac
+needs ssh-keygen gpg gpgconf gpg-agent
 upgrade=$root/deploy/debian/upgrade
 export CONFIGURATION_DIRECTORY=$tmp/settings CACHE_DIRECTORY=$tmp/cache DPKG_ADMINDIR=$tmp/dpkg
 export GNUPGHOME=$tmp/gnupg GIT_CONFIG_GLOBAL=$tmp/gitconfig

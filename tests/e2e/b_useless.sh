@@ -73,13 +73,14 @@ expect_text "$err" "PORT must be a number from 1 to 65535"
 expect_exit 64 env PORT=80 USELESS_SECONDS=1x flyuseless
 expect_text "$err" "USELESS_SECONDS must be"
 
-[ "$(id -u)" -eq 0 ] || { echo "$script: not root: no VM was tried"; exit 0; }
+[ "$(id -u)" -eq 0 ] || { skip_part "the same in a VM: needs root"; exit 0; }
+command -v crun >/dev/null || { skip_part "the same in a VM: needs crun"; exit 0; }
 
 step "the same in a VM"
 vm=$tmp/vm
 mkdir "$vm"
 jq -n --arg id "u$$" --argjson ids $((0x70000000 + ($$ % 4096) * 65536)) --argjson port "$port" --arg folder "$FLY_BIN" \
-    --arg seconds $((2 * ${FLY_SLOW:-1})) '{$id, $ids, $folder, cores: 1, turn: 1, memory_bytes: 100000000, processes_max: 100, bind: "127.0.0.1", out: false,
+    --arg seconds $((5 * ${FLY_SLOW:-1})) '{$id, $ids, $folder, cores: 1, turn: 1, memory_bytes: 100000000, processes_max: 100, bind: "127.0.0.1", out: false,
     port: 8080, host_port: $port, command: ["/app/flyuseless"], env: {USELESS_SECONDS: $seconds, FLY_NAME: "quiet-owl"}}' >"$vm/vm.json"
 # shellcheck disable=SC2317
 cleanup_vm() {

@@ -2,8 +2,8 @@
 # The work on a volume's bytes survives being killed: a fill or a merge is finished by the next run, and a growth
 # leaves the old image. The second pass of a snapshot makes the copy equal.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root"; exit 77; }
-command -v strace >/dev/null || { echo "$script: skipped: needs strace"; exit 77; }
+needs_root
+needs strace mke2fs resize2fs e2fsck dumpe2fs debugfs
 
 unshare -U sleep 1000 &
 holder=$!

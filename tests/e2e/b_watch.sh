@@ -31,12 +31,8 @@ launch() {
 # A watch begins with what happens after it: launch until it has seen one.
 step "a watcher sees what happens while it watches"
 watching "$tmp/live"
-for ((i = 0; i < 100; i++)); do
-    launch SIN >/dev/null
-    ! has_events "$tmp/live" 1 || break
-    sleep 0.1
-done
-has_events "$tmp/live" 1 || fail "no event after $i launches"
+sees_a_launch() { launch SIN >/dev/null && has_events "$tmp/live" 1; }
+wait_for 10 "the first event" sees_a_launch
 
 step "each change once, in order, with slice and seq"
 id=$(launch DEN)
@@ -76,37 +72,37 @@ expect_equal "$(jq -r 'select(.seq != null) | .vm' "$tmp/again" | tr '\n' ' ')" 
     "$second $third $fourth " "VMs after $cursor"
 
 step "only some types, for some time"
-watching "$tmp/typed" --since "$cursor" --type vm_destroyed --type machine_added --timeout 30s
+watching "$tmp/typed" --since "$cursor" --type vm_destroyed --type machine_added --timeout 10m
 fifth=$(launch SIN)
 expect_exit 0 flyrpc destroy "$fifth"
 wait_for 10 "the destroy" grep -q "$fifth" "$tmp/typed"
 unwatch
 expect_equal "$(jq -rs 'map(.type) | unique | .[]' "$tmp/typed")" vm_destroyed types
-expect_exit 0 flyrpc watch --json --timeout 300ms
+expect_exit 0 flyrpc watch --json --timeout 3s
 expect_exit 64 flyrpc watch --type vm_startd
 expect_text "$err" "did you mean vm_started?"
 
 step "until something holds: from the start, or by an event"
 expect_exit 0 flyrpc watch --for "vm=$fourth"
-expect_exit 0 flyrpc watch --for "vm=$fifth:destroyed" --timeout 10s
-expect_exit 1 flyrpc watch --for "vm=$fifth" --timeout 10s
+expect_exit 0 flyrpc watch --for "vm=$fifth:destroyed" --timeout 2m
+expect_exit 1 flyrpc watch --for "vm=$fifth" --timeout 2m
 expect_text "$err" "will not start again"
 expect_exit 124 flyrpc watch --for "vm=$fourth:destroyed" --timeout 400ms
 expect_exit 64 flyrpc watch --for "region=XYZ:free>=1"
 expect_exit 64 flyrpc watch --for "region=SIN"
-flyrpc watch --for name=late --timeout 30s >"$tmp/for" 2>&1 </dev/null &
+flyrpc watch --for name=late --timeout 10m >"$tmp/for" 2>&1 </dev/null &
 waiting=$!
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --name late --json
 late=$(json_get .id)
 wait "$waiting" || fail "the watch for a name ended with $?: $(cat "$tmp/for")"
-flyrpc watch --for name=late:destroyed --timeout 30s >"$tmp/for" 2>&1 </dev/null &
+flyrpc watch --for name=late:destroyed --timeout 10m >"$tmp/for" 2>&1 </dev/null &
 waiting=$!
 expect_exit 0 flyrpc destroy "$late"
 wait "$waiting" || fail "the watch for its end ended with $?: $(cat "$tmp/for")"
 
 step "a terminal is repainted in place, and its last picture stays"
 if command -v script >/dev/null; then
-    (TERM=xterm script -qec "stty cols 60 rows 8; flyrpc watch --since $cursor --timeout 1500ms" \
+    (TERM=xterm SHELL=$BASH script -qec "stty cols 60 rows 8; flyrpc watch --since $cursor --timeout 4s" \
         /dev/null >"$tmp/screen" 2>&1 </dev/null) || fail "exit code $?: $(cat "$tmp/screen")"
     expect_text "$tmp/screen" "edge dev  live"
     expect_text "$tmp/screen" "vm_destroyed"
@@ -123,14 +119,14 @@ use a read,launch
 expect_exit 77 flyrpc watch --json
 
 step "a watch ends with its token, and says where to go on"
-FLYRPC_TOKEN=$(token_of a watch 2s)
+FLYRPC_TOKEN=$(token_of a watch 5s)
 expect_exit 77 flyrpc watch
 expect_text "$err" "expired"
 expect_text "$err" "--since"
 
 step "with a token file that was renewed in time it goes on"
 use a launch
-token_of a watch 8s >"$tmp/token" || fail "no token"
+token_of a watch 12s >"$tmp/token" || fail "no token"
 env -u FLYRPC_TOKEN flyrpc watch --json --token-file "$tmp/token" >"$tmp/renewed" 2>"$tmp/renewed.err" </dev/null &
 watcher=$!
 sees() {

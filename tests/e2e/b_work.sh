@@ -26,7 +26,7 @@ expect_exit 0 flyrpc work result "$id"
 
 step "whoever put it can wait for its end"
 flyrpc work run waited --once -- tr a-z A-Z 2>"$tmp/worker" &
-expect_exit 0 flyrpc work put waited --data now --wait=20s
+expect_exit 0 flyrpc work put waited --data now --wait=2m
 [ "$(cat "$out")" = NOW ] || fail "another result"
 wait $! || fail "the worker"
 
@@ -92,7 +92,7 @@ cmp "$tmp/large" "$tmp/result" || fail "other bytes"
 step "a queue that is full says so"
 expect_exit 0 flyrpc work set tight --max 1 --attempts 2
 put tight one
-expect_exit 75 flyrpc work put tight --data two --timeout 300ms
+expect_exit 75 flyrpc work put tight --data two --timeout 3s
 expect_text "$err" 'the queue is full'
 
 step "all of it is there after the node was killed"

@@ -4,7 +4,7 @@
 
 # seconds until the clock stands four seconds before a minute: nobody wants to wait for one
 export FLY_CLOCK_AHEAD_S=$(((116 - 10#$(date +%S)) % 60))
-LD_PRELOAD=$FLY_BIN/fly_clock.so flynode version >/dev/null 2>&1 || exit 77 # a sanitizer takes no preload
+LD_PRELOAD=$FLY_BIN/fly_clock.so flynode version >/dev/null 2>&1 || skip "a sanitizer takes no preload"
 export LD_PRELOAD=$FLY_BIN/fly_clock.so
 start_node a
 use a run,read

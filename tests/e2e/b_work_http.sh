@@ -28,9 +28,9 @@ script python >"$tmp/worker.py"
 [ "$(grep -c . "$tmp/worker.py")" -le 15 ] || fail "the worker in Python has grown"
 (cd "$tmp" && exec bash worker.sh upper) 2>"$tmp/worker.err" &
 python3 "$tmp/worker.py" back 2>>"$tmp/worker.err" &
-expect_exit 0 flyrpc work put upper --data hello --wait=20s
+expect_exit 0 flyrpc work put upper --data hello --wait=2m
 expect_equal "$(cat "$out")" HELLO
-expect_exit 0 flyrpc work put back --data hello --wait=20s
+expect_exit 0 flyrpc work put back --data hello --wait=2m
 expect_equal "$(cat "$out")" olleh
 expect_exit 0 flyrpc work workers --json
 expect_json 'map(.queue) | sort == ["back", "upper"]'

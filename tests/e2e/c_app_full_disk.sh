@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
 mkdir "$tmp/one" "$tmp/hog"
-small_disk "$tmp/one" 600M || { echo "$script: skipped: nothing can be mounted here"; exit 77; }
+small_disk "$tmp/one" 600M || skip "nothing can be mounted here"
 cluster_init one --region SIN
 start_member one --host --host-cores 8
 use_edges regions,launch,run,read,destroy,exec one

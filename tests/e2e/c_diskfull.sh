@@ -6,7 +6,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/disk.sh"
 
 mkdir -p "$tmp/disk" "$tmp/a"
-[ "$(id -u)" -eq 0 ] || skip "mounting needs root"
+needs_root
 small_disk "$tmp/disk" 96M || skip "nothing can be mounted here"
 kind=$(findmnt -no FSTYPE "$tmp/disk")
 ln -s "$tmp/disk/state" "$tmp/a/state"
@@ -26,9 +26,11 @@ for file in "$tmp"/disk/state/slices/*/open-*; do
         skip "no holes on $kind"
 done
 fill_disk "$tmp/disk"
-wait_for 60 "a launch to fail" fails
+# a launch can also fail because the machine is slow
+meets_full_disk() { fails && grep -q ' journal\.failed ' "$tmp/a/log"; }
+wait_for 60 "a launch to fail, and the log to say why" meets_full_disk
 for ((i = 0; i < 3; i++)); do
-    ask
+    ask_briefly
     [ "$code" -ne 0 ] || expect_equal 1 "$(grep -c journal.recovered "$tmp/a/log")" "reopenings"
 done
 node_runs a || fail "the node ended"

@@ -5,10 +5,10 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/disk.sh"
 
-if ! command -v strace >/dev/null || ! strace -o /dev/null true 2>/dev/null; then
-    printf '%s: skipped: no strace here\n' "$script"
-    exit 77
-fi
+needs strace
+strace -o /dev/null true 2>/dev/null || skip "strace cannot trace here"
+[ "$EUID" -eq 0 ] || ! grep -qs '[1-9]' /proc/sys/kernel/yama/ptrace_scope ||
+    skip "needs root, because kernel.yama.ptrace_scope keeps strace from attaching"
 
 tracer=
 # inject SPECS - into all threads of the node, until `heal`
@@ -20,9 +20,15 @@ inject() {
     done
     strace -f -qq -o "$tmp/trace" -p "${node_pid[a]}" -e trace="$calls" "${injections[@]}" 2>/dev/null &
     tracer=$!
-    wait_for 20 "strace to attach" \
-        grep -q "^TracerPid:[^0-9]*$tracer\$" "/proc/${node_pid[a]}/status"
+    wait_for 20 "strace to attach" all_threads_traced
 }
+
+all_threads_traced() {
+    [ "$(awk '/^TracerPid:/ { print $2 }' "/proc/${node_pid[a]}"/task/*/status 2>/dev/null | sort -u)" = "$tracer" ]
+}
+
+is_refused() { grep -q ' slice\.refused ' "$tmp/a/log"; }
+works_or_is_refused() { is_refused || works; }
 
 heal() {
     kill -INT "$tracer" 2>/dev/null
@@ -38,7 +44,7 @@ trouble() {
     inject "$2"
     failed=0
     for ((i = 0; i < 3; i++)); do
-        ask
+        ask_briefly
         [ "$code" -eq 0 ] || failed=$((failed + 1))
     done
     heal
@@ -46,7 +52,8 @@ trouble() {
     [ "$failed" -gt 0 ] || [ -n "${4:-}" ] || fail "no launch met it"
     [ "$(grep -c ' journal\.failed ' "$tmp/a/log")" -gt "$before" ] || fail "the log does not name it"
     logged journal.failed "$3"
-    if grep -q ' slice\.refused ' "$tmp/a/log"; then
+    wait_for 30 "the node to recover or to give up" works_or_is_refused
+    if is_refused; then
         # libraft was left with a write that never ends: only another process can read the log again
         wait_for 20 "the node to end" node_stopped a
         node_ended a
@@ -54,8 +61,8 @@ trouble() {
         logged slice.refused "restart the node"
         mv "$tmp/a/log" "$tmp/a/log.ended"
         start_node a
+        wait_for 30 "a launch to work again" works
     fi
-    wait_for 30 "a launch to work again" works
     [ -e "$tmp/a/log.ended" ] || logged journal.recovered "recoveries=[0-9]"
     rm -f "$tmp/a/log.ended"
     settle

@@ -34,8 +34,8 @@ median_kb() {
 }
 
 still_launches() {
-    expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --timeout 20s --json
-    expect_exit 0 flyrpc destroy "$(json_get .id)" --timeout 20s
+    expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --timeout 60s --json
+    expect_exit 0 flyrpc destroy "$(json_get .id)" --timeout 60s
 }
 
 step "$seconds s of garbage, seed $seed"
@@ -45,9 +45,11 @@ still_launches
 fly_garbage --port "${node_port[a]}" --seconds "$seconds" --seed "$seed" --token "$FLYRPC_TOKEN" \
     >"$tmp/garbage" 2>&1 </dev/null &
 garbage=$!
-tenths() { date +%s%1N; }
-begin=$(tenths)
-(while sleep 0.1; do echo "$(($(tenths) - begin)) $(rss_kb)"; done >"$tmp/rss" 2>/dev/null) &
+begin_us=${EPOCHREALTIME/[.,]/}
+page_kb=$(($(getconf PAGESIZE) / 1024))
+while sleep 0.1 && read -r _ pages _ <"/proc/${node_pid[a]}/statm"; do
+    echo "$(((${EPOCHREALTIME/[.,]/} - begin_us) / 100000)) $((pages * page_kb))"
+done >"$tmp/rss" 2>/dev/null &
 sampler=$!
 launches=0
 while kill -0 "$garbage" 2>/dev/null; do

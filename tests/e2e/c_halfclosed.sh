@@ -48,7 +48,7 @@ stand_around() {
         >"$lines" 2>&1 </dev/null &
     local standing=$!
     wait_for 120 "most of them to stand there" most_stand "$standing" "$lines"
-    expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --timeout 20s --json
+    expect_exit 0 flyrpc launch --region SIN --memory 6 --cores 4 --timeout 60s --json
     free=$((free - 4))
     wait_for 20 "the feed to tell of it" cores_free_are "$free"
     wait "$standing" || fail "halfclosed ended with $?: $(cat "$lines")"

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-command -v umoci >/dev/null || { echo "$script: skipped: needs umoci"; exit 77; }
+needs umoci
 
 # the disk goes after nodes and VMs, and before its file
 eval "all_$(declare -f cleanup)"
@@ -18,7 +18,7 @@ cleanup() {
 mkdir "$tmp/host"
 truncate -s 500M "$tmp/disk"
 mkfs.ext4 -q -F -m 0 "$tmp/disk" && mount -o loop "$tmp/disk" "$tmp/host" 2>/dev/null ||
-    { echo "$script: skipped: nothing can be mounted here"; exit 77; }
+    skip "nothing can be mounted here"
 
 # image NAME <FILE - with a program and that file
 layout=$tmp/layout
@@ -67,7 +67,10 @@ head -c 40000000 /dev/urandom | image small
 launch small >"$tmp/launch" 2>"$tmp/launch.err" &
 launching=$!
 comes() { [ "$(kept)" -gt 5000000 ]; }
-until comes; do sleep 0.01; done
+until comes; do # wait_for's pauses could miss the upload
+    kill -0 "$launching" 2>/dev/null || fail "the launch ended before the disk was filled: $(cat "$tmp/launch.err")"
+    sleep 0.01
+done
 fallocate -l 200M "$tmp/host/filler"
 wait "$launching" && fail "it was launched"
 expect_text "$tmp/launch.err" "not enough disk space on the host for the image"

@@ -2,9 +2,7 @@
 # Images that other tools made: each form in which they write one is read alike, and so is one of a registry.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-for program in umoci skopeo python3; do
-    command -v "$program" >/dev/null || { echo "$program is not installed"; exit 77; }
-done
+needs umoci skopeo python3
 export TMPDIR=$tmp
 
 # says WORDS IMAGE [ARCH] - it is refused so

@@ -56,7 +56,7 @@ http_is 204
 # busy - VMs come and go, whoever answers
 busy() {
     while :; do
-        flyrpc destroy "$(flyrpc launch --region SIN --memory 1 --cores 1 --json | jq -r .id)"
+        flyrpc destroy "$(flyrpc launch --region SIN --memory 1 --cores 1 --json | jq -r .id)" || sleep 0.1
     done >/dev/null 2>&1 </dev/null
 }
 

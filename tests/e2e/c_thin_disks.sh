@@ -17,7 +17,7 @@ disks_ok() {
 }
 
 mkdir "$host" "$tmp/app"
-small_disk "$host" 750M || { echo "$script: skipped: nothing can be mounted here"; exit 77; }
+small_disk "$host" 750M || skip "nothing can be mounted here"
 cluster_init one --region SIN
 start_member one --host
 use_edges regions,launch,run,read,destroy,exec one

@@ -10,7 +10,7 @@ has_free() { [ "$(free_mb)" -ge "$1" ]; }
 inside() { flyrpc exec "$vm" -- sh -c "$1" >"$out" 2>"$err" </dev/null; }
 
 mkdir "$host" "$tmp/empty"
-small_disk "$host" 600M || { echo "$script: skipped: nothing can be mounted here"; exit 77; }
+small_disk "$host" 600M || skip "nothing can be mounted here"
 cluster_init one --region SIN
 start_member one --host
 use_edges regions,launch,run,read,destroy,exec one

@@ -46,11 +46,13 @@ YAML
 # asks EXPRESSION - how many series it gives
 asks() { curl -fsS --get --data-urlencode "query=$1" "$api/query" 2>/dev/null | jq -e '.data.result | length'; }
 rule() { curl -fsS "$api/rules" | jq -r --arg name "$1" '.data.groups[].rules[] | select(.name == $name) | .query'; }
+counts() { [ "$(asks "$1")" = "$2" ]; }
 gives() { [ "$(asks "$1")" -ge "${2:-1}" ] 2>/dev/null; }
 wait_for 30 "both nodes to be watched" gives 'up == 1' 2
 wait_for 30 "two samples of each" gives 'rate(flyrpc_server_all_excess_total[5m])' 2
 wait_for 30 "the app's metrics" gives 'flynode_app_state{app="site",owner="admin",state="running",cause=""}'
-expect_equal "$(asks 'flynode_app_replicas_healthy == 1')" 1 "nodes that report the app"
+# A scrape that takes longer than its interval fails, and the node's series are missing until the next one.
+wait_for 30 "one node to report the app" counts 'flynode_app_replicas_healthy == 1' 1
 
 step "each alert is about figures that are there, and none fires"
 expect_exit 0 curl -fsS "$api/rules"
@@ -60,18 +62,18 @@ while read -r name; do
     expression=$(rule "$name")
     [ "$name" != FlylightVolumeBackup ] || continue # it has a series for each volume
     for figure in $(grep -oE '\b(up|flynode_[a-z_]+|flyrpc_[a-z_]+)\b' <<<"$expression"); do
-        gives "$figure" || fail "$name: there is no $figure"
+        wait_for 30 "$name: the figure $figure" gives "$figure"
     done
     # without what it is compared with, it has a value
-    gives "$(sed -E 's/ (==|<|>) [0-9. *]+$//' <<<"$expression")" || fail "$name: its expression gives nothing"
-    expect_equal "$(asks "$expression")" 0 "$name of a cluster that is well"
+    wait_for 30 "$name: a value" gives "$(sed -E 's/ (==|<|>) [0-9. *]+$//' <<<"$expression")"
+    wait_for 30 "$name to be silent in a cluster that is well" counts "$expression" 0
 done <"$tmp/names"
 
 step "a volume without a backup"
 expect_equal "$(asks "$(rule FlylightVolumeBackup)")" 0 "FlylightVolumeBackup without volumes"
 expect_exit 0 flyrpc deploy "$tmp/site" --name keeper --worker --volume files:/data:10MB -- sleep 1000
 wait_for 30 "FlylightVolumeBackup" gives "$(rule FlylightVolumeBackup)"
-gives 'flynode_volume_backup_age_seconds{volume="files",state="missing"}' || fail "the metric does not name the volume"
+wait_for 30 "the metric to name the volume" gives 'flynode_volume_backup_age_seconds{volume="files",state="missing"}'
 
 step "a node is gone"
 kill9_node b

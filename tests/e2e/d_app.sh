@@ -83,6 +83,8 @@ if /usr/bin/python3 -m pip --version >/dev/null 2>&1; then
     deploy py
     says py "hello from a package"
     ends py
+else
+    skip_part "a package of Python: needs the Python module pip"
 fi
 
 step "from a bare git repository, with a manifest that has more than is known"

@@ -3,6 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/names.sh"
+needs python3:pip node npm
 
 export XDG_CACHE_HOME=$tmp/cache
 apps=$tmp/apps

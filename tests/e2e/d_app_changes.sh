@@ -44,6 +44,7 @@ if /usr/bin/python3 -m pip --version >/dev/null 2>&1; then
     printf 'greeting\n' >"$app/requirements.txt"
     changes_env=(--env PIP_NO_INDEX=1 --env PIP_FIND_LINKS=/app)
 else
+    skip_part "installed packages: needs the Python module pip"
     echo "words = 'from a package'" >"$app/greeting.py"
     changes_env=()
 fi

@@ -66,7 +66,7 @@ as bob 0 volume list --subject ada --json
 expect_json 'map(.name) == ["data"]'
 wait_for 30 "the replica" vm_of --name shop
 may_operate bob 0
-as bob 0 restart "$vm"
+as bob 0 restart "$vm" --wait
 
 step "a collaborator cannot extend or destroy the app"
 deploy bob 77 --volume diary:/diary

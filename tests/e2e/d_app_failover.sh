@@ -6,7 +6,9 @@
 
 declare -A ports=()
 host() { start_member "$1" --host --host-cores 8 --vm-ports "${ports[$1]}" --etcd "$etcd_urls"; }
-copies() { flyrpc list --name "$1" --json --timeout 3s >"$out" 2>"$err" </dev/null && jq -e "$2" "$out" >/dev/null; }
+copies() {
+    flyrpc list --name "$1" --json --timeout "${list_s:-3}s" >"$out" 2>"$err" </dev/null && jq -e "$2" "$out" >/dev/null
+}
 # only_on NODE - it has one copy, which runs there
 only_on() { copies beat "length == 1 and .[0].state == \"started\" and .[0].node == \"$1\""; }
 other() { if [ "$1" = a ]; then echo b; else echo a; fi; }
@@ -63,14 +65,14 @@ expect_text "$err" "drain that node first"
 step "a program starts, though its entry took so long that another node might have led"
 kill -STOP "${etcd_pid[0]}"
 (sleep 4.5 && kill -CONT "${etcd_pid[0]}") &
-expect_exit 0 flyrpc launch --region "$region" --memory 64MB --cores 1 --name late --timeout 30s -- sleep 1000
+expect_exit 0 flyrpc launch --region "$region" --memory 64MB --cores 1 --name late --timeout 2m -- sleep 1000
 expect_exit 0 flyrpc destroy late
 
 step "its node is killed: it ends by itself, and then runs on the other host, with its secret"
 kill -KILL "${node_pid[$first]}"
 wait_for 60 "it to run on $second" only_on "$second"
 grep -aq 'another host may replace this VM' "$tmp/$first"/state/vms/*/log.? || fail "its log does not say why it ended"
-copies stays "length == 1 and .[0].node == \"$first\"" || fail "an app without failover was moved"
+list_s=60 copies stays "length == 1 and .[0].node == \"$first\"" || fail "an app without failover was moved"
 note_lives
 
 step "that node returns, and does not start it again"

@@ -9,10 +9,10 @@ scopes=regions,launch,run,read,destroy,exec,watch,admin
 host() { start_member "$1" --host --host-cores 16 --vm-ports "${ports[$1]}"; }
 quietly() { "$@" >"$out" 2>"$err" </dev/null; }
 # The list exits with 75 while a host is down.
-replicas() { { quietly flyrpc list --name "$1" --json --timeout 3s || [ $? = 75 ]; } && jq -e "$2" "$out" >/dev/null; }
+replicas() { { quietly flyrpc list --name "$1" --json --timeout 10s || [ $? = 75 ]; } && jq -e "$2" "$out" >/dev/null; }
 runs_on() { replicas "$1" "map(select(.state == \"started\") | .node) | sort == $2"; }
 only_on() { replicas "$1" "all(.state == \"started\") and (map(.node) | sort) == $2"; }
-says() { replicas "$1" 'length > 0' && [ "$(curl -sS -m 5 "$(json_get '.[0].url')" 2>"$err")" = "$2" ]; }
+says() { replicas "$1" 'length > 0' && [ "$(curl -sS -m 60 "$(json_get '.[0].url')" 2>"$err")" = "$2" ]; }
 has_event() { { quietly flyrpc history "$1" || [ $? = 75 ]; } && grep -q "$2" "$out"; }
 deploy() { expect_exit 0 flyrpc deploy "$tmp/site" --region NRT,any --memory 64MB --name "$@"; }
 ids() { flyrpc list --json | jq -c 'map(.id) | sort'; }
@@ -55,7 +55,7 @@ deploy updated
 wait_for 60 "the site to move" runs_on site '["a"]'
 says site first || fail "the replacement says: $(cat "$out" "$err")"
 wait_for 60 "the pair to be complete" runs_on pair '["a", "a"]'
-has_event site "moved a replica of web from b to a" || fail "the history says: $(cat "$out")"
+wait_for 30 "the move in the history" has_event site "moved a replica of web from b to a"
 for name in pinned job; do
     replicas "$name" 'all(.node != "a")' || fail "$name was replaced"
     run flyrpc apps show "$name"

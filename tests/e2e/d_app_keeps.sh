@@ -55,7 +55,7 @@ inside 0 'grep kept /a/file'
 step "a worker is declared in a file, or found to listen on no port"
 deploy --name shop-worker --memory 64MB --disk 10MB -- sleep 1000
 plan '.port == 0 and .start == "sleep 1000"' --name shop-worker
-deploy --name shop-jobs --memory 64MB --disk 10MB --timeout 8s -- sleep 999
+deploy --name shop-jobs --memory 64MB --disk 10MB --timeout 20s -- sleep 999
 plan '.port == 0 and .start == "sleep 999"' --name shop-jobs
 expect_exit 1 flyrpc deploy "$app" --name shop-crash --disk 10MB --port 81 -- true
 

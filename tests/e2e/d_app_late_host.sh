@@ -3,7 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-command -v umoci >/dev/null || { echo "$script: skipped: needs umoci"; exit 77; }
+needs umoci
 
 host() {
     take_vm_ports

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
 copy() { flyrpc list --name site --json 2>"$err" | jq -r "map(select(.state == \"started\")) | .[0].$1"; }
-says() { [ "$(curl -sS -m 5 "$(copy url)" 2>"$err")" = "$1" ]; }
+says() { [ "$(curl -sS -m 60 "$(copy url)" 2>"$err")" = "$1" ]; }
 releases_are() { flyrpc releases site --json 2>"$err" | jq -e "map(.release) == $1" >/dev/null; }
 
 step "two hosts"

@@ -2,6 +2,7 @@
 # The history of an app's metrics adds up two hosts and two edges, marks deploys and restarts, and survives a restart.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/app_hosts.sh"
+needs node
 
 series() { fly rpc call --json fly.v1.AppMetrics/Read '{"apps": [{"name": "shop"}], "points": 400}'; }
 # has FILTER - `total(F)` adds a field over all points
@@ -36,7 +37,7 @@ get 2 ":$stable/"
 wait_for 60 "the requests" has 'total(.errors) >= 6 and total(.requests) >= 9 and total(.connections) == 1'
 wait_for 60 "the resources" has 'total(.cores) * 10 >= 0.9 and total(.diskBytes) > 0 and
     any(.apps[0].points[]; .memoryBytes // 0 | tonumber | . > 200e6 and . < 400e6)'
-has 'total(.latencyMaxMs) >= 900 and total(.latencySumMs) >= 450' || fail "latency: $(cat "$out")"
+wait_for 60 "the latency" has 'total(.latencyMaxMs) >= 900 and total(.latencySumMs) >= 450'
 has '[.apps[0].deploys[].release] == [1]' || fail "deploys: $(cat "$out")"
 
 step "a restart is counted"

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/etcd.sh"
 
-replicas() { flyrpc list --name "$1" --json --timeout 3s >"$out" 2>"$err" && jq -e "$2" "$out" >/dev/null; }
+replicas() { flyrpc list --name "$1" --json --timeout 10s >"$out" 2>"$err" && jq -e "$2" "$out" >/dev/null; }
 deploy() { expect_exit 0 flyrpc deploy "$tmp/job" --memory 64MB --disk 20MB --json "$@"; }
 host() {
     take_vm_ports

@@ -5,6 +5,10 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/names.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/database_images.sh"
+needs umoci
+for library in libicuuc.so.72 libxml2.so.2; do # PostgreSQL loads them
+    [[ $(ldconfig -p) == *"$library "* ]] || skip "needs $library"
+done
 
 export XDG_CACHE_HOME=$tmp/cache
 total_kb=$(awk '$1 == "MemTotal:" { print $2 }' /proc/meminfo)

@@ -107,6 +107,8 @@ refuse_text "$err" "runs on"
 
 start_member a --host --host-cores 3
 use_edges "$all" a
+is_listed() { [ -n "$(replica id)" ]; }
+wait_for 60 "a started replica" is_listed
 expect_equal "$(replica id)" "$before" "the replica"
 stop_node a
 stop_node b

@@ -39,6 +39,8 @@ wait_for 30 "the node to exit" has_ended "${node_pid[h2]}"
 wait_for 30 "host 1 to notice" is_dead
 more_requests 100
 start_host 2
+has_replicas() { [ -n "$(replicas)" ]; }
+wait_for 30 "host 1 to reach host 2" has_replicas
 expect_equal "$(replicas)" "$before" "the replicas"
 streams_are 1 || fail "the stream was cut"
 refuse_text "$tmp/h2/log" node.evacuating

@@ -3,7 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/names.sh"
-command -v node >/dev/null || { echo "$script: skipped: needs node"; exit 77; }
+needs node
 
 app=$tmp/shop
 mkdir "$app"
@@ -27,7 +27,11 @@ initial_size = "20MB"
 tidy = "0 3 1 1 * sleep 2; echo tidied"
 END
 app_is() { flyrpc apps show shop --json >"$out" 2>"$err" </dev/null && jq -e "$1" "$out" >/dev/null; }
-sleeps() { wait_for 60 "the app to sleep" app_is '.state == "sleeping" and .healthy == 1 and .sleeping == 1'; }
+keeper_sleeps() { jq -es 'any(.sleeping and .pid == null)' "$(vms_of a)"/*/state.json >/dev/null 2>&1; }
+sleeps() {
+    wait_for 60 "the program to stop" keeper_sleeps # the node may not have heard of the last wake yet
+    wait_for 60 "the app to sleep" app_is '.state == "sleeping" and .healthy == 1 and .sleeping == 1'
+}
 # visit - sets `starts`, which counts the program's starts
 visit() {
     answers shop.localhost 200 || fail "the response: $(cat "$out" "$err")"

@@ -25,7 +25,7 @@ wait_for 60 "both hosts" two_hosts
 mkdir "$app"
 echo 'web: python3 -m http.server 8080' >"$app/Procfile"
 expect_exit 0 flyrpc deploy "$app" --disk 10MB --memory 100MB --secret KEY=1
-echo 'web: sleep 2; exec python3 -m http.server 8080' >"$app/Procfile"
+echo 'web: sleep 5; exec python3 -m http.server 8080' >"$app/Procfile"
 
 for pair in a:b b:a; do
     victim=${pair%:*}

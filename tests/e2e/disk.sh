@@ -6,7 +6,7 @@ asked=0
 # ask [KEY] - one launch with a fresh or given key; `code`, and `key`. What was told goes to told.
 ask() {
     key=${1:-disk-$((asked += 1))}
-    run flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --timeout 2s --json
+    run flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --timeout "${ask_s:-60}s" --json
     case "$code" in
     0) jq -c . "$out" >>"$tmp/told" ;;
     75) echo "$key" >>"$tmp/open_keys" ;;
@@ -15,13 +15,16 @@ ask() {
     esac
 }
 
+# ask_briefly - a launch that the disk may fail
+ask_briefly() { ask_s=2 ask; }
+
 works() {
-    ask
+    ask_briefly
     [ "$code" -eq 0 ]
 }
 
 fails() {
-    ask
+    ask_briefly
     [ "$code" -ne 0 ]
 }
 

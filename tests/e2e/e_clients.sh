@@ -3,12 +3,7 @@
 # curl can; Node's fetch. Skipped without a JDK and Node.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-for tool in javac java node curl; do
-    command -v "$tool" >/dev/null || {
-        echo "$script: skipped: no $tool"
-        exit 77
-    }
-done
+needs javac java node
 free_port
 export DASH_URL=http://127.0.0.1:$port
 start_node a --http "127.0.0.1:$port"

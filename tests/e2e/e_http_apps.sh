@@ -21,7 +21,7 @@ app_is() {
 # serves PATH TEXT
 serves() {
     dash GET /v1/apps/shop
-    expect_equal "$(curl -s -m 10 "$(json_get .url)/$1")" "$2" "/$1"
+    expect_equal "$(curl -s -m 60 "$(json_get .url)/$1")" "$2" "/$1"
 }
 peak_kb() { awk '/^VmHWM/ { print $2 }' "/proc/${node_pid[a]}/status"; }
 

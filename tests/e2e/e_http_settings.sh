@@ -36,6 +36,7 @@ expect_exit 0 flyrpc deploy "$tmp/shop" --worker --memory 100MB --stop-timeout 1
     --env URL=db://u:hunter2@db --secret DB=hunter2 --secret KEY=hunter2-old -- sh run.sh
 shows config '.release == 1 and (.processes[0] | .secrets == ["DB", "KEY"] and .command == "sh run.sh" and
     .env == [{name: "MODE", value: "first", persistent: false}, {name: "URL", value: null, persistent: false}])'
+wait_for 60 "the first release's lines" has 'logs?q=mode+first' '.lines | length == 3'
 
 step "differences name a secret, and show none of its values"
 change 200 secrets '{"set":{"KEY":"hunter2-new","MODE":"hunter2-mode"}}'

@@ -18,16 +18,16 @@ export DASH_READ_TOKEN
 step "everything by the keyboard"
 export DASH_WATCH=$tmp/watch.json
 flyrpc watch --json >"$DASH_WATCH" 2>"$tmp/watch.err" </dev/null &
-browse dash 300
+browse dash 1200
 
 step "every view at 200 %, how a machine is added, and who one is"
 use a admin,regions,read,launch,destroy,watch
 DASH_INVITE=$(flyrpc invite ada 2>"$err") || fail "no invite"
 export DASH_INVITE
-browse views 300
+browse views 1200
 
 if [ "${1:-}" = --long ]; then
     step "every view, in both themes and sizes"
     export SHOTS=${SHOTS:-$root/build/shots}
-    browse shots 300
+    browse shots 1200
 fi

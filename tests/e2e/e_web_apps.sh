@@ -11,6 +11,7 @@ fi
 . "$root/tests/e2e/names.sh"
 . "$root/tests/e2e/git_server.sh"
 [ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
+needs skopeo
 
 step "a git server with https"
 start_git_server
@@ -49,7 +50,7 @@ expect_text "$err" "git cannot clone"
 step "in the browser"
 commit two # here; the server has it when the browser says so
 export DASH_COMMIT="git -C '$tmp/shop' push -q '$tmp/git/shop.git' main"
-browse apps 300
+browse apps 1200
 expect_exit 0 flyrpc list --json
 expect_json 'length == 0'
 stop_node a

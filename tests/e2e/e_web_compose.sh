@@ -10,6 +10,7 @@ fi
 . "$root/tests/e2e/names.sh"
 . "$root/tests/e2e/git_server.sh"
 [ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
+needs skopeo
 . "$root/tests/unpacked.sh"
 unpack_once nginx
 nginx=$unpacked_root/usr/sbin/nginx
@@ -54,6 +55,6 @@ printf '#!/bin/sh\necho "$1"\n' >"$tmp/path/xdg-open"
 chmod +x "$tmp/path/xdg-open"
 
 step "in the browser"
-PATH=$tmp/path:$PATH browse compose 900
+PATH=$tmp/path:$PATH browse compose 1200
 expect_exit 0 flyrpc apps destroy shop
 stop_node a

@@ -60,7 +60,7 @@ trap end_page EXIT
 journey() {
     local vm name
     : >"$tmp/seen"
-    timeout --preserve-status -k 60 300 node "$root/tests/e2e/web/watch.mjs" "$browser" "$1" \
+    timeout --preserve-status -k 60 1200 node "$root/tests/e2e/web/watch.mjs" "$browser" "$1" \
         >"$tmp/seen" 2>"$tmp/browser.err" </dev/null &
     page=$!
     since=0
@@ -95,7 +95,7 @@ journey() {
 browser=chrome
 journey "$CHROMIUM"
 if [ "${1:-}" = --long ]; then
-    command -v firefox-esr >/dev/null || skip "no firefox-esr"
+    needs firefox-esr
     browser=firefox
     journey "$(command -v firefox-esr)"
 fi

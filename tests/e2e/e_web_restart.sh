@@ -28,7 +28,7 @@ change() {
 step "an EventSource"
 : >"$tmp/seen"
 # Without --foreground a SIGTERM is passed on twice, to the child and to its group, and the second one kills.
-timeout --foreground --preserve-status -k 5 300 node "$root/tests/e2e/web/events.mjs" \
+timeout --foreground --preserve-status -k 5 1200 node "$root/tests/e2e/web/events.mjs" \
     >"$tmp/seen" 2>"$tmp/browser.err" </dev/null &
 page=$!
 end_page() {

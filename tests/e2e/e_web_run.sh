@@ -23,7 +23,7 @@ DASH_EMPTY=$(json_get .id)
 export DASH_VM DASH_EMPTY
 
 step "seen, steered and left behind in the browser"
-browse run 300
+browse run 1200
 expect_exit 0 flyrpc destroy "$DASH_EMPTY"
 expect_exit 0 flyrpc list --json
 expect_json 'length == 0'

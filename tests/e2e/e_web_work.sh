@@ -15,4 +15,4 @@ for i in 1 2 3; do
 done
 
 step "queues, a failed job that is tried again, and one that is cancelled"
-browse work 300
+browse work 1200

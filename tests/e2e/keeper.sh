@@ -1,7 +1,8 @@
 # keeper.sh - what b_keeper.sh and b_image.sh share: a VM in $vm that flykeeper keeps, without a node.
 # shellcheck shell=bash disable=SC2154
 
-[ "$(id -u)" -eq 0 ] || { echo "$script: skipped: needs root"; exit 77; }
+needs_root
+needs "${RUNTIME:-crun}"
 vm=$tmp/vm
 id=t$$
 ids=$((0x70000000 + ($$ % 4096) * 65536)) # other scripts' VMs have other users

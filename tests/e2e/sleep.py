@@ -19,15 +19,17 @@ def get(connection, host):
 def crowd(address, host, count):
     barrier = threading.Barrier(int(count))
     responses = set()
+    # They stay open, so that the program is not idle before the last thread has had its turn.
+    connections = [http.client.HTTPConnection(address, timeout=100) for _ in range(int(count))]
 
-    def visit():
+    def visit(connection):
         barrier.wait()
         try:
-            responses.add(get(http.client.HTTPConnection(address, timeout=100), host))
+            responses.add(get(connection, host))
         except (OSError, http.client.HTTPException) as error:
             responses.add(repr(error))
 
-    threads = [threading.Thread(target=visit) for _ in range(int(count))]
+    threads = [threading.Thread(target=visit, args=[connection]) for connection in connections]
     for thread in threads:
         thread.start()
     for thread in threads:

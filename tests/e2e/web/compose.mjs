@@ -112,6 +112,7 @@ try {
   await shows('[data-app="shop"]', '2 of 2')
   const address = await one.locator('[data-app="shop"] [data-url]').getAttribute('href')
   const visitor = await chrome.newPage()
+  visitor.setDefaultTimeout(WAIT_MS)
   check((await (await visitor.goto(`${address.replace(/\/$/, '')}/api`)).text()) === 'stock', `${address} is not the app`)
   await visitor.close()
   await press('[data-app="shop"] a.name')

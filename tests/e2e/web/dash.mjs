@@ -97,7 +97,7 @@ try {
   step(`cell and card change with no touch: ${vm}`)
   await until('the region’s sum', async () => (await free()) === freeBefore - 1)
   await until('a card', async () => (await cards()) === cardsBefore - 1)
-  check((await hash()) !== hashBefore, 'no cell changed')
+  await until('a cell', async () => (await hash()) !== hashBefore)
   check(
     await other.evaluate(() => document.activeElement?.closest('[data-machine="sin-01"]') !== null && location.search === '?region=SIN'),
     'an update moved the focus or the selection',

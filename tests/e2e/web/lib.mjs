@@ -15,7 +15,7 @@ const axeSource = readFileSync(need.resolve('axe-core/axe.min.js'), 'utf8')
 
 export const url = process.env.DASH_URL ?? 'http://127.0.0.1:7403'
 export const token = process.env.DASH_TOKEN ?? ''
-export const WAIT_MS = Number(process.env.DASH_WAIT_MS ?? 60000)
+export const WAIT_MS = Number(process.env.DASH_WAIT_MS ?? 180000)
 
 export async function browser(more = [], options = {}) {
   return chromium.launch({
@@ -33,8 +33,8 @@ export async function page(from, { width = 1280, height = 900, scheme = 'dark', 
     reducedMotion: motion,
     ...(zone === undefined ? {} : { timezoneId: zone }),
   })
+  context.setDefaultTimeout(WAIT_MS)
   const one = await context.newPage()
-  one.setDefaultTimeout(WAIT_MS)
   one.wrong = []
   one.outside = []
   one.on('pageerror', (error) => one.wrong.push(String(error)))

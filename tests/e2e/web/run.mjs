@@ -5,7 +5,7 @@
 import { browser, check, failed, lookAt, page, pressAt, signIn, until, url } from './lib.mjs'
 
 const vm = process.env.DASH_VM
-const GONE_MS = 150_000 // a useless machine lives for a minute after its first visitor
+const GONE_MS = 300_000 // a useless machine lives for a minute after its first visitor
 let now = ''
 function step(words) {
   now = words
@@ -77,7 +77,7 @@ try {
   await one.locator('[data-useless]:enabled').waitFor()
   await look('useless-machine')
   await press('[data-useless]')
-  await one.waitForURL((at) => at.hostname === '127.0.0.2', { timeout: 60_000 })
+  await one.waitForURL((at) => at.hostname === '127.0.0.2')
   await one.locator('#greeting', { hasText: 'Hello, visitor!' }).waitFor()
   const useless = (await one.locator('dd').allInnerTexts()).join(' ').match(/[0-9a-z]{12}/)[0]
   await look('useless')

@@ -2,7 +2,7 @@
  * views - every view at 200 % of a small screen, where nothing may be wider than that, with reduced motion,
  * in both colours through axe; how a machine is added; and that signing in says who one is and leads back.
  */
-import { axe, browser, check, failed, page, signIn, tabTo, token, url } from './lib.mjs'
+import { axe, browser, check, failed, page, signIn, tabTo, token, until, url } from './lib.mjs'
 
 const chrome = await browser()
 let now = ''
@@ -45,7 +45,7 @@ try {
   await one.goto(`${url}/machines?add=1`)
   await one.locator('dialog[open]').waitFor()
   await one.keyboard.press('Escape')
-  check(await one.evaluate(() => document.activeElement?.matches('[data-add]')), 'the focus is lost with the dialog')
+  await until('the focus to return from the dialog', () => one.evaluate(() => document.activeElement?.matches('[data-add]')))
   await one.keyboard.press('Enter')
   await one.locator('dialog[open]', { hasText: 'flynode join' }).waitFor()
   await look()
