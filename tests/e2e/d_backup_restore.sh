@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/e2e/database_images.sh"
-command -v restic >/dev/null || { echo "$script: skipped: needs restic"; exit 77; }
+needs restic umoci redis-cli gunicorn "$postgres_bin/psql" python3:psycopg2 python3:redis
 
 call_s=$((10 * call_s))
 password=correct-horse
@@ -88,6 +88,8 @@ for app in db cache shop; do
     wait_for 120 "$app to run" app_is "$app" '.state == "running" and .app.owner == "ada"'
 done
 find_port cache
+redis_has_loaded() { [ "$(at "$laptop" redis-cli "${address[@]}" ping 2>"$err")" = PONG ]; }
+wait_for 60 "Redis to load its data" redis_has_loaded
 has_all at "$laptop" redis-cli "${address[@]}" smembers orders || fail "Redis lost orders"
 find_port db
 recovered() { query 'select 1' >"$out" 2>"$err"; }
@@ -95,7 +97,7 @@ wait_for 120 "PostgreSQL to recover" recovered
 has_all query 'select id from orders' || fail "PostgreSQL lost orders"
 wait_for 30 "the page with its secret" page_is 5 shop.localhost 7480 "v2 fresh"
 wait_for 30 "the domain" page_is 6 shop.example.org 80 "v2 fresh"
-app_is shop '.processes[0].healthy == 2' || fail "shop lacks its second replica"
+wait_for 60 "the second replica of shop" app_is shop '.processes[0].healthy == 2'
 expect_equal "$(stable_port)" "$port_before" "the app's port"
 has_schedules() { fly work cron --json 2>"$err" | jq -e 'map(.plan // .name) | sort == ["clean", "nightly"]' >"$out"; }
 wait_for 60 "both schedules" has_schedules

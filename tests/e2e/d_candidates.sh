@@ -15,7 +15,7 @@ use_edges regions,launch,read,destroy,run,admin a
 # lists NAMES OPTION... - the lookup returns exactly these machines, in this order
 lists() {
     run flyrpc candidates --memory 1 --json "${@:2}"
-    [ "$(json_get '[.candidates[].machine] | join(",")')" = "$1" ]
+    [ "$(jq -r '[.candidates[].machine] | join(",")' "$out" 2>/dev/null)" = "$1" ]
 }
 # lands_on MACHINE OPTION...
 lands_on() {
@@ -27,7 +27,11 @@ http() { expect_exit 0 curl -sS -H "Authorization: Bearer $FLYRPC_TOKEN" -H 'Con
 step "the lookup filters by size, and orders by region and free cores"
 wait_for 30 "the machines of both slices" lists a-big,b-mid,a-small --region SIN --cores 2
 expect_json '.machines == 3 and .fits == 7 and [.candidates[].fits] == [4, 2, 1]'
-expect_json '.candidates[0].age_ms == 0 and .candidates[1].age_ms < 3000'
+is_fresh() {
+    lists a-big,b-mid,a-small --region SIN --cores 2 &&
+        jq -e '.candidates[0].age_ms == 0 and .candidates[1].age_ms < 3000' "$out" >/dev/null
+}
+wait_for 30 "recent figures of the other slice" is_fresh
 lists a-small,b-mid,a-big --region SIN --cores 2 --binpack || fail "binpack"
 lists a-big,b-mid,a-far --region sin,any --cores 4 || fail "regions in order"
 lists a-far --cores 1 --count 1 || fail "count"
@@ -66,6 +70,7 @@ wait_for 30 "the edge to see the cordon" lists a-big --region SIN --cores 1
 expect_exit 2 flyrpc launch --memory 1 --cores 2 --candidates a-small,b-tiny,b-mid
 expect_text "$err" "a-small is full, b-tiny is too small, b-mid is cordoned"
 expect_exit 0 flyrpc uncordon b-mid
+wait_for 30 "the edge to see the end of the cordon" lists a-big,b-mid --region SIN --cores 1
 for row in "a-big,a-bgi|unknown machine" "a-far --region SIN|a-far is in region NRT" \
     "a-big --binpack|omit the placement strategy" "a,b,c,d,e,f,g,h,i|1 to 8" "a-big -- true|a-big runs no programs"; do
     # shellcheck disable=SC2086

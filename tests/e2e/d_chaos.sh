@@ -83,6 +83,7 @@ if [ "$place" = netns ] && possible; then
     heal() { netns_heal; }
     kinds=(kill kill stop cut isolate between)
 else
+    [ "$place" = loopback ] || skip_part "the network faults need root, nft and network namespaces"
     place=loopback
     begin() {
         cluster_init 1
@@ -193,11 +194,7 @@ fault() {
         etcd_start "$node"
         ;;
     between) # the node comes to that point by itself
-        armed_since=$SECONDS
-        until hit; do
-            [ $((SECONDS - armed_since)) -lt 8 ] || break
-            sleep 0.02
-        done
+        wait_for 200 "the failpoint, or the end of these launches" hit_or_done
         if hit; then
             between=$((between + 1))
         else # these launches did not come by there
@@ -252,6 +249,7 @@ arm() {
 }
 
 alive_or_hit() { hit || all_alive; }
+hit_or_done() { hit || read -r -t 0 <&"$load_out"; }
 
 # answer - reads one line of counters from the load, which must come
 answer() {

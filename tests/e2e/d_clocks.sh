@@ -8,7 +8,7 @@ day=86400
 # at SECONDS COMMAND... - with the wall clock so far ahead
 at() { FLY_CLOCK_AHEAD_S=$1 LD_PRELOAD=$FLY_BIN/fly_clock.so "${@:2}"; }
 
-at 0 flynode version >/dev/null 2>&1 || exit 77 # a sanitizer takes no preload
+at 0 flynode version >/dev/null 2>&1 || skip "a sanitizer build takes no preloaded clock"
 
 declare -A region_of=([a]=SIN [b]=SIN [c]=NRT [d]=IAD)
 

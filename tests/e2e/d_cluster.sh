@@ -54,6 +54,7 @@ step "either edge tells the same"
 for edge in e1 e2; do
     use_edges "$all" "$edge"
     wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
+    wait_for "$ready_s" "$edge to see all five" members_are alive p1 p2 p3 e1 e2
     expect_exit 0 flyrpc members --json
     expect_json 'length == 5 and ([.[] | select(.self) | .name] == [$edge]) and
         ([.[] | .slices[]] | length == 3)' --arg edge "$edge"
@@ -78,6 +79,7 @@ begin_watch() {
     seen
 }
 wait_for 30 "the watcher to see something" begin_watch
+unwatched=$(wc -l <"$tmp/launched") # these may have come before the watch
 for edge in e1 e2; do
     use_edges "$all" "$edge"
     for region in "${regions[@]}"; do
@@ -148,8 +150,11 @@ wait_for 15 "p2 to be dead" members_are dead p2
 launches 4 SIN
 expect_exit 75 flyrpc list --json
 expect_text "$err" "does not answer"
-expect_exit 0 flyrpc slice list --json
-expect_json '[.[] | select(.state == "unreachable" or .state == "stale")] | length == 1'
+one_is_silent() {
+    expect_exit 0 flyrpc slice list --json
+    jq -e '[.[] | select(.state == "unreachable" or .state == "stale")] | length == 1' "$out" >/dev/null
+}
+wait_for 30 "exactly one silent slice" one_is_silent
 peer start_member p2 2
 wait_for "$ready_s" "p2 to be back" members_are alive p1 p2 p3 e1 e2
 wait_for "$ready_s" "the inventory to add up" adds_up "$tmp/machines.csv"
@@ -158,9 +163,13 @@ launched_everywhere
 step "the watcher saw each change once, in order per slice"
 expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --json
 jq -c . "$out" >>"$tmp/launched"
-last=$(json_get .id)
-saw_last() { grep -q "$last" "$tmp/watched"; }
-wait_for 30 "the watcher to see the last launch" saw_last
+# The slices' events arrive in no common order.
+saw_all() {
+    jq -se --slurpfile launched "$tmp/launched" --argjson unwatched "$unwatched" \
+        '($launched[$unwatched:] | map(.id)) - map(select(.type == "vm_started") | .vm) == []' \
+        "$tmp/watched" >/dev/null 2>&1
+}
+wait_for 30 "the watcher to see every launch" saw_all
 kill -INT "$watcher"
 wait "$watcher"
 cp "$tmp/watched.err" "$err"
@@ -170,8 +179,8 @@ jq -s '[.[] | select(.type != "reset")] | group_by(.slice) |
     "$tmp/watched" >"$out"
 expect_json '.'
 jq -sc '[.[] | select(.type == "vm_started") | .vm] | sort' "$tmp/watched" >"$out"
-expect_json '. == ($ids - ($ids - .)) and length >= ($ids | length) - 1' \
-    --argjson ids "$(jq -sc 'map(.id) | sort' "$tmp/launched")"
+expect_json '. == ($ids - ($ids - .) | sort) and $ids[$unwatched:] - . == []' \
+    --argjson ids "$(jq -sc 'map(.id)' "$tmp/launched")" --argjson unwatched "$unwatched"
 
 step "stopped in order, the auditor finds every launch in one of the logs"
 for name in e1 e2 p1 p2 p3; do

@@ -6,6 +6,7 @@
 
 shop=$tmp/shop
 postgres_bin=/usr/lib/postgresql/15/bin
+needs "$postgres_bin/pg_isready" redis-check-rdb python3:gunicorn python3:psycopg2 python3:redis
 
 # Like the public images, these two start as root, and run their servers as another user.
 push_postgres() {

@@ -40,6 +40,7 @@ for id in $ids; do
 done
 wait_for 20 "the edge to know" free_cores_are 6
 use_edges regions,launch b
+wait_for 20 "the other edge to know" free_cores_are 6
 expect_exit 2 flyrpc launch --region SIN --memory 1 --cores 1 --count 7 --key seven
 expect_text "$err" "only 6 of 7"
 wait_for 20 "the room to be free again" free_cores_are 6

@@ -93,9 +93,12 @@ if [ "$long" != cut ]; then
     expect_equal "$(wc -l <"$tmp/picture")" 12 "machines"
 
     step "members and regions as the cluster's, and a launch goes through the edge"
-    dash GET /v1/members
-    http_is 200
-    expect_json '[.members[] | select(.state == "alive") | .name] | sort == ["d1","e1","p1","p2"]'
+    sees_all() {
+        dash GET /v1/members
+        http_is 200
+        jq -e '[.members[] | select(.state == "alive") | .name] | sort == ["d1","e1","p1","p2"]' "$out" >/dev/null
+    }
+    wait_for 30 "the dashboard to see all members" sees_all
     dash GET /v1/apps
     expect_json '. == []'
     dash GET /v1/apps/shop
@@ -138,7 +141,7 @@ if [ "$long" != cut ]; then
         looks 4
         since=$(now_ms)
         thaw p2
-        owners_say "$machines" >"$tmp/truth" || fail "the owners do not answer"
+        wait_for 30 "the owners to answer" owners_say "$machines" >"$tmp/truth"
         fresh_again() { ! stale_of SIN && [ "$http" = 200 ]; }
         as_the_owners "owner stopped" "$since"
         wait_for 30 "its regions to be fresh" fresh_again

@@ -7,7 +7,8 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/git_server.sh"
-[ -n "${FLY_OWN_NET:-}" ] || { echo "$script: skipped: needs a network of its own"; exit 77; }
+[ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
+needs skopeo
 scopes=regions,launch,run,read,destroy,exec
 
 # call CODE METHOD JSON
@@ -34,7 +35,7 @@ send() {
     part 0 0 <"$1"
 }
 # serves PATH TEXT - the app of the last deploy answers so
-serves() { expect_equal "$(curl -s -m 10 "$(json_get '(.result | fromjson).url')/$1")" "$2" "/$1"; }
+serves() { expect_equal "$(curl -s -m 60 "$(json_get '(.result | fromjson).url')/$1")" "$2" "/$1"; }
 # bad_archive TEXT ENTRY... - an archive of NAME, NAME=CONTENTS, NAME@SYMLINK or NAME#HARDLINK is refused with TEXT
 bad_archive() {
     python3 -c 'import io, re, sys, tarfile

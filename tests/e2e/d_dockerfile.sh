@@ -14,6 +14,21 @@ ip link set lo up
 unpacked docker-registry docker-registry
 PATH=$tmp/bin:$PATH:${program%/*}
 needs buildah skopeo umoci setarch
+mkdir -p "$tmp/bin" "$tmp/home/.config/containers" "$tmp/root/bin" "$tmp/app/logs/old" "$tmp/plain"
+export HOME=$tmp/home TMPDIR=$tmp CONTAINERS_STORAGE_CONF=$tmp/storage.conf
+printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/store"\nrunroot = "%s/run"\n' "$tmp" "$tmp" >"$tmp/storage.conf"
+printf '[[registry]]\nlocation = "docker.io"\n[[registry.mirror]]\nlocation = "127.0.0.1:5000"\ninsecure = true\n' \
+    >"$HOME/.config/containers/registries.conf"
+cat >"$tmp/bin/docker" <<END
+#!/bin/sh
+echo "\$*" >>"$tmp/docker.log"
+[ -e "$tmp/docker-runs" ] || exit 1
+[ "\$1" != save ] || skopeo copy -q "oci:$tmp/oci:base" "docker-archive:\$3"
+END
+chmod +x "$tmp/bin/docker"
+app=$tmp/app
+deploy() { flyrpc deploy --disk 20MB --memory 64MB --worker --json "$@"; }
+inside() { expect_exit 0 flyrpc exec "$1" -- sh -c "$2"; }
 
 step "a registry with a base image"
 printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "127.0.0.1:5000"}\n' "$tmp" \

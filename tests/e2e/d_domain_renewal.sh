@@ -5,7 +5,9 @@
 . "$root/tests/e2e/domains.sh"
 
 domain=shop.example.org
-lifetime_s=$((${FLY_SLOW:-1} * 66))
+. "$root/tests/e2e/slowdown.sh"
+measure_slowdown # a renewal has the last third of the lifetime
+lifetime_s=$((${FLY_SLOW:-1} * 66 * (1 + slowdown / 5)))
 declare -A loader
 
 # start_load NAME URL
@@ -79,7 +81,8 @@ step "the node returns, and gets the latest certificate"
 power_on "$orderer"
 wait_for 60 "host $orderer to present it" presents_latest "$orderer"
 wait_for 30 "host $orderer to serve the app" shows "$orderer" "https://$domain/" "this is shop"
-[ -z "$(ls "$tmp/home$orderer/state/acme" 2>/dev/null)" ] || fail "the interrupted order left files"
+no_order_files() { [ -z "$(ls "$tmp/home$orderer/state/acme" 2>/dev/null)" ]; }
+wait_for 10 "the files of the interrupted order to go" no_order_files
 
 step "no request failed"
 end_load name

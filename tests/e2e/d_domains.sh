@@ -145,7 +145,7 @@ api GET /v1/apps/blog/domains 403
 api POST /v1/domains/api.example.io/renew 409
 api DELETE /v1/domains/api.example.io 200
 api GET /v1/domains/api.example.io 404
-answers 1 http://api.example.io/ 404 || fail "a removed domain is served"
+wait_for 30 "the proxy to drop the removed domain" answers 1 http://api.example.io/ 404
 
 step "an edge that joins later gets the certificates but no DNS credentials, and trusts a proxy"
 configure 2 "{\"trusted-proxies\": \"10.74.0.$laptop, 10.9.0.0/16\", \"domain\": \"apps.example.dev\"}"
@@ -156,6 +156,7 @@ grep -qF right-token "$tmp/home1/state/domains" || fail "the peer lacks the cred
 wait_for 30 "host 2 to store the domains" grep -qs example.net "$tmp/home2/state/domains"
 ! grep -rqF right-token "$tmp/home2/state" || fail "the edge has the credentials"
 forwarded=(-H 'X-Forwarded-For: 192.0.2.1, 192.0.2.7, 10.9.1.1' -H 'X-Forwarded-Proto: https')
+wait_for 30 "host 2 to serve the other app" shows 2 https://shop.example.org/ "this is shop"
 answers 2 http://shop.example.org/ 200 "${forwarded[@]}" || fail "a request that was secure is redirected"
 expect_text "$out" "x-forwarded-for: 192.0.2.7"
 expect_text "$out" "x-real-ip: 192.0.2.7"

@@ -10,6 +10,8 @@ cluster_join two --region SIN
 start_member two --host --host-cores 8
 use_edges regions,launch,run,read,destroy,watch,admin one two
 wait_for 30 "both to see each other" members_are alive one two
+has_two_hosts() { flyrpc machines --json 2>"$err" | jq -e 'map(select(.host != null)) | length == 2' >/dev/null; }
+wait_for 30 "both hosts" has_two_hosts
 
 step "an app of ada's, and a program, on one host"
 expect_exit 0 flyrpc token create --sub ada --scope regions,launch,run,read,destroy

@@ -87,8 +87,9 @@ is_nowhere
 step "nothing is left of them when the VM is gone"
 expect_exit 0 flyrpc destroy "$vm"
 wait_for 60 "the VM's end" nothing_left host
-compgen -G "/run/flylight/$vm-*" && fail "its variables are still there"
-grep -q "$vm" "$tmp/watched" || fail "the watch saw nothing"
+no_variables() { ! compgen -G "/run/flylight/$vm-*" >/dev/null; }
+wait_for 10 "its variables to go" no_variables
+wait_for 30 "the watch to see the VM" grep -q "$vm" "$tmp/watched"
 stop_node edge
 stop_node host
 stop_node rows

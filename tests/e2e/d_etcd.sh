@@ -48,14 +48,19 @@ order=()
 for url in "${etcd_client[@]}"; do
     if [ "$(figure "$url" '^etcd_server_is_leader$')" -eq 1 ]; then order+=("$url"); else order=("$url" "${order[@]}"); fi
 done
-transactions() { figure "${order[2]}" '^grpc_server_handled_total.*"Txn"'; }
+transactions() { figure "$1" '^grpc_server_handled_total.*"Txn"'; }
 stop_node a
-before=$(transactions)
+declare -A before=()
+for url in "${order[@]}"; do before[$url]=$(transactions "$url"); done
 etcd_urls=${order[0]},${order[1]},${order[2]}
 peer start_member --etcd "$etcd_urls"
 leader_asked() {
     for _ in {1..50}; do expect_exit 0 launch --key first; done
-    [ "$(transactions)" -gt "$before" ]
+    for url in "${order[@]}"; do # a busy machine may cause an election meanwhile
+        [ "$(figure "$url" '^etcd_server_is_leader$')" -eq 1 ] || continue
+        [ "$(transactions "$url")" -le "${before[$url]}" ] || return 0
+    done
+    return 1
 }
 wait_for 120 "the leader to be asked" leader_asked
 

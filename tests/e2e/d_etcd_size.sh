@@ -4,8 +4,8 @@
 . "$root/tests/e2e/etcd_load.sh"
 
 start_store
-expect_exit 0 flyrpc store --json
-expect_json '(.replicas | length) == 3'
+has_three_replicas() { flyrpc store --json 2>"$err" </dev/null | jq -e '(.replicas | length) == 3' >/dev/null; }
+wait_for 60 "three replicas" has_three_replicas
 
 step "80 MB of jobs do not stay in etcd's heap"
 load put 5000 16000

@@ -143,6 +143,7 @@ wait "$client"
 expect_equal "$?" 75 "its exit code"
 wait_for 30 "its end" gone "${mark}5"
 start_member edge
+wait_for 60 "the VM to be reached again" again
 
 step "a node that is killed, too"
 background flyrpc exec "$vm" -- sleep "${mark}3"
@@ -159,7 +160,7 @@ wait_for 60 "the VM to be reached again" again
 step "who asks what the VM takes while its keeper is killed is told by the next one"
 keeper=$(cat "$(vms_of host)/$vm/lock")
 kill -STOP "$keeper"
-background flyrpc stats "$vm"
+background flyrpc stats "$vm" --timeout 60s
 sleep 0.5 # it has asked
 kill -KILL "$keeper"
 wait "$client" || fail "stats ended with $?: $(cat "$tmp/words")"

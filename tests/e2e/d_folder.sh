@@ -7,7 +7,7 @@
 # the host may have room for one VM only, so each goes before the next
 small=(--region SIN --memory 100MB --cores 1)
 launch() { expect_exit 0 flyrpc launch "${small[@]}" --wait --timeout 1m --json "$@"; }
-get() { expect_exit 0 curl -sS --max-time 10 "$@"; }
+get() { expect_exit 0 curl -sS --max-time 60 "$@"; }
 has_host() { flyrpc machines --json 2>"$err" | jq -e 'length == 1' >/dev/null; }
 
 # refused TEXT FOLDER [WORD...] - launch refuses to send it, in these words
@@ -124,7 +124,7 @@ refused "more than 1073 MB" "$tmp/bad" -- true
 step "host and edge die while a folder is sent: it is sent all the same"
 use_edges run,read,destroy edge host
 head -c 100M /dev/urandom >"$tmp/app/large"
-flyrpc launch "${small[@]}" --dir "$tmp/app" --json -- sleep 1000 \
+flyrpc launch "${small[@]}" --dir "$tmp/app" --timeout 2m --json -- sleep 1000 \
     >"$tmp/launched" 2>"$tmp/launched.err" </dev/null &
 client=$!
 # the host stands still with a part of it

@@ -7,7 +7,7 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/git_server.sh"
-[ -n "${FLY_OWN_NET:-}" ] || { echo "$script: skipped: needs a network of its own"; exit 77; }
+[ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
 
 token_for() { flyrpc token create --state "$tmp/a/state" --subject "$1" --scope regions,launch,run,read,destroy,exec; }
 # push REPOSITORY FILE TEXT - commits the file, and sets `head`

@@ -58,6 +58,7 @@ id=$(head -n 1 "$tmp/lost" | jq -r .id)
 
 step "not while it lives, not what is unknown, not by anybody"
 use_edges "$all" p1
+wait_for 30 "p1 to know p3" members_are alive p3
 expect_exit 1 flyrpc slice forget "$slice" --yes
 expect_text "$err" "not lost"
 expect_exit 1 flyrpc slice forget ffffff --yes
@@ -83,8 +84,9 @@ expect_exit 75 flyrpc list --json
 expect_exit 75 flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --timeout 3s
 
 step "it is declared lost while p2 is away; all others know, on their disks"
-stop_node p2
 use_edges "$all" p1
+wait_for 30 "p3 to be dead for p1 too" members_are dead p3
+stop_node p2
 trace=4bf92f3577b34da6a3ce929d0e0e4736
 expect_exit 0 flyrpc slice forget "$slice" --yes --json --trace="00-$trace-00f067aa0ba902b7-01"
 expect_json '.forgotten and .slice == $slice' --arg slice "$slice"
@@ -99,7 +101,8 @@ wait_for "$ready_s" "p2 to be back" members_are alive p2
 wait_for 30 "p2 to know" forgets p2
 
 step "nobody waits for it any more"
-expect_exit 0 flyrpc list --json
+sure_list() { flyrpc list --json --timeout 3s >"$out" 2>"$err" </dev/null; }
+wait_for 30 "the edge to reach p2 again" sure_list
 expect_json '(map(.id) | sort) == $ids' --argjson ids "$(jq -sc 'map(.id) | sort' "$tmp/kept")"
 expect_exit 1 flyrpc status "$id"
 expect_exit 1 flyrpc destroy "$id"
@@ -118,7 +121,6 @@ peer start_member p2 2
 start_member e1 --roles edge
 wait_for "$ready_s" "all to be alive" members_are alive p1 p2 e1
 expect_exit 1 flyrpc launch --region SIN --memory 1 --cores 1 --key "$key" --json
-sure_list() { flyrpc list --json --timeout 3s >"$out" 2>"$err" </dev/null; }
 wait_for 30 "a list" sure_list
 expect_json '(map(.id) | sort) == $ids' --argjson ids "$(jq -sc 'map(.id) | sort' "$tmp/kept")"
 
@@ -126,6 +128,7 @@ step "its owner comes back: quarantined, and its VMs are orphans"
 peer launch_member p3 3
 quarantined() { grep -q "slice.quarantined.*declared lost" "$tmp/p3/log"; }
 wait_for "$ready_s" "p3 to say so" quarantined
+wait_for 30 "p3 to list its orphans" grep -q ' slice\.orphans ' "$tmp/p3/log"
 expect_equal "$(grep -c ' vm\.orphan ' "$tmp/p3/log")" "$(wc -l <"$tmp/lost")" "orphans"
 grep -q "vm.orphan id=$id " "$tmp/p3/log" || fail "$id is not among them"
 noted() {

@@ -9,7 +9,7 @@ PATH=$PATH:${program%/*}
 laptop=5
 tolerates_loss() { fly store 2>/dev/null | grep -q 'Any one node may die'; }
 is_dead() { fly members --json 2>/dev/null | jq -e "any(.name == \"$1\" and .state == \"dead\")" >/dev/null; }
-serves_site() { [ "$(at "$laptop" curl -sS -m 5 -H 'Host: site.local' "http://10.74.0.$1/" 2>"$err")" = hello ]; }
+serves_site() { [ "$(at "$laptop" curl -sS -m 30 -H 'Host: site.local' "http://10.74.0.$1/" 2>"$err")" = hello ]; }
 # signs_in NAME - with a new invite, on a computer of its own
 signs_in() {
     run fly invite "$1"
@@ -19,7 +19,7 @@ signs_in() {
 }
 # dashboard HOST TOKEN - prints the HTTP status
 dashboard() {
-    at "$laptop" curl -sS -m 10 -o /dev/null -w '%{http_code}' --cacert "$tmp/home2/state/tls-ca.pem" \
+    at "$laptop" curl -sS -m 60 -o /dev/null -w '%{http_code}' --cacert "$tmp/home2/state/tls-ca.pem" \
         -H "Authorization: Bearer $2" "https://10.74.0.$1:7403/v1/regions" 2>&1
 }
 # One line for each request that fails.

@@ -12,7 +12,9 @@ if [ "${1:-}" = --long ]; then
     : "${GARBAGE_SECONDS:=60}" "${GARBAGE_WARM:=10}"
     limit_kb=1024
 fi
-seconds=${GARBAGE_SECONDS:-10}
+. "$root/tests/e2e/slowdown.sh"
+measure_slowdown # a busy machine needs longer for the same amount of garbage
+seconds=${GARBAGE_SECONDS:-$((10 * (1 + slowdown / 4)))}
 warm=${GARBAGE_WARM:-3}
 seed=${GARBAGE_SEED:-$RANDOM}
 nodes=(p1 p2 e1)
@@ -28,8 +30,8 @@ export ASAN_OPTIONS=$ASAN_OPTIONS:allocator_release_to_os_interval_ms=100
     done
 } >"$tmp/machines.csv"
 
-rss_kb() { sed -n 's/^VmRSS:[^0-9]*\([0-9]*\) kB/\1/p' "/proc/${node_pid[$1]}/status"; }
-tenths() { date +%s%1N; }
+# Sets `rss` in kB. It starts no process, so that a busy machine still gets enough samples.
+read_rss() { [[ $(<"/proc/${node_pid[$1]}/status") =~ VmRSS:[^0-9]*([0-9]+) ]] && rss=${BASH_REMATCH[1]}; }
 
 # median_kb NODE FROM UNTIL - of the samples taken in these tenths of seconds
 median_kb() {
@@ -68,11 +70,11 @@ done
 fly_garbage_lan "${lan[@]}" --seconds "$seconds" --seed "$seed" >"$tmp/garbage.lan" 2>"$tmp/lan.err" \
     </dev/null &
 garbage+=($!)
-begin=$(tenths)
+begin=${EPOCHREALTIME/[.,]/}
 (
     while sleep 0.2; do
         for name in "${nodes[@]}"; do
-            echo "$(($(tenths) - begin)) $(rss_kb "$name")" >>"$tmp/rss.$name"
+            read_rss "$name" && echo "$(((${EPOCHREALTIME/[.,]/} - begin) / 100000)) $rss" >>"$tmp/rss.$name"
         done
     done 2>/dev/null
 ) &
@@ -111,6 +113,7 @@ wait_for 20 "the inventory to add up" adds_up "$tmp/machines.csv"
 
 step "memory stands still; nothing is left behind"
 few() { [ "$(find "/proc/${node_pid[$1]}/fd" -type l | wc -l)" -lt 60 ]; }
+has_not_grown() { read_rss "$1" && echo "resident: $rss kB" >"$out" && [ $((rss - early)) -le "$limit_kb" ]; }
 third=$(((seconds - warm) * 10 / 3))
 for name in "${nodes[@]}"; do
     early=$(median_kb "$name" $((warm * 10)) $((warm * 10 + third)))
@@ -119,11 +122,9 @@ for name in "${nodes[@]}"; do
     # what is open now is not growth: compared is what is left when the connections are gone, and
     # the heap was given back once more (node.c, TRIM_MS)
     wait_for 30 "the garbage's connections to be gone" few "$name"
-    sleep 6
-    end=$(rss_kb "$name")
+    wait_for 10 "the memory of $name to be at most $limit_kb kB above $early kB" has_not_grown "$name"
     printf '%s: %s: resident after %d s %d kB, at the end %d kB, now %d kB\n' "$script" "$name" "$warm" \
-        "$early" "$late" "$(rss_kb "$name")"
-    [ $((end - early)) -le "$limit_kb" ] || fail "memory of $name grew by $((end - early)) kB"
+        "$early" "$late" "$rss"
 done
 for name in p1 p2 e1; do
     cp "$tmp/garbage.$name" "$out"

@@ -11,9 +11,7 @@
 . "$root/tests/e2e/hosts.sh"
 . "$root/tests/e2e/database_images.sh"
 . "$root/tests/e2e/manual.sh"
-for program in restic qemu-storage-daemon; do
-    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
-done
+needs restic qemu-storage-daemon haproxy umoci python3:psycopg2
 
 declare -A number=([alpha]=1 [beta]=2 [gamma]=3)
 variables=("HOME=$tmp/user")

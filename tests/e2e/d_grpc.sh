@@ -7,7 +7,7 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/grpc.sh"
-[ -n "${FLY_OWN_NET:-}" ] || { echo "$script: skipped: needs a network of its own"; exit 77; }
+[ -n "${FLY_OWN_NET:-}" ] || skip "needs a network of its own"
 
 unshare --net sleep infinity &
 other=$!

@@ -18,7 +18,7 @@ expect_exit 0 flyrpc destroy "$vm"
 kill9_node a
 start_member a --machines "$tmp/machines.csv"
 for _ in {1..35}; do
-    expect_exit 0 launch --count 1000 --ttl 1s
+    expect_exit 0 launch --count 1000 --ttl 1s --timeout 60s
 done
 none_left() { [ "$(flyrpc list --json 2>/dev/null </dev/null | head -c 100 | tr -d '[:space:]')" = '[]' ]; }
 wait_for 60 "their time to be up" none_left

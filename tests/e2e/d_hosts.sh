@@ -6,7 +6,7 @@
 
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-[ "$(id -u)" -eq 0 ] || skip "only root may name a host"
+needs_root
 unshare --uts true 2>"$err" || skip "no namespace for a host's name: $(cat "$err")"
 [ "$(nproc)" -ge 2 ] || skip "it needs two processors"
 

@@ -3,9 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-for program in umoci skopeo; do
-    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
-done
+needs umoci skopeo
 export TMPDIR=$tmp
 small=(--region SIN --memory 100MB --cores 1)
 launch() { expect_exit 0 flyrpc launch "${small[@]}" --wait --timeout 1m --json "$@"; vm=$(json_get .id); }

@@ -17,7 +17,7 @@ case "${1:-}" in
 '') ;;
 *) fail "unknown argument $1" ;;
 esac
-command -v umoci >/dev/null || { echo "$script: skipped: needs umoci"; exit 77; }
+needs umoci
 
 # shellcheck disable=SC2317
 end_all() {
@@ -96,16 +96,22 @@ has() { stat -c %s "$FLY_NETNS_DIR/$1/state/images/blobs/${2##*/}" 2>/dev/null |
 # kill_between FILE VICTIM HOST... - kills that host, or the receiver, when one of the others has between a tenth of
 # the layer and all of it: that is `host`
 kill_between() {
-    local size start=$SECONDS
+    local size each watched=()
     size=$(bytes_of "$1")
-    while :; do
-        for host in "${@:3}"; do
-            [ "$(has "$host" "$1")" -lt $((size / 10)) ] || break 2
-        done
-        [ $((SECONDS - start)) -lt $((120 * ${FLY_SLOW:-1})) ] || fail "no host gets the layer"
-        sleep 0.01
+    for each in "${@:3}"; do
+        watched+=("$each" "$FLY_NETNS_DIR/$each/state/images/blobs/${1##*/}" "$(netns_pid "${2/receiver/$each}")")
     done
-    netns_kill9 "${2/receiver/$host}"
+    # One process looks and kills: on a busy machine, the transfer could end while a shell starts another one.
+    host=$(timeout 600 python3 -c 'import os, signal, sys, time
+least, *watched = sys.argv[1:]
+while True:
+    for host, blob, victim in zip(*[iter(watched)] * 3):
+        if os.path.exists(blob) and os.path.getsize(blob) >= int(least):
+            os.kill(int(victim), signal.SIGKILL)
+            print(host)
+            sys.exit()
+    time.sleep(0.005)' $((size / 10)) "${watched[@]}") || fail "no host gets the layer"
+    wait_for 30 "the killed node to be gone" netns_gone "${2/receiver/$host}"
     [ "$(has "$host" "$1")" -lt "$size" ] || fail "it had all of the layer"
 }
 # launched - what began in the background ends well

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 
-command -v umoci >/dev/null || { echo "$script: skipped: needs umoci"; exit 77; }
+needs umoci
 hosts=(a b c)
 part=65536
 declare -A slice=()
@@ -118,6 +118,7 @@ kill9_node b
 start_member b --host
 send c "$large"
 wait_for 30 "the edge to know all" knows_all
+wait_for 30 "b to take layers again" takes b
 read -r have _ < <(upload b "$large")
 [ "$have" -ge 300000 ] || fail "only $have bytes are left"
 send b "$large"

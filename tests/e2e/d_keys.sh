@@ -1,6 +1,7 @@
 #!/bin/bash
 # Key holders, join tokens, rotation and revocation, each with a node that is down meanwhile.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/slowdown.sh"
 
 scopes=read,watch,admin
 at() { flyrpc "${@:2}" --addr "127.0.0.1:${node_port[$1]}"; }
@@ -78,6 +79,7 @@ cluster_join e
 start_member e
 wait_for 30 "e" members_are alive e
 stop_node d
+wait_for 30 "d to have left" members_are left d
 cp "$tmp/d/state/gossip.key" "$tmp/old-gossip.key"
 expect_exit 1 flyrpc members revoke e
 expect_text "$err" "--force"
@@ -108,7 +110,8 @@ step "a rotation waits for a live node, and the cluster finishes it without the 
 expect_exit 0 flyrpc keys --json
 before=$(json_get '.gossip_keys[0].id')
 freeze d
-expect_exit 75 flyrpc keys rotate gossip --timeout 2s
+measure_slowdown # the command must get as far as waiting for d
+expect_exit 75 flyrpc keys rotate gossip --timeout "$((1 + slowdown))s"
 expect_text "$err" "waiting for"
 keys_are a '.gossip_keys | map(.state) == ["staged", "active"]' || fail "the key was used too early"
 staged=$(json_get '.gossip_keys[0].id')

@@ -131,15 +131,16 @@ equal() {
     [ ! -s "$tmp/differences" ]
 }
 
-# comes_to ALLOWED - within a time that only a fault takes
-comes_to() {
-    local until=$((SECONDS + 90))
-    until equal "$1"; do
-        [ "$SECONDS" -lt "$until" ] || fail "$(cat "$tmp/differences")"
-        revive_node a launch_victim # the last kill may have taken a moment
-        sleep 0.2
-    done
+equal_or_revive() {
+    equal "$1" && return
+    cp "$tmp/differences" "$err"
+    revive_node a launch_victim # the last kill may have taken a moment
+    sleep 0.15                  # a comparison starts many processes
+    false
 }
+
+# comes_to ALLOWED - within a time that only a fault takes
+comes_to() { wait_for 90 "what runs to be what the log says" equal_or_revive "$1"; }
 
 # --- the story ---
 

@@ -121,7 +121,11 @@ launch SIN web --link db:5432 --link web:5432 --link eves:5432 -- python3 -u ser
 web=$vm
 
 step "what is not there is refused, and the log says it once"
-refused db 5432 echo || fail "a VM that is not there was reached"
+is_unknown() {
+    refused db 5432 echo || fail "a VM that is not there was reached"
+    log_has "no connection to db:5432: no VM has this name"
+}
+wait_for 30 "the host to be sure that no VM has the name" is_unknown
 refused db 5432 echo || fail "a VM that is not there was reached"
 expect_exit 0 flyrpc logs "$web"
 expect_equal "$(grep -c 'no connection to db:5432: no VM has this name' "$out")" 1 "lines about it"
@@ -129,7 +133,7 @@ expect_equal "$(grep -c 'no connection to db:5432: no VM has this name' "$out")"
 refused db 80 echo || fail "a port without a link was reached"
 
 step "a VM reaches itself"
-reach web 5432 echo || fail "it does not"
+wait_for 30 "its server to listen" reach web 5432 echo
 expect_equal "$(cat "$out")" web
 
 for region in SIN NRT; do

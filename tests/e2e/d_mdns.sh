@@ -7,7 +7,7 @@
 
 address_of_name() { with_mdns "$laptop" getent ahostsv4 "$1" | awk 'NR == 1 { print $1 }'; }
 resolves_to() { [ "$(address_of_name "$1")" = "$2" ]; }
-page_is() { [ "$(with_mdns "$laptop" curl -sS -m 10 "$1" 2>"$err")" = "$2" ]; }
+page_is() { [ "$(with_mdns "$laptop" curl -sS -m 30 "$1" 2>"$err")" = "$2" ]; }
 printed_address() { awk '$1 == "address" { print $2; exit }' "$out"; }
 
 step "two hosts, of which the first runs avahi"

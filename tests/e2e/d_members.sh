@@ -55,7 +55,7 @@ dead_meanwhile() {
 }
 wait_for 60 "the time to pass" dead_meanwhile
 netns_heal
-all_say n3 alive 2 4 5 || fail "n3 is not alive for those that hear it"
+wait_for 30 "n3 to refute the last accusation" all_say n3 alive 2 4 5
 
 step "a stopped one is not dead, gets no placements, and is back when it goes on"
 netns_freeze 3

@@ -2,6 +2,7 @@
 # Stock nng clients with the installed .proto files: regions, candidates, launch and events. And placement calls
 # between nodes over libnng.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+needs nngcat python3:msgpack
 
 expect_exit 0 cmake --install "$FLY_BIN/.." --component dev --prefix "$tmp/usr"
 printf '%s\n' name,region,cores,memory_gb big,SIN,4096,4096 small,SIN,2,64 far,NRT,64,64 >"$tmp/machines.csv"
@@ -21,7 +22,7 @@ start_edge
 use_edges regions,launch,read,destroy,watch edge
 wait_for 30 "the machines" flyrpc candidates --region SIN --cores 1 --memory 1 >/dev/null
 
-launch() { expect_exit 0 flyrpc launch --memory 100MB --cores 1 --json "$@"; }
+launch() { expect_exit 0 flyrpc launch --memory 100MB --cores 1 --timeout 60s --json "$@"; }
 metric() { curl -sS "http://$status/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
 metric_is() { test "$(metric "$1")" "${@:2}"; }
 calls() { metric_is "flynode_placement_calls_total{transport=\"$1\"}" "${@:2}" 2>/dev/null; }

@@ -5,15 +5,13 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/unpacked.sh"
-for needed in /usr/bin/node /usr/sbin/dnsmasq /usr/bin/dig; do
-    [ -x "$needed" ] || { echo "$script: skipped: needs $needed"; exit 77; }
-done
+needs /usr/bin/node /usr/sbin/dnsmasq /usr/bin/dig python3:grpc
 unpacked mosquitto_pub mosquitto-clients mosquitto libmosquitto1 libcjson1 libdlt2 libwrap0
 mqtt=${program%/bin/*}
 
 client() { at "$laptop" python3 "$root/tests/e2e/ports_client.py" "$@"; }
 mqtt() { at "$laptop" env LD_LIBRARY_PATH="${LD_LIBRARY_PATH:-}" "$mqtt/bin/mosquitto_$1" -t test "${@:2}"; }
-page_has() { at "$laptop" curl -sSf -m 10 "${@:2}" 2>"$err" | grep -q "$1"; }
+page_has() { at "$laptop" curl -sSf -m 30 "${@:2}" 2>"$err" | grep -q "$1"; }
 sees() { client "${@:2}" 2>"$err" | grep -q "$1"; }
 # occupy HOST ADDRESS PORT PROTOCOL - sets `occupier`
 occupy() {
@@ -74,6 +72,7 @@ occupy 2 0.0.0.0 53 udp
 expect_exit 64 fly deploy "$tmp/dns" --port 53
 expect_text "$err" "port 53/udp: another program on node host2"
 kill "$occupier"
+wait_for 30 "the other program to exit" test ! -e "/proc/$occupier/exe"
 occupy 2 127.0.0.53 53 udp
 expect_exit 64 fly deploy "$tmp/dns" --port 53 --publish 80:53
 expect_text "$err" "port 80/tcp: Flylight on node"
@@ -105,7 +104,7 @@ for round in 1 2; do
         expect_exit 0 mqtt sub -h "$edge" -C 1 -W 20
         expect_equal "$(cat "$out")" "message $round"
         for protocol in +notcp +tcp; do
-            expect_exit 0 at "$laptop" dig +short "$protocol" "@$edge" nas.test
+            expect_exit 0 at "$laptop" dig +short +time=20 "$protocol" "@$edge" nas.test
             expect_equal "$(cat "$out")" "192.0.2.$round"
         done
     done

@@ -4,8 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/e2e/database_images.sh"
-hash /usr/sbin/dnsmasq dig musl-gcc node ||
-    { echo "$script: skipped: needs dnsmasq-base, bind9-dnsutils, musl-tools and nodejs"; exit 77; }
+needs /usr/sbin/dnsmasq dig musl-gcc node umoci redis-cli
 
 # replicas APP PROCESS - prints the ids of its VMs
 replicas() {
@@ -91,6 +90,10 @@ for name in app-300 other; do
     expect_exit 0 fly launch --region SIN --cores shared --memory shared:100MB --name "$name" --dir "$tmp/eves" --wait -- \
         "${peer[@]}" serve "$name"
 done
+# A VM without a port is launched before it listens, and the other host learns of it later. The server binds UDP first.
+reaches() { fly exec "$1" -- "${peer[@]}" tcp "$2" >"$out" 2>"$err" </dev/null; }
+wait_for 60 "app-300 to listen" reaches "${webs[0]}" app-300
+wait_for 60 "app-300 to know the link" reaches app-300 shop
 prints "${webs[0]}" app-300 "${peer[@]}" udp app-300
 prints app-300 web "${peer[@]}" tcp shop
 

@@ -93,9 +93,12 @@ log_says p2 "the state directory may be an old copy" || fail "it does not say wh
 wait_for 30 "the edge to say so" slice_state quarantined
 expect_json 'any(.[]; .slice == $slice and (.reason | test("saw event [0-9]+, but the local log")))' \
     --arg slice "$slice"
-expect_exit 0 flyrpc members --json
-expect_json 'any(.[]; .name == "p2" and .state == "stalled" and (.serving | not) and
-    (.notes | length == 1 and (.[0] | test("saw event"))))'
+noted() {
+    expect_exit 0 flyrpc members --json
+    jq -e 'any(.[]; .name == "p2" and .state == "stalled" and (.serving | not) and
+        (.notes | length == 1 and (.[0] | test("saw event"))))' "$out" >/dev/null
+}
+wait_for 30 "the members to say so" noted
 expect_exit 0 flyrpc members
 expect_text "$out" "saw event"
 

@@ -10,6 +10,7 @@ if [ "${1:-}" != --inside ]; then
 fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/manual.sh"
+needs mke2fs
 
 ip link set lo up
 unset "${!FLYNODE_@}"

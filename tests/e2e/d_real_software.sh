@@ -6,6 +6,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/e2e/database_images.sh"
+needs umoci redis-cli gunicorn "$postgres_bin/psql" python3:psycopg2 python3:redis
 
 call_s=$((3 * call_s))
 password=correct-horse

@@ -25,7 +25,7 @@ step "launches go on while their logs move"
 launches() {
     local n=0
     until [ -e "$tmp/enough" ]; do
-        launch --key "steady-$((++n))" --timeout 20s >>"$tmp/launched" 2>>"$tmp/not-launched" || echo "steady-$n" >>"$tmp/failed"
+        launch --key "steady-$((++n))" --timeout 60s >>"$tmp/launched" 2>>"$tmp/not-launched" || echo "steady-$n" >>"$tmp/failed"
         sleep 0.2
     done
 }
@@ -52,7 +52,7 @@ expect_exit 1 flyrpc replicas local
 expect_text "$err" "node p1 manages the etcd members, at tcp://127.0.0.1:${node_port[p1]}"
 expect_exit 0 flyrpc replicas local --addr "tcp://127.0.0.1:${node_port[p1]}"
 wait_for 60 "their logs to be at home" shared 0
-expect_exit 0 launch
+expect_exit 0 launch --timeout 60s
 told_home() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e 'all(.slices[]; .together | not)' >/dev/null; }
 wait_for 20 "everybody to know" told_home
 
@@ -63,14 +63,14 @@ missed() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e 'all(.replicas[
 wait_for 20 "its copy not to count" missed
 expect_exit 0 flyrpc replicas together --addr "tcp://127.0.0.1:${node_port[p1]}"
 wait_for 60 "their logs to be together" shared 3
-! process_mark "$stopped" >/dev/null || fail "the stopped member is still there"
-expect_exit 0 launch
+wait_for 60 "the stopped member to be replaced" eval '! process_mark "$stopped" >/dev/null'
+expect_exit 0 launch --timeout 60s
 vms=$((vms + 2))
 
 # put_large NAME - into six queues, which are spread over the slices
 put_large() {
     for i in 1 2 3 4 5 6; do
-        flyrpc work put "$1-$i" --timeout 20s <"$tmp/large" >"$out" 2>"$err" || fail "$1-$i was not taken"
+        flyrpc work put "$1-$i" --timeout 60s <"$tmp/large" >"$out" 2>"$err" || fail "$1-$i was not taken"
     done
 }
 do_large() {
@@ -94,7 +94,7 @@ copies() { flyrpc replicas --json 2>/dev/null </dev/null | jq -e '.replicas | ma
 wait_for 60 "three copies to be there again" copies
 do_large while
 
-serves() { launch --timeout 1s >"$out" 2>"$err" </dev/null; }
+serves() { launch --timeout 5s >"$out" 2>"$err" </dev/null; }
 
 step "two are switched off, one after the other: the last one goes on"
 stop_node p3

@@ -14,6 +14,7 @@ wait_for 20 "three copies to be known" copies 3
 for ((i = 0; i < 20; i++)); do
     expect_exit 0 launch --key "key-$i"
 done
+FLYRPC_ADDR=127.0.0.1:${node_port[p2]} wait_for 20 "p2 to know three copies" copies 3
 expect_exit 1 flyrpc replicas rescue --yes --addr "tcp://127.0.0.1:${node_port[p2]}"
 expect_text "$err" "3 of 3 etcd members are up: no rescue is needed"
 

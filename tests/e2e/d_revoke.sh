@@ -67,7 +67,8 @@ for i in "$strict" "$lax"; do
     cut "$i"
 done
 expect_exit 0 at 1 flyrpc token revoke "$token"
-expect_exit 77 as 2 "$token" flyrpc regions
+refuses() { run as "$1" "$token" flyrpc regions; [ "$code" -eq 77 ]; }
+wait_for 10 "another edge to refuse the token" refuses 2
 says_unheard() { grep -q 'tokens\.unheard' "$tmp/h$1/log"; }
 wait_for 60 "the edges to miss the others" says_unheard "$strict"
 wait_for 60 "the edges to miss the others" says_unheard "$lax"
@@ -87,7 +88,6 @@ step "their cables are back: both know"
 mend "$strict"
 mend "$lax"
 for i in "$strict" "$lax"; do
-    refuses() { run as "$i" "$token" flyrpc regions --timeout 1s; [ "$code" -eq 77 ]; }
-    wait_for 60 "edge $i to catch up" refuses
+    wait_for 60 "edge $i to catch up" refuses "$i"
     expect_text "$err" "revoked"
 done

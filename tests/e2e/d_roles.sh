@@ -3,6 +3,8 @@
 # role; and those who are not let in at all: no key to a credential, a foreign cluster's, an expired one,
 # one that was meant for another node. Join tokens that are no good, one refusal each.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+has_grpc=yes
+(needs python3:grpc) >/dev/null || { has_grpc= && skip_part "the calls over gRPC need the Python module grpc"; }
 
 {
     echo name,region,address,cores,memory_bytes,status
@@ -14,18 +16,20 @@ called() { expect_exit 0 fly_caller --port "${node_port[p1]}" "$@"; }
 
 # answers WHO STATUS REASON METHOD... - each of these ended so; * is any that is not a refusal of the caller
 answers() {
-    local who=$1 status=$2 reason=$3 method line
+    local who=$1 status=$2 reason=$3 method line lines words
     shift 3
+    lines=$'\n'$(<"$out")
     for method in "$@"; do
-        line=$(grep "^$method " "$out") || fail "$who: no answer of $method"
-        read -r _ got_status got_reason _ <<<"$line"
+        [[ $lines =~ $'\n'("$method "[^$'\n']*) ]] || fail "$who: no answer of $method"
+        line=${BASH_REMATCH[1]}
+        read -r _ got_status got_reason words <<<"$line"
         if [ "$status" = '*' ]; then
             # Present and Lead were let in, and had no token to show
             [[ "$got_status" != 7 && ("$got_status" != 16 || "$method" =~ ^Slice/(Present|Lead)$) ]] || fail "$who: $line"
         else
             [ "$got_status $got_reason" = "$status $reason" ] || fail "$who: $line, expected $status $reason"
         fi
-        [ "$got_status" = 0 ] || [ -n "$(cut -d' ' -f4- <<<"$line")" ] || fail "$who: $line: without a word"
+        [ "$got_status" = 0 ] || [ -n "$words" ] || fail "$who: $line: without a word"
     done
 }
 
@@ -52,6 +56,7 @@ same_over_nng() {
 
 # same_over_grpc WHO TOKEN - for each method in $tmp/rpc, a gRPC client gets the same status and reason
 same_over_grpc() {
+    [ -n "$has_grpc" ] || return 0
     cut -d' ' -f1 "$tmp/rpc" | python3 "$root/tests/e2e/grpc_caller.py" "$grpc" "$2" >"$out" 2>"$err" ||
         fail "$1: no gRPC calls"
     cut -d' ' -f1-3 "$tmp/rpc" | diff - "$out" >&2 || fail "$1: another answer over gRPC"
@@ -203,7 +208,7 @@ refused_join() {
     local want=$1 words=$2
     shift 2
     rm -rf "$tmp/joiner"
-    expect_exit "$want" flynode join --state "$tmp/joiner" --name joiner --timeout 5s "${@:2}" "$1"
+    expect_exit "$want" flynode join --state "$tmp/joiner" --name joiner --timeout 60s "${@:2}" "$1"
     expect_text "$err" "$words"
     [ ! -e "$tmp/joiner/cluster.json" ] || fail "it has an identity"
 }

@@ -2,6 +2,7 @@
 # Every node is restarted, one after the other, while people launch, list and destroy with 3 s for each: no request
 # fails.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/slowdown.sh"
 names=(a b c)
 i=0
 for name in "${names[@]}"; do
@@ -27,7 +28,9 @@ wait_for 30 "the regions to add up" adds_up "$root/data/machines.csv"
 
 # one WORDS... - a request; what went wrong is written down
 one() {
-    flyrpc "$@" --timeout 3s --json >"$tmp/answer$worker" 2>"$tmp/words$worker" </dev/null && return 0
+    measure_slowdown # the 3 s are those of a machine that runs only this test
+    flyrpc "$@" --timeout "$((slowdown > 3 ? slowdown : 3))s" --json >"$tmp/answer$worker" 2>"$tmp/words$worker" \
+        </dev/null && return 0
     printf '%s at %s: %s: %s\n' "$?" "$(date -u +%T.%3N)" "$*" "$(head -n 1 "$tmp/words$worker")" >>"$tmp/failed"
     return 1
 }

@@ -33,8 +33,9 @@ expect_migrations 1
 [ "$(stack_get shop /)" = web ] || fail "the app's name does not reach the web service"
 
 step "published ports reach any service, and a loopback port only from the host itself"
-[ "$(at "$laptop" curl -sS --max-time 20 10.74.0.2:8086)" = hen ] || fail "port 8086 does not reach hen"
-[ "$(at 3 curl -sS --max-time 20 127.0.0.1:8087)" = egg ] || fail "port 8087 does not reach egg"
+port_says() { [ "$(at "$1" curl -sS --max-time 20 "$2" 2>"$err")" = "$3" ]; }
+wait_for 30 "port 8086 to reach hen" port_says "$laptop" 10.74.0.2:8086 hen
+wait_for 30 "port 8087 to reach egg" port_says 3 127.0.0.1:8087 egg
 expect_exit 7 at "$laptop" curl -sS --max-time 20 10.74.0.3:8087
 
 step "names belong to a project and its networks"
@@ -43,6 +44,7 @@ for name in db database shop_database STORE.example.org; do answers shop/web "$n
 answers blog/blog db:5432 blog-db
 answers blog/db blog:5432 blog
 answers blog/blog egg egg
+wait_for 30 "the other project to learn the name" inside shop/hen nc -z blog 5432
 answers shop/hen blog:5432 blog
 expect_exit 0 inside shop/db nc -vz store.example.org 5432
 grep -q '(127.0.0.1)' "$out" "$err" || fail "a service cannot listen on its own name"

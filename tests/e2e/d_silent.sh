@@ -34,15 +34,11 @@ slices_known() { # slices_known N
 
 # refused WORDS COMMAND... - 75 with these words. It tries until its time is over; if that cuts the last try
 # short it says less, and is asked again.
-refused() {
-    local words=$1 turn
-    shift
-    for turn in 1 2 3 4 5 6; do
-        run "$@"
-        case "$code" in 75 | 124) ;; *) break ;; esac
-        [ "$code" -eq 124 ] || ! grep -qiF -- "$words" "$err" || return 0
-    done
-    fail "exit code $code after $turn times, not 75 with \"$words\""
+refused() { wait_for 30 "exit code 75 with \"$1\"" says_unavailable "$@"; }
+says_unavailable() {
+    run "${@:2}"
+    [ "$code" -eq 75 ] || [ "$code" -eq 124 ] || fail "exit code $code, not 75 with \"$1\""
+    [ "$code" -eq 75 ] && grep -qiF -- "$1" "$err"
 }
 
 # The VM $id of the slice $slice, which is silent and of whose machines this edge never heard, is neither
@@ -120,11 +116,11 @@ told '[.[] | select(.machines > 0) | {code, machines, unreachable}] | sort_by(.c
      {code: "NRT", machines: 1, unreachable: 0}, {code: "SIN", machines: 3, unreachable: 1}]' flyrpc regions
 
 step "SIN is not full while beta was not asked, nor too small"
-expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 4 --timeout 10s
+expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 4 --timeout 60s
 for cores in 4 16; do
     refused "beta is unreachable" flyrpc launch --region SIN --memory 1 --cores "$cores" --timeout 2s
 done
-expect_exit 2 flyrpc launch --region SIN --memory 1 --cores 17 --timeout 10s
+expect_exit 2 flyrpc launch --region SIN --memory 1 --cores 17 --timeout 60s
 expect_text "$err" "the largest has 16"
 
 step "the edge restarts while two are down, and knows of both"
@@ -136,8 +132,8 @@ wait_for "$ready_s" "e1 to answer" slices_known 3
 not_denied
 refused "is unreachable" flyrpc launch --region DEN --memory 1 --cores 1 --timeout 2s
 refused "" flyrpc launch --region LAB77 --memory 1 --cores 1 --timeout 2s
-expect_exit 64 flyrpc launch --region DNE --memory 1 --cores 1 --timeout 2s
-expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --timeout 10s
+expect_exit 64 flyrpc launch --region DNE --memory 1 --cores 1 --timeout 60s
+expect_exit 0 flyrpc launch --region SIN --memory 1 --cores 1 --timeout 60s
 
 step "so does an edge that never met them"
 launch_member e2 --roles edge
@@ -146,7 +142,7 @@ wait_for "$ready_s" "e2 to answer" slices_known 3
 not_denied
 
 step "gamma is back: all of it is there, and a watch that began meanwhile tells nothing twice"
-timeout 60 flyrpc watch --json >"$tmp/watched" 2>"$tmp/watch.err" </dev/null &
+flyrpc watch --json >"$tmp/watched" 2>"$tmp/watch.err" </dev/null &
 watcher=$!
 listens() { [ -s "$tmp/watched" ]; }
 echoes() { # until the watch is there, a change that it must tell

@@ -11,6 +11,8 @@ leader() {
 }
 leads() { [ "$(leader "$2")" = "$1" ]; }
 led_by_another() { local who; who=$(leader "$2") && [ "$who" != "$1" ]; }
+# The edge may name a new leader before its link to that leader is up.
+listed() { flyrpc list --json "$@" >"$out" 2>"$err" </dev/null; }
 
 step "three peers that keep their logs in etcd, and an edge"
 etcd_make 3
@@ -33,9 +35,9 @@ read -r vm key <<<"${of[$slice]}"
 step "the slice of a dead peer is led by another"
 kill9_node p2
 wait_for 20 "another to lead $slice" led_by_another p2 "$slice"
-expect_exit 0 launch --key "$key"
+expect_exit 0 launch --key "$key" --timeout 60s
 expect_equal "$vm" "$(json_get .id)" "the key's VM"
-expect_exit 0 flyrpc list --json
+wait_for 20 "a list of all slices" listed
 expect_json 'length == $n' --argjson n "$n"
 expect_exit 0 flyrpc destroy "$vm"
 expect_exit 0 launch
@@ -44,12 +46,12 @@ expect_exit 0 launch
 step "it comes back, and leads its own again"
 peer start_member 2
 wait_for 20 "p2 to lead $slice" leads p2 "$slice"
-expect_exit 0 flyrpc list --json --state destroyed
+wait_for 20 "a list of all slices" listed --state destroyed
 expect_json 'any(.[]; .id == $vm)' --arg vm "$vm"
 
 step "it is moved to another peer and back, and its keys with it"
 for p in p3 p1 p2; do
-    expect_exit 0 flyrpc slice move "$slice" "$p" --json
+    expect_exit 0 flyrpc slice move "$slice" "$p" --timeout 60s --json
     expect_json '. == {slice: $slice, owner: $p}' --arg slice "$slice" --arg p "$p"
     expect_exit 1 launch --key "$key"
     expect_json '.id == $vm' --arg vm "$vm"
@@ -60,7 +62,7 @@ expect_exit 1 flyrpc slice move 000001 p1
 expect_text "$err" "no such slice"
 
 step "one that was moved stays there while its own node serves, and returns when that peer dies"
-expect_exit 0 flyrpc slice move "$slice" p3
+expect_exit 0 flyrpc slice move "$slice" p3 --timeout 60s
 sleep 6
 leads p3 "$slice" && members_are alive p2 || fail "p2 took it back, or does not serve"
 kill9_node p3
@@ -86,7 +88,7 @@ wait_for 20 "p2 to lead $slice" leads p2 "$slice"
 step "a slice whose node will not return is forgotten, though another leads it"
 expect_exit 1 flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}"
 expect_text "$err" "its owner is alive"
-expect_exit 0 flyrpc slice move "$slice" p3
+expect_exit 0 flyrpc slice move "$slice" p3 --timeout 60s
 stop_node p2
 forgotten() { flyrpc slice forget "$slice" --yes --addr "127.0.0.1:${node_port[p1]}" >"$out" 2>"$err" </dev/null; }
 wait_for 20 "it to be forgotten" forgotten

@@ -50,7 +50,8 @@ wait_for 30 "the edge to know both" knows_all
 
 step "a VM makes its volume, which has a size, and has it alone"
 launched one data:/srv/db:60MB '[ -e /srv/db/word ] || echo kept >/srv/db/word
-    while :; do cp -r /usr/share/misc /srv/db/more; rm -r /srv/db/more; done'
+    while :; do cp -r /usr/share/misc /srv/db/more; rm -r /srv/db/more; sleep 0.02; done'
+wait_for 30 "the program's first write" flyrpc exec "$vm" -- test -s /srv/db/word </dev/null
 volume_is '.vm_name == "one" and .size_bytes == 60000000' || fail "volumes: $(cat "$out")"
 host=$(flyrpc status --json "$vm" </dev/null | jq -r .node)
 expect_exit 0 flyrpc status "$vm"

@@ -10,6 +10,7 @@
 # every few seconds until they are made. Resets are allowed only in a long run: an owner that is
 # killed keeps the events since its log's last snapshot, which comes after some ten thousand.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+. "$root/tests/e2e/slowdown.sh"
 
 check=()
 answer_s=120
@@ -220,7 +221,8 @@ sizes() { stat -c %s "$tmp/w.sin" "$tmp/w.den" "$tmp/w.lazy" | tr '\n' ' '; }
 still() {
     local before
     before=$(sizes)
-    sleep 3.5 # as long as a slow one may not read
+    measure_slowdown
+    sleep "$((3 + slowdown / 2)).5" # as long as a slow one may not read
     [ "$before" = "$(sizes)" ]
 }
 wait_for "$ready_s" "the filtered watchers to have read all" still

@@ -66,6 +66,8 @@ step "its wire to the owner is cut for $away_s s, and joined"
 before=$(feed_port)
 netns_cut 1 3
 sleep "$away_s"
+gave_up() { [ "$(feed_port)" != "$before" ]; }
+wait_for 30 "the feed to give up its connection" gave_up
 netns_heal
 joined=$(now_ms)
 made

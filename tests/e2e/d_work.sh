@@ -63,6 +63,7 @@ run flyrpc work stats --timeout 3s &
 sleep 1.3
 thaw p2
 wait $!
+wait_for 30 "the edge to follow both again" serving 2
 expect_exit 0 flyrpc work stats
 
 step "and so is one that waited while 255 others came, and an older one was used"
@@ -107,6 +108,7 @@ kill9_node "$owner"
 expect_exit 75 flyrpc work put q9 --data more --timeout 1s
 expect_exit 75 flyrpc work stats
 peer start_member "$owner" "${owner#p}"
+wait_for "$ready_s" "the edge to follow both again" serving 2
 expect_exit 0 flyrpc work run q9 --once -- cat
 expect_exit 0 flyrpc work put q9 --data more
 

@@ -9,6 +9,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/unpacked.sh"
+needs lego
 for name in lego pebble pebble-challtestsrv; do
     unpacked "$name" pebble
     ln -s "$program" "$tmp/tools/$name"

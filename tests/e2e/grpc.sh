@@ -1,6 +1,7 @@
 # grpc.sh - Debian's python3-grpcio with stubs made from the installed .proto files. After lib.sh.
 # shellcheck shell=bash disable=SC2034,SC2154
 
+needs /usr/bin/grpc_python_plugin python3:grpc python3:google.protobuf
 clients=$root/tests/e2e/clients
 export PYTHONPATH=$tmp/stubs PYTHONDONTWRITEBYTECODE=1
 

@@ -11,9 +11,7 @@
 . "$root/tests/e2e/app_hosts.sh"
 . "$root/tests/unpacked.sh"
 
-for program in buildah skopeo umoci; do
-    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
-done
+needs buildah skopeo umoci
 call_s=$((6 * call_s))
 registry=127.0.0.1:5000
 

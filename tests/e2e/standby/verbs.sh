@@ -1,6 +1,6 @@
 # verbs.sh - standby volumes on the hosts of app_hosts.sh. Set `volumes` to the names in the app's group.
 # shellcheck shell=bash disable=SC2034,SC2154
-command -v qemu-storage-daemon >/dev/null || { echo "$script: skipped: needs qemu-storage-daemon"; exit 77; }
+needs qemu-storage-daemon qemu-img
 . "$root/tests/unpacked.sh"
 
 volumes=()
@@ -69,5 +69,5 @@ postgres_at() {
     database="host=$(seq -s, -f 10.74.0.%g 1 $((laptop - 1))) port=$(json_get .status.app.port) user=postgres"
     database+=" password=$password connect_timeout=2 tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1"
 }
-query() { at "$laptop" "$postgres_bin/psql" "$database" -wAtc "$1"; }
+query() { at "$laptop" "$postgres_bin/psql" "$database connect_timeout=30" -wAtc "$1"; }
 answers() { query 'select 1' >"$out" 2>"$err"; }
