@@ -219,6 +219,9 @@ static bool say4(struct beacon *b, unsigned index, const uint8_t *sealed, size_t
     struct cmsghdr *c = CMSG_FIRSTHDR(&message);
 
     (void)inet_pton(AF_INET, group4, &to.sin_addr);
+    if (b->config.loopback) { /* on a machine without a network, the kernel would choose 0.0.0.0 */
+        by.ipi_spec_dst.s_addr = htonl(INADDR_LOOPBACK);
+    }
     c->cmsg_level = IPPROTO_IP;
     c->cmsg_type = IP_PKTINFO;
     c->cmsg_len = CMSG_LEN(sizeof by);
