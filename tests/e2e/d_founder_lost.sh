@@ -2,10 +2,8 @@
 # The README's set-up on three hosts. The founder is lost for good and replaced, and both keys rotate under requests.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/app_hosts.sh"
-. "$root/tests/unpacked.sh"
 
-unpacked etcd etcd-server
-PATH=$PATH:${program%/*}
+with_etcd
 laptop=5
 tolerates_loss() { fly store 2>/dev/null | grep -q 'Any one node may die'; }
 is_dead() { fly members --json 2>/dev/null | jq -e "any(.name == \"$1\" and .state == \"dead\")" >/dev/null; }

@@ -13,6 +13,14 @@
 export FLYNODE_GRPC=off FLYNODE_NNG=off FLYNODE_NAMES=off
 etcd_members=0 # the hosts behave alike whether or not this machine has etcd; with_etcd changes that
 
+# with_etcd - before hosts_up: three hosts form an etcd cluster, as they do by default
+with_etcd() {
+    . "$root/tests/unpacked.sh"
+    unpacked etcd etcd-server
+    PATH=$PATH:${program%/*}
+    etcd_members=3
+}
+
 space() { printf '%s%s\n' "$FLY_NETNS_PREFIX" "$1"; }
 
 host() {

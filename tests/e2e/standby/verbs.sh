@@ -5,12 +5,6 @@ needs qemu-storage-daemon qemu-img
 
 volumes=()
 
-# Call it before the hosts start.
-with_etcd() {
-    unpacked etcd etcd-server
-    PATH=$PATH:${program%/*}
-    etcd_members=3
-}
 has_quorum() { [ "$(grep -l "^etcd members" "$tmp"/home?/state/slices/*/moved 2>/dev/null | wc -l)" -eq 3 ]; }
 await_quorum() {
     wait_for 300 "the hosts to form a quorum" has_quorum
