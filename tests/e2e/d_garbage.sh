@@ -67,7 +67,7 @@ for name in "${nodes[@]}"; do
         --token "$FLYRPC_TOKEN" --all-methods >"$tmp/garbage.$name" 2>&1 </dev/null &
     garbage+=($!)
 done
-fly_garbage_lan "${lan[@]}" --seconds "$seconds" --seed "$seed" >"$tmp/garbage.lan" 2>"$tmp/lan.err" \
+fly_garbage_lan "${lan[@]}" --seconds "$seconds" --datagrams 1500 --seed "$seed" >"$tmp/garbage.lan" 2>"$tmp/lan.err" \
     </dev/null &
 garbage+=($!)
 begin=${EPOCHREALTIME/[.,]/}

@@ -37,8 +37,7 @@ for ((round = 1; round <= rounds; round++)); do
             printf '%s %s\n' "$?" "$(date +%s%3N)" >"$tmp/ended$i"
         ) &
         watches+=($!)
-    done
-    for ((i = 1; i <= edges; i++)); do
+        # This also paces the watches: an edge closes a connection whose handshake takes over 2 s.
         expect_exit 0 as "$i" "$token" flyrpc regions
     done
     sleep 1 # all of them watch

@@ -2,6 +2,7 @@
  * garbage_lan - speaks nonsense to gossip and PUB ports: what anybody on the LAN can do.
  *
  *   fly_garbage_lan [--gossip PORT]... [--pub PORT]... [--seconds S] [--seed N] [--rate N]
+ *                   [--datagrams N]
  *
  * Gossip: datagrams of noise, and real packets as they pass on loopback (a packet socket, which
  * root may have): cut, longer, with a flipped bit, and as they were, to their addressee or another.
@@ -52,6 +53,7 @@ struct lan {
     struct ports gossip;
     struct ports pub;
     int64_t until_ms;
+    uint64_t datagrams_min;
     uint64_t seed;
     uint32_t rate; /* datagrams a second and port */
     struct counters counters;
@@ -70,7 +72,8 @@ static void count(atomic_uint_fast64_t *counter)
 
 static bool over(const struct lan *lan)
 {
-    return fly_clock_boot_ms() >= lan->until_ms;
+    return fly_clock_boot_ms() >= lan->until_ms &&
+           atomic_load(&lan->counters.datagrams) >= lan->datagrams_min;
 }
 
 /* Load, not proof: a flood that fills every buffer would only show that a flood does. */
@@ -386,7 +389,7 @@ static error_t add_port(struct argp_state *state, struct ports *p, const char *v
     return 0;
 }
 
-enum { OPTION_GOSSIP = 1, OPTION_PUB, OPTION_SECONDS, OPTION_SEED, OPTION_RATE };
+enum { OPTION_GOSSIP = 1, OPTION_PUB, OPTION_SECONDS, OPTION_SEED, OPTION_RATE, OPTION_DATAGRAMS };
 
 static error_t parse_option(int key, char *value, struct argp_state *state)
 {
@@ -399,6 +402,9 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         return add_port(state, &lan->pub, value);
     case OPTION_SECONDS:
         lan->until_ms = (int64_t)strtoul(value, NULL, 10) * 1000;
+        return 0;
+    case OPTION_DATAGRAMS:
+        lan->datagrams_min = strtoull(value, NULL, 10);
         return 0;
     case OPTION_SEED:
         lan->seed = strtoull(value, NULL, 10);
@@ -417,6 +423,7 @@ int main(int argc, char **argv)
         {"gossip", OPTION_GOSSIP, "PORT", 0, "UDP, on 127.0.0.1; may be repeated", 0},
         {"pub", OPTION_PUB, "PORT", 0, "TCP, on 127.0.0.1; may be repeated", 0},
         {"seconds", OPTION_SECONDS, "N", 0, "how long [8]", 0},
+        {"datagrams", OPTION_DATAGRAMS, "N", 0, "and then until it has sent so many [0]", 0},
         {"seed", OPTION_SEED, "N", 0, "of the choices [1]", 0},
         {"rate", OPTION_RATE, "N", 0, "datagrams a second and port [1000]", 0},
         {0},
