@@ -11,6 +11,8 @@
 #include "proto/model/placement.h"
 #include "proto/model/word_list.h"
 
+enum { MACHINES_MAX = 4000, SMALL_HOST_BYTES = 2000000000 };
+
 struct token_claims deploy_claims(const struct command *command)
 {
     struct token_claims claims = {.scopes = 0};
@@ -50,6 +52,35 @@ bool deploy_regions_allow(const char *regions, const char *region)
         }
     }
     return false;
+}
+
+/* A VM's limit must fit its host. The smallest host sets the limit, so that every host can run the
+ * program, but a host below SMALL_HOST_BYTES is left out if there is a larger one. */
+int deploy_host_memory(struct command *command, const char *regions, struct host_memory *out)
+{
+    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct host_memory memory = {0, 0};
+    int code = EXIT_DONE;
+
+    request.limit = MACHINES_MAX;
+    if (command_call(command, &rpc_edge_machines, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
+        for (size_t i = 0; i < list->n_machines; i++) {
+            const Fly__V1__Machine *m = list->machines[i];
+            const uint64_t bytes =
+                m->programs && deploy_regions_allow(regions, m->region) ? m->memory_bytes : 0;
+            if (memory.usual_bytes < SMALL_HOST_BYTES
+                    ? bytes > memory.usual_bytes
+                    : bytes >= SMALL_HOST_BYTES && bytes < memory.usual_bytes) {
+                memory.usual_bytes = bytes;
+            }
+            memory.largest_bytes = bytes > memory.largest_bytes ? bytes : memory.largest_bytes;
+        }
+    }
+    rpc_reply_fini(&reply);
+    *out = memory;
+    return code;
 }
 
 void *deploy_allocate(size_t size)

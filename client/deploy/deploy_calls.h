@@ -19,4 +19,12 @@ bool deploy_regions_allow(const char *regions, const char *region);
 /* Zeroed memory that lasts until the process ends. Workloads borrow from each other freely. */
 void *deploy_allocate(size_t size);
 
+/* Memory that hosts offer. Both are 0 if the regions have no host. */
+struct host_memory {
+    uint64_t usual_bytes; /* the limit for an image that states none */
+    uint64_t largest_bytes;
+};
+/* Returns an exit code, and has shown any failure. */
+int deploy_host_memory(struct command *command, const char *regions, struct host_memory *out);
+
 #endif

@@ -246,7 +246,7 @@ static bool is_live(struct deploy_target *t)
         same = live != NULL && strcmp(live->digest, p->digest) == 0 &&
                same_dependencies(live->service, p->program->workload.service);
     }
-    return same && !t->recreates && !t->record_changes && !deploy_volumes_lack_host(t);
+    return same && !t->recreates && !t->record_changes && !deploy_volumes_need_release(t);
 }
 
 int deploy_rollout_run(struct deploy_target *t)

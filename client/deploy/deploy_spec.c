@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/deploy/deploy_volumes.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
@@ -341,6 +342,7 @@ static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
     for (size_t i = 0; i < t->process_count; i++) {
         out->processes[out->n_processes++] = describe_process(t, &t->processes[i]);
     }
+    out->external_volumes = deploy_volumes_external(t, &out->n_external_volumes);
     describe_schedules(out, &t->processes[0].program->variables);
     return out;
 }

@@ -134,14 +134,15 @@ static void want_current(struct deploy_target *t)
 }
 
 /* A new app would share the requests for its name with such a VM. */
-static void find_namesake(struct deploy_target *t)
+static int find_namesake(struct deploy_target *t)
 {
     Fly__V1__ListRequest request = FLY__V1__LIST_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
 
     request.name_prefix = (char *)(uintptr_t)t->name;
     request.subject = t->owner;
-    if (command_try(t->command, &rpc_edge_list, &request.base, &reply, NULL) == FLY_OK) {
+    if (command_call(t->command, &rpc_edge_list, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ListReply *page = (const Fly__V1__ListReply *)reply.message;
         for (size_t i = 0; i < page->n_vms; i++) {
             if (strcmp(page->vms[i]->name, t->name) == 0 && app_groups_release(page->vms[i]) == 0) {
@@ -150,6 +151,7 @@ static void find_namesake(struct deploy_target *t)
         }
     }
     rpc_reply_fini(&reply);
+    return code;
 }
 
 int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
@@ -172,7 +174,7 @@ int deploy_target_read(struct deploy_target *t, enum deploy_purpose purpose)
     }
     t->namesake[0] = '\0';
     if (code == EXIT_DONE && app != NULL && !app_exists(app)) {
-        find_namesake(t);
+        code = find_namesake(t);
     }
     t->current = find_current(t);
     t->previous = new_program();

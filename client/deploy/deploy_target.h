@@ -33,6 +33,8 @@ struct deploy_process {
     bool volumes_held; /* a replica has one of them mounted */
     uint32_t refused_by[DEPLOY_REFUSALS_MAX]; /* slices whose hosts deny it the access it needs */
     size_t refusal_count;
+    char **external; /* the volumes that its Compose file marks so; NULL: it is a stored process */
+    size_t external_count;
 };
 
 struct deploy_target {
@@ -49,7 +51,8 @@ struct deploy_target {
     struct app_view view;            /* all zero if the edge is too old for app records */
     const Fly__V1__AppRelease *live; /* NULL: the record has no live release */
     char owner[TOKEN_SUBJECT_SIZE];
-    char namesake[VMID_TEXT_SIZE]; /* the owner's VM with the name of a new app; "": none */
+    char namesake[VMID_TEXT_SIZE];     /* the owner's VM with the name of a new app; "": none */
+    char unlisted_host[FLY_NAME_SIZE]; /* its volumes were unknown when names were chosen */
     struct deploy_releases releases;
     const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
     struct program *previous;             /* its main process; empty without `current` */

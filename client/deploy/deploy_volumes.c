@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/spec/cluster_version.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/time.h"
+#include "proto/model/software.h"
 
 #define INVALID FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_INVALID_SPEC
 
@@ -105,15 +107,17 @@ static const Fly__V1__AppProcess *find_user(const struct deploy_target *t, const
     return NULL;
 }
 
-/* The cluster places a volume anew only if the slice of its host was forgotten. */
-static bool is_forgotten(struct command *command, uint32_t slice)
+/* The cluster places a volume anew only if the slice of its host was forgotten. `otherwise` is the
+ * answer if the edge does not tell. */
+static bool is_forgotten(struct command *command, uint32_t slice, bool otherwise)
 {
     const Fly__V1__SlicesRequest request = FLY__V1__SLICES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    bool forgotten = false;
+    bool forgotten = otherwise;
 
     if (command_try(command, &rpc_admin_slices, &request.base, &reply, NULL) == FLY_OK) {
         const Fly__V1__SlicesReply *list = (const Fly__V1__SlicesReply *)reply.message;
+        forgotten = false;
         for (size_t i = 0; i < list->n_slices && !forgotten; i++) {
             forgotten = strtoul(list->slices[i]->slice, NULL, 16) == slice &&
                         strcmp(list->slices[i]->state, "forgotten") == 0;
@@ -137,12 +141,12 @@ static bool may_have_backups(struct command *command)
     return may;
 }
 
-/* An empty replacement would hide the loss from a restore, and the next backup would store it as
- * the newest copy. */
+/* Nodes refuse to replace a lost volume (node/apps/volume_guard.h), but not before 0.14.0. */
 static int check_missing(const struct deploy_target *t, const Fly__V1__AppProcess *user,
                          const char *volume)
 {
-    if (is_forgotten(t->command, user->slice) && may_have_backups(t->command)) {
+    if (!cluster_version_reaches(t->command, SOFTWARE_DATA_SAFETY) &&
+        is_forgotten(t->command, user->slice, true) && may_have_backups(t->command)) {
         return deploy_refuse(t->command, INVALID,
                              "volume '%s' was lost with its host: run `flyrpc backup restore --app "
                              "%s --skip-existing`, or start empty with `tar -c -T /dev/null | "
@@ -150,10 +154,24 @@ static int check_missing(const struct deploy_target *t, const Fly__V1__AppProces
                              volume, t->name, volume);
     }
     command_say(t->command,
-                "warning: no running host has the app's volume '%s': if it was removed or lost, it "
-                "starts empty",
+                "warning: no running host has the app's volume '%s': if it was removed or lost, a "
+                "successful deploy starts it empty",
                 volume);
     return EXIT_DONE;
+}
+
+/* Nodes allow this between programs that are not services, because only one can run at a time. */
+static void warn_about_sharing(const struct deploy_target *t, const Fly__V1__Volume *wanted,
+                               const Fly__V1__HostVolume *has)
+{
+    for (size_t i = 0; !wanted->concurrent && has->vm[0] == '\0' && i < has->n_apps; i++) {
+        if (strcmp(has->apps[i], t->name) != 0) {
+            command_say(t->command,
+                        "warning: the app %s mounts volume '%s' too, and only one of the two apps "
+                        "can have a replica",
+                        has->apps[i], has->name);
+        }
+    }
 }
 
 static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__V1__Volume *wanted)
@@ -171,14 +189,15 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         const Fly__V1__AppProcess *user = find_user(t, wanted->name);
         if (has != NULL) {
             code = check_volume(t, p, wanted, has);
+            warn_about_sharing(t, wanted, has);
             p->slice = has->slice;
             p->volumes_held = p->volumes_held || is_held_by_app(t, has);
-        } else if (found->n_unreachable > 0) {
+        } else if (found->n_unreachable > 0 || t->unlisted_host[0] != '\0') {
             code = deploy_refuse(
                 t->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                 "host %s is unreachable and may have volume '%s': try again when the host is "
                 "back, or use `flyrpc slice forget` if the host is lost",
-                found->unreachable[0], wanted->name);
+                found->n_unreachable > 0 ? found->unreachable[0] : t->unlisted_host, wanted->name);
         } else if (user != NULL) {
             code = check_missing(t, user, wanted->name);
         } else if (t->current != NULL) {
@@ -203,13 +222,74 @@ int deploy_volumes_locate(struct deploy_target *t)
     return code;
 }
 
-bool deploy_volumes_lack_host(const struct deploy_target *t)
+/* --- external volumes --- */
+
+static bool has_name(char *const *names, size_t count, const char *name)
 {
-    for (size_t i = 0; i < t->live->n_processes; i++) {
-        const Fly__V1__AppProcess *live = t->live->processes[i];
-        if (live->n_volumes > 0 && live->slice != 0 && is_forgotten(t->command, live->slice)) {
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
             return true;
         }
     }
     return false;
+}
+
+/* Whether the Compose file that is being deployed says anything about the volume. */
+static bool is_declared(const struct deploy_target *t, const char *name)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; p->external != NULL && k < p->program->workload.n_volumes; k++) {
+            if (strcmp(p->program->workload.volumes[k]->name, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A volume stays external after it is unmounted, so that a rollback may mount it again. */
+char **deploy_volumes_external(const struct deploy_target *t, size_t *count)
+{
+    const size_t before = t->live != NULL ? t->live->n_external_volumes : 0;
+    size_t room = before;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        room += t->processes[i].external_count;
+    }
+    char **names = (char **)deploy_allocate(room * sizeof(char *));
+    *count = 0;
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; k < p->external_count; k++) {
+            if (!has_name(names, *count, p->external[k])) {
+                names[(*count)++] = p->external[k];
+            }
+        }
+    }
+    for (size_t i = 0; i < before; i++) {
+        if (!is_declared(t, t->live->external_volumes[i])) {
+            names[(*count)++] = t->live->external_volumes[i];
+        }
+    }
+    return names;
+}
+
+bool deploy_volumes_need_release(const struct deploy_target *t)
+{
+    const char *state = t->view.status->state;
+    const bool is_well = strcmp(state, "running") == 0 || strcmp(state, "sleeping") == 0;
+    size_t count = 0;
+    char *const *external = deploy_volumes_external(t, &count);
+    bool needed = count != t->live->n_external_volumes;
+
+    for (size_t i = 0; i < count && !needed; i++) {
+        needed = !has_name(t->live->external_volumes, count, external[i]);
+    }
+    for (size_t i = 0; i < t->live->n_processes && !needed; i++) {
+        const Fly__V1__AppProcess *live = t->live->processes[i];
+        needed = live->n_volumes > 0 && live->slice != 0 &&
+                 is_forgotten(t->command, live->slice, !is_well);
+    }
+    return needed;
 }

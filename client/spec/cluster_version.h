@@ -6,5 +6,7 @@
 
 /* Whether the edge or a member is known to be older than `software` (proto/model/software.h). */
 bool cluster_version_below(struct command *command, unsigned software);
+/* Whether the edge and all members are known to have at least this version. */
+bool cluster_version_reaches(struct command *command, unsigned software);
 
 #endif

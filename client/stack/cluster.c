@@ -5,9 +5,10 @@
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
 
-enum { HTTPS_PORT = 443, MACHINES_MAX = 4000, SMALL_HOST_BYTES = 2000000000 };
+enum { HTTPS_PORT = 443 };
 
-static int list_volumes(struct stack *stack, const struct deploy_target *t)
+/* The names of a project's volumes depend on those that exist. */
+static int list_volumes(struct stack *stack, struct deploy_target *t)
 {
     Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -22,6 +23,8 @@ static int list_volumes(struct stack *stack, const struct deploy_target *t)
         for (size_t i = 0; i < list->n_volumes; i++) {
             (void)json_object_set_new(stack->volumes, list->volumes[i]->name, json_true());
         }
+        (void)fly_copy_string(t->unlisted_host, sizeof t->unlisted_host,
+                              list->n_unreachable > 0 ? list->unreachable[0] : "");
     }
     rpc_reply_fini(&reply);
     return code;
@@ -40,7 +43,7 @@ static void take_live(struct stack *stack, const Fly__V1__AppProcess *live)
 }
 
 /* Asks with a dry run of a release that has nothing but this port. */
-static bool is_https_free(const struct deploy_target *t)
+static int ask_about_https(const struct deploy_target *t, bool *is_free)
 {
     Fly__V1__PublishedPort port = FLY__V1__PUBLISHED_PORT__INIT;
     Fly__V1__AppProcess process = FLY__V1__APP_PROCESS__INIT;
@@ -69,50 +72,28 @@ static bool is_https_free(const struct deploy_target *t)
     request.revision = t->view.app->revision;
     request.dry_run = true;
     request.rollout = &rollout;
-    const bool accepted = app_try_change(t->command, &request, &reply, &failure) == FLY_OK;
+    const enum fly_status status = app_try_change(t->command, &request, &reply, &failure);
+    const bool undecided =
+        status != FLY_OK && (failure.refusal == NULL || status == FLY_UNAVAILABLE);
+    const int code = undecided ? app_fail(t->command, &failure) : EXIT_DONE;
+    *is_free = status == FLY_OK;
     failure_fini(&failure);
     rpc_reply_fini(&reply);
-    return accepted;
+    return code;
 }
 
-int cluster_describe(struct stack *stack, const struct deploy_target *t)
+int cluster_describe(struct stack *stack, struct deploy_target *t)
 {
-    const int code = list_volumes(stack, t);
+    int code = list_volumes(stack, t);
     const Fly__V1__App *app = t->view.app;
 
     stack->last_event_ms = app != NULL && app->n_history > 0 ? app->history[0]->time_ms : 0;
     for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
         take_live(stack, t->live->processes[i]);
     }
-    if (stack->wants_https && !stack->may_publish_https && t->view.app != NULL) {
-        stack->may_publish_https = is_https_free(t);
+    if (code == EXIT_DONE && stack->wants_https && !stack->may_publish_https &&
+        t->view.app != NULL) {
+        code = ask_about_https(t, &stack->may_publish_https);
     }
     return code;
-}
-
-/* A VM's limit must fit its host. The smallest host sets the limit, so that every host can run the
- * service, but a host below SMALL_HOST_BYTES is left out if there is a larger one. */
-struct cluster_memory cluster_memory(const struct deploy_target *t)
-{
-    Fly__V1__ListMachinesRequest request = FLY__V1__LIST_MACHINES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct cluster_memory memory = {0, 0};
-
-    request.limit = MACHINES_MAX;
-    if (command_try(t->command, &rpc_edge_machines, &request.base, &reply, NULL) == FLY_OK) {
-        const Fly__V1__ListMachinesReply *list = (const Fly__V1__ListMachinesReply *)reply.message;
-        for (size_t i = 0; i < list->n_machines; i++) {
-            const Fly__V1__Machine *m = list->machines[i];
-            const uint64_t bytes =
-                m->programs && deploy_regions_allow(t->of.region, m->region) ? m->memory_bytes : 0;
-            if (memory.usual_bytes < SMALL_HOST_BYTES
-                    ? bytes > memory.usual_bytes
-                    : bytes >= SMALL_HOST_BYTES && bytes < memory.usual_bytes) {
-                memory.usual_bytes = bytes;
-            }
-            memory.largest_bytes = bytes > memory.largest_bytes ? bytes : memory.largest_bytes;
-        }
-    }
-    rpc_reply_fini(&reply);
-    return memory;
 }

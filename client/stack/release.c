@@ -4,7 +4,6 @@
 
 #include "client/redeploy/persistent.h"
 #include "client/redeploy/record.h"
-#include "client/stack/cluster.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 
@@ -37,9 +36,10 @@ static void keep_size(struct stack_service *service, const Fly__V1__AppProcess *
     }
 }
 
-void release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier)
+int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier)
 {
-    const struct cluster_memory memory = cluster_memory(t);
+    struct host_memory memory;
+    const int code = deploy_host_memory(t->command, t->of.region, &memory);
 
     for (size_t i = 0; i < stack->count; i++) {
         struct stack_service *service = &stack->services[i];
@@ -57,6 +57,7 @@ void release_keep_sizes(struct stack *stack, const struct deploy_target *t, cons
         /* The digest depends on this form, which a size from the app's record also has. */
         p->reserved = vm_size_reserved(p->reserved, p->memory_bytes);
     }
+    return code;
 }
 
 /* --- environment variables --- */

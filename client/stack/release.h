@@ -6,8 +6,8 @@
 #include "client/stack/stack.h"
 
 /* Gives each service the count and size that it has now, unless the file states them. `earlier`
- * is the previous release's selection (project.h), or NULL. */
-void release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier);
+ * is the previous release's selection (project.h), or NULL. Returns an exit code. */
+int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const json_t *earlier);
 /* Fills d->target from the packed services, and records the selection. Returns an exit code, and
  * has shown any failure. */
 int release_make(const struct stack *stack, struct deploy *d, const json_t *selection);

@@ -150,7 +150,7 @@ static void show_plan(struct job *job)
     d->command.json = false; /* a failed look is not the result */
     if (job->looked_up && cluster_describe(&job->stack, &d->target) == EXIT_DONE) {
         stack_translate(&job->stack);
-        release_keep_sizes(&job->stack, &d->target, recorded(job, RECORD_COMPOSE));
+        (void)release_keep_sizes(&job->stack, &d->target, recorded(job, RECORD_COMPOSE));
     }
     for (size_t i = 0; i < job->stack.count; i++) {
         sources_check(&job->stack.services[i], d->target.live);
@@ -216,8 +216,8 @@ static int deploy_once(struct job *job, bool first)
         say_all(&d->command, "keeping ", d->plan.kept);
         say_all(&d->command, "", stack->notes);
     }
-    release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
-    code = release_make(stack, d, job->selection);
+    code = release_keep_sizes(stack, &d->target, recorded(job, RECORD_COMPOSE));
+    code = code == EXIT_DONE ? release_make(stack, d, job->selection) : code;
     return code == EXIT_DONE ? deploy_rollout_run(&d->target) : code;
 }
 

@@ -221,7 +221,7 @@ static void mount_project(struct stack_service *service, const json_t *mount)
                                               .shown = shown_path(path)});
 }
 
-static void mount_volume(const struct stack_service *service, const json_t *mount)
+static void mount_volume(struct stack_service *service, const json_t *mount)
 {
     const json_t *existing = service->stack->volumes;
     const char *name = value_member(mount, "source");
@@ -230,8 +230,11 @@ static void mount_volume(const struct stack_service *service, const json_t *moun
 
     volume->subpath = value_member(mount, "subpath");
     volume->fill = !json_is_true(json_object_get(mount, "nocopy"));
-    if (json_is_true(json_object_get(mount, "external")) && existing != NULL &&
-        json_object_get(existing, name) == NULL) {
+    if (!json_is_true(json_object_get(mount, "external"))) {
+        return;
+    }
+    service->process.external[service->process.external_count++] = volume->name;
+    if (existing != NULL && json_object_get(existing, name) == NULL) {
         stack_miss(SERVICE_KEY(service, "volumes"),
                    "the external volume %s does not exist: create it with 'flyrpc volume import'",
                    name);
@@ -324,6 +327,9 @@ void translate_mounts(struct stack_service *service)
     service->sources =
         deploy_allocate((WORKLOAD_VOLUMES_MAX + MOUNTS_FILES_MAX) * sizeof *service->sources);
     service->source_count = 0;
+    service->process.external =
+        (char **)deploy_allocate(json_array_size(service->mounts) * sizeof(char *));
+    service->process.external_count = 0;
     for (size_t k = 0; k < FLY_ARRAY_COUNT(sections); k++) {
         json_array_foreach(json_object_get(service->config, sections[k]), i, entry)
         {

@@ -6,6 +6,7 @@
 
 #include "client/cli/machine_list.h"
 #include "client/standby/group.h"
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/standby.rpc.h"
 
 /* A node and its machine may have different names. */
@@ -113,6 +114,45 @@ int vacate_host(struct command *command, const char *name, bool *stays)
         }
     }
     failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static void say_volume_stays(const struct command *command, const Fly__V1__HostVolume *v)
+{
+    if (v->n_apps > 0 || v->vm[0] != '\0') {
+        command_say(command, "volume '%.63s' of %.63s stays on %.63s, with the %s %.63s", v->name,
+                    v->subject, v->machine, v->n_apps > 0 ? "app" : "VM",
+                    v->n_apps > 0 ? v->apps[0] : v->vm_name);
+    } else {
+        command_say(command,
+                    "volume '%.63s' of %.63s stays on %.63s, because no app mounts it: move it "
+                    "with `flyrpc volume export` and `import`, or remove it",
+                    v->name, v->subject, v->machine);
+    }
+}
+
+int vacate_name_volumes(struct command *command, const char *name, uint32_t slice, bool *stays)
+{
+    const Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    if (command_call(command, &rpc_edge_volumes, &request.base, false, &reply, &code) == FLY_OK) {
+        const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
+        for (size_t i = 0; i < list->n_volumes; i++) {
+            const Fly__V1__HostVolume *v = list->volumes[i];
+            if (v->slice == slice || strcmp(v->machine, name) == 0) {
+                say_volume_stays(command, v);
+                *stays = true;
+            }
+        }
+        for (size_t i = 0; i < list->n_unreachable; i++) {
+            command_say(command, "host %.63s does not answer, so its volumes are unknown",
+                        list->unreachable[i]);
+            *stays = *stays || strcmp(list->unreachable[i], name) == 0;
+        }
+    }
     rpc_reply_fini(&reply);
     return code;
 }

@@ -125,3 +125,24 @@ says writer 'mv /data/pg /data/moved && ln -s moved /data/pg' ""
 expect_exit 0 fly rollback box
 says writer 'cd /data; cat updated removed created /etc/single.ini moved/postgresql.conf' $'one\none\nservice\nservice\ntwo'
 says reader 'cat /elsewhere/assets/new' new
+
+step "a volume has one app, unless a file marks it as external"
+mkdir "$tmp/copy"
+# describe_copy MOUNTS KEYS - the project's volume has these further keys
+describe_copy() {
+    printf 'services: {tool: {image: "tools:1", init: true, volumes: [%s]}}\nvolumes: {site: {name: box_site.files%s}}\n' \
+        "$1" "$2" >"$tmp/copy/compose.yaml"
+}
+describe_copy '"site:/site"' ""
+expect_exit 64 fly deploy "$tmp/copy"
+expect_text "$err" "volume 'box_site.files' belongs to the app box"
+describe_copy '"site:/site"' ", external: true"
+stack_deploy "$tmp/copy"
+describe_copy "" ", external: true"
+stack_deploy "$tmp/copy"
+expect_exit 0 fly rollback copy
+expect_exit 0 fly exec copy -- cat /site/assets/new
+stack_is copy '.app.current.externalVolumes == ["box_site.files"]' || fail "the volume is no longer external"
+describe_copy '"site:/site"' ""
+stack_deploy "$tmp/copy"
+stack_is copy '.app.current.externalVolumes == null' || fail "the volume is still external"

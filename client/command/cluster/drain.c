@@ -245,7 +245,8 @@ COMMAND_MAIN(command_drain)
         .doc = "Cordons a node's machines, or one machine, and moves their VMs elsewhere.\v"
                "A moved allocation gets a new id. App replicas are replaced with zero downtime, "
                "except those with volumes, which move as in 'flyrpc volume move'. If "
-               "a VM cannot move, the command prints the reason and exits 2. Needs a token with "
+               "a VM or a volume cannot move, the command prints the reason and exits 2. Needs a "
+               "token with "
                "all scopes. 'flyrpc uncordon' allows new VMs again.",
         .words_min = 1,
         .words_max = 1,
@@ -266,6 +267,8 @@ COMMAND_MAIN(command_drain)
     bool copies_stay = false;
     code = code == EXIT_DONE && d.stay == 0 ? vacate_host(&command, command.words[0], &copies_stay)
                                             : code;
+    const uint32_t slice = (uint32_t)strtoul(d.slice, NULL, 16);
+    code = code == EXIT_DONE ? vacate_name_volumes(&command, d.machine, slice, &copies_stay) : code;
     if (code == EXIT_DONE && command.json) {
         command_put_json_lines(json_incref(d.array));
     } else if (code == EXIT_DONE) {

@@ -45,6 +45,7 @@ static json_t *shape_volume(const Fly__V1__HostVolume *v)
 {
     json_t *snapshots = json_array();
     json_t *vms = json_array();
+    json_t *apps = json_array();
     char time[FLY_TIME_TEXT_SIZE];
 
     for (size_t i = 0; i < v->n_snapshots; i++) {
@@ -56,14 +57,17 @@ static json_t *shape_volume(const Fly__V1__HostVolume *v)
     for (size_t i = 0; i < v->n_vms; i++) {
         (void)json_array_append_new(vms, shape_text(v->vms[i]));
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o, s:I, s:b, s:I, s:o}",
-                     "name", shape_text(v->name), "user", shape_text(v->subject), "machine",
-                     shape_text(v->machine), "region", shape_text(v->region), "size_bytes",
-                     (json_int_t)v->size_bytes, "vm", shape_text(v->vm), "vm_name",
-                     shape_text(v->vm_name), "snapshots", snapshots, "busy", (int)v->busy,
-                     "percent", (json_int_t)v->percent, "failed", shape_text(v->failed),
-                     "used_bytes", (json_int_t)v->used_bytes, "thin", (int)v->thin,
-                     "growing_to_bytes", (json_int_t)v->growing_to_bytes, "vms", vms);
+    for (size_t i = 0; i < v->n_apps; i++) {
+        (void)json_array_append_new(apps, shape_text(v->apps[i]));
+    }
+    return json_pack(
+        "{s:o, s:o, s:o, s:o, s:I, s:o, s:o, s:o, s:b, s:I, s:o, s:I, s:b, s:I, s:o, s:o}", "name",
+        shape_text(v->name), "user", shape_text(v->subject), "machine", shape_text(v->machine),
+        "region", shape_text(v->region), "size_bytes", (json_int_t)v->size_bytes, "vm",
+        shape_text(v->vm), "vm_name", shape_text(v->vm_name), "snapshots", snapshots, "busy",
+        (int)v->busy, "percent", (json_int_t)v->percent, "failed", shape_text(v->failed),
+        "used_bytes", (json_int_t)v->used_bytes, "thin", (int)v->thin, "growing_to_bytes",
+        (json_int_t)v->growing_to_bytes, "vms", vms, "apps", apps);
 }
 
 static void format_size(const Fly__V1__HostVolume *v, char out[static CELL_SIZE])
@@ -100,8 +104,12 @@ static void put_table(const Fly__V1__VolumesReply *reply, const struct standby_l
         if (v->used_bytes != 0) { /* older hosts do not report it */
             progress_size_text(v->used_bytes, usage);
         }
-        (void)snprintf(vm, sizeof vm, v->n_vms > 1 ? "%.63s +%zu" : "%.63s", v->vm_name,
-                       v->n_vms - 1);
+        const bool is_idle = v->vm[0] == '\0' && v->n_apps > 0;
+        (void)snprintf(vm, sizeof vm,
+                       is_idle        ? "(%.63s)"
+                       : v->n_vms > 1 ? "%.63s +%zu"
+                                      : "%.63s",
+                       is_idle ? v->apps[0] : v->vm_name, v->n_vms - 1);
         for (size_t k = 0; k < v->n_snapshots && used < sizeof numbers - 16; k++) {
             used += (size_t)snprintf(numbers + used, sizeof numbers - used, "%s%u",
                                      k > 0 ? " " : "", v->snapshots[k]->number);

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/volume_guard.h"
+#include "node/front/apps/app_ports.h"
 #include "node/front/apps/apps.h"
 #include "proto/model/failover.h"
 #include "proto/model/run_label.h"
@@ -126,4 +128,12 @@ static bool shares_volume(const struct front *f, const struct gate_peer *user, c
     return false;
 }
 
-const struct front_sharing app_sharing = {.vm = shares_vm, .volume = shares_volume};
+static void list_records(const struct front *f, struct pool *pool, struct app_records *out)
+{
+    const struct ports_view view = app_ports_view(f, 0, pool);
+
+    *out = (struct app_records){view.apps, view.app_count, apps_synced(f)};
+}
+
+const struct front_sharing app_sharing = {
+    .vm = shares_vm, .volume = shares_volume, .records = list_records};

@@ -12,12 +12,21 @@ enum {
     SETTLE_MS = 15000, /* a node that has just started first finds the other nodes and hosts */
 };
 
+static bool knows_backups(const struct front *f, bool *on)
+{
+    const struct backups *b = f->backups;
+
+    *on = b != NULL && b->settings != NULL && b->settings->repository != NULL;
+    return b != NULL && b->awake_ms != 0 && backup_holders_view(b, host_now().boot_ms).informed;
+}
+
 void backups_create(struct front *f)
 {
     struct backups *b = calloc(1, sizeof *b);
 
     FLY_CHECK(b != NULL);
     f->backups = b;
+    f->knows_backups = knows_backups;
     b->f = f;
     fly_list_init(&b->jobs);
     backup_record_open(b);

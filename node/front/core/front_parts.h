@@ -53,6 +53,8 @@ struct direct_table {
 };
 
 struct watch_batches;
+struct app_records;
+struct pool;
 
 /* What the records of apps share with collaborators (node/front/apps/app_access.h). */
 struct front_sharing {
@@ -62,12 +64,16 @@ struct front_sharing {
     /* Whether such an app of `owner` has the volume. `name` NULL: any volume. */
     bool (*volume)(const struct front *f, const struct gate_peer *user, const char *owner,
                    const char *name);
+    /* All records, for the checks that protect volumes. The list is in the pool. */
+    void (*records)(const struct front *f, struct pool *pool, struct app_records *out);
 };
 
 struct front {
     struct front_config config;
     const struct launch_parts *parts;
     const struct front_sharing *sharing;
+    /* False: this node does not know whether backups are on. */
+    bool (*knows_backups)(const struct front *f, bool *on);
     struct host *host; /* NULL: this node owns no slice */
     struct gate gate;
     struct fly_rng rng;

@@ -7,14 +7,17 @@
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "node/apps/decide/change.h"
+#include "node/apps/volume_guard.h"
 #include "node/front/apps/apps.h"
 #include "node/front/core/forward.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/operation.h"
+#include "node/front/storage/storage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/region_list.h"
 #include "proto/model/software.h"
+#include "proto/model/workload.h"
 
 enum { RETRY_MS = 20, CONNECT_MS = 2000, COMMIT_MS = 30000 };
 
@@ -184,27 +187,76 @@ static void submit(struct front *f, struct rpc_call *call, const Fly__V1__Change
     front_timer_set(f, &s->timer, 0, try_submit);
 }
 
-static void change(struct front *f, const struct front_request *in)
+static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
 {
-    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)in->message;
-    Fly__V1__AppRollout rollout;
-    Fly__V1__AppRelease release;
-    char regions[REGION_LIST_SIZE];
+    for (size_t i = 0; i < told->n_volumes; i++) {
+        if (strcmp(told->volumes[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
-    if (!is_allowed(f, in, &q)) {
+static void note_found(Fly__V1__ChangeAppRequest *q, const Fly__V1__VolumesReply *told,
+                       struct pool *pool)
+{
+    const Fly__V1__AppRelease *release = q->rollout->release;
+
+    q->found_volumes =
+        (char **)pool_take(pool, release->n_processes * WORKLOAD_VOLUMES_MAX, sizeof(char *));
+    q->n_found_volumes = 0;
+    for (size_t i = 0; told != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            if (is_listed(told, p->volumes[k])) {
+                q->found_volumes[q->n_found_volumes++] = p->volumes[k];
+            }
+        }
+    }
+}
+
+/* `volumes` lists the owner's volumes; NULL: the hosts were not asked. */
+static void submit_deploy(struct front *f, struct rpc_call *call, const ProtobufCMessage *volumes,
+                          void *user)
+{
+    (void)user;
+    if (call == NULL) {
         return;
     }
-    if (q.change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
-        rollout = *q.rollout;
-        release = *rollout.release;
-        if (!resolve_regions(f, in->call, release.region, regions)) {
-            return;
-        }
+    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)rpc_call_request(call);
+    Fly__V1__AppRollout rollout = *q.rollout;
+    Fly__V1__AppRelease release = *rollout.release;
+    char regions[REGION_LIST_SIZE];
+    struct pool pool = {0};
+
+    if (resolve_regions(f, call, release.region, regions)) {
         release.region = regions;
         rollout.release = &release;
         q.rollout = &rollout;
+        note_found(&q, (const Fly__V1__VolumesReply *)volumes, &pool);
+        submit(f, call, &q);
     }
-    submit(f, in->call, &q);
+    pool_free(&pool);
+}
+
+static void change(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ChangeAppRequest *q = in->message;
+
+    if (!is_allowed(f, in, q)) {
+        return;
+    }
+    if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {
+        submit(f, in->call, q);
+        return;
+    }
+    const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);
+    if (q->restore == NULL && volume_guard_relocates(app, q->rollout->release) &&
+        apps_may_change(app, in->user)) {
+        front_volumes_of(f, in->call, app->owner, submit_deploy, NULL);
+    } else {
+        submit_deploy(f, in->call, NULL, NULL);
+    }
 }
 
 static void commit(struct front *f, const struct front_request *given)

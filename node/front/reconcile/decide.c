@@ -124,6 +124,17 @@ static bool may_change(const Fly__V1__App *app, const struct decision *decision,
     return q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || may_deploy(app, decision, why);
 }
 
+/* It follows app_change, so that only a permitted caller learns about the owner's other apps. */
+static bool spares_volumes(const struct app_draft *d, const struct app_view *view,
+                           const struct decision *decision, struct app_refusal *why)
+{
+    const Fly__V1__ChangeAppRequest *q = decision->request;
+
+    return q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || !d->changed ||
+           (volume_guard_losses(view, decision->backups, &d->app, q, why) &&
+            volume_guard_sharing(&decision->records, &d->app, q, why));
+}
+
 static Fly__V1__AppHost *host_message(const Fly__V1__App *app, const struct app_host *host,
                                       const struct app_planned *planned, struct pool *pool)
 {
@@ -202,7 +213,8 @@ Fly__V1__ChangeAppReply *decide(struct reconciler *r, const struct app_view *vie
     decide_name_taken(r, app->name, app->owner, name_taken);
     if (may_change(app, decision, &why) &&
         r->standby->may_change(r->f, app, decision->request, &why) &&
-        app_change(r->draft, view, decision->request, &caller, &planned, &why)) {
+        app_change(r->draft, view, decision->request, &caller, &planned, &why) &&
+        spares_volumes(r->draft, view, decision, &why)) {
         return make_reply(app, view, &planned);
     }
     refusal_set(refusal, why.status, why.reason, why.retryable, why.hint, "%s", why.text);

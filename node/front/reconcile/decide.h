@@ -5,6 +5,7 @@
 #ifndef FLY_NODE_FRONT_RECONCILE_DECIDE_H
 #define FLY_NODE_FRONT_RECONCILE_DECIDE_H
 
+#include "node/apps/volume_guard.h"
 #include "node/front/reconcile/parts.h"
 
 struct decision {
@@ -12,6 +13,8 @@ struct decision {
     const struct gate_peer *user;
     struct slice_use quota; /* of the app's owner */
     struct slice_use used;
+    struct app_records records; /* these two: only for a deploy */
+    enum backup_use backups;
 };
 
 /* Returns the reply, for message_free. NULL: refused. */

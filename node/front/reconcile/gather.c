@@ -166,7 +166,7 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         /* edges store records too, but have nothing to report */
-        const bool edges = g->pushed != NULL || g->port_count > 0;
+        const bool edges = g->with_edges || g->pushed != NULL || g->port_count > 0;
         if (!m->self && members_stores(m, NODE_ROLE_PEER | (edges ? NODE_ROLE_EDGE : 0))) {
             g->targets[g->target_count++] =
                 (struct gather_target){.id = m->credential.id,
@@ -176,6 +176,20 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     }
     fly_list_append(&r->gathers, &g->link);
     front_timer_set(r->f, &g->timer, 0, step);
+}
+
+enum backup_use gather_backups(const struct gather *g)
+{
+    enum backup_use use = BACKUPS_UNKNOWN;
+
+    for (size_t i = 0; i < g->target_count; i++) {
+        const Fly__V1__AppExchangeReply *reply = g->targets[i].reply;
+        if (reply != NULL && reply->backups_on) {
+            return BACKUPS_ON;
+        }
+        use = reply != NULL && reply->knows_backups ? BACKUPS_OFF : use;
+    }
+    return use;
 }
 
 bool gather_is_contested(const struct gather *g)

@@ -4,6 +4,7 @@
 #ifndef FLY_NODE_FRONT_RECONCILE_GATHER_H
 #define FLY_NODE_FRONT_RECONCILE_GATHER_H
 
+#include "node/apps/volume_guard.h"
 #include "node/front/reconcile/parts.h"
 
 enum { GATHER_KEYS_MAX = 64 };
@@ -31,6 +32,7 @@ struct gather {
     Fly__V1__AppKey *keys[GATHER_KEYS_MAX];
     size_t key_count;
     bool with_records;
+    bool with_edges;                /* also asks the nodes that are only edges */
     Fly__V1__PublishedPort **ports; /* that every edge checks */
     size_t port_count;
     const struct app_entry *pushed; /* its record goes to every node; may be NULL */
@@ -50,6 +52,8 @@ void gather_free(struct gather *g);
 
 /* What the replies say about one app. `app` may be the empty record of a draft. */
 struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V1__App *app);
+/* What the key holders among the nodes say about backups. */
+enum backup_use gather_backups(const struct gather *g);
 /* Whether another node that answered may be changing these records. */
 bool gather_is_contested(const struct gather *g);
 

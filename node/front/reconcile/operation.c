@@ -249,10 +249,25 @@ static void ask_about_ports(struct operation *op)
     empty.owner = q->owner[0] != '\0' ? q->owner : op->caller.subject;
     op->gather.ports = app_ports_to_probe(op->r->f, app != NULL ? app : &empty, q->rollout->release,
                                           &op->gather.port_count, &op->gather.pool);
+    op->gather.with_edges = volume_guard_relocates(app, q->rollout->release);
 }
 
-/* Checks a deploy's ports, and assigns the stable port. Changes of other apps run concurrently, so
- * the records that they are committing count too. */
+/* Changes of other apps run concurrently, so the records that they are committing count too. */
+static struct ports_view all_records(struct operation *op)
+{
+    struct reconciler *r = op->r;
+    struct ports_view view = app_ports_view(r->f, r->operation_count, &op->gather.pool);
+
+    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
+        const struct operation *other = FLY_CONTAINER(at, struct operation, link);
+        if (other->stage == OFFERING || other->stage == SWAPPING) {
+            app_ports_add_record(&view, other->packed, other->packed_size, &op->gather.pool);
+        }
+    }
+    return view;
+}
+
+/* Checks a deploy's ports, and assigns the stable port. */
 static bool claim_ports(struct operation *op, struct app_refusal *why)
 {
     struct reconciler *r = op->r;
@@ -262,13 +277,7 @@ static bool claim_ports(struct operation *op, struct app_refusal *why)
         (!deploys(op) && (r->draft->app.port != 0 || !app_is_public(&r->draft->app)))) {
         return true;
     }
-    struct ports_view view = app_ports_view(r->f, r->operation_count, &g->pool);
-    for (struct fly_list *at = r->operations.next; at != &r->operations; at = at->next) {
-        const struct operation *other = FLY_CONTAINER(at, struct operation, link);
-        if (other->stage == OFFERING || other->stage == SWAPPING) {
-            app_ports_add_record(&view, other->packed, other->packed_size, &g->pool);
-        }
-    }
+    struct ports_view view = all_records(op);
     for (size_t i = 0; i < g->target_count; i++) {
         app_ports_add_conflicts(&view, g->targets[i].reply, &g->pool);
     }
@@ -347,6 +356,11 @@ static void decide_change(struct operation *op)
         return;
     }
     const struct app_view view = begin_draft(op);
+    if (deploys(op)) {
+        const struct ports_view all = all_records(op);
+        decision.records = (struct app_records){all.apps, all.app_count, apps_synced(r->f)};
+        decision.backups = gather_backups(&op->gather);
+    }
     message_free(op->reply);
     op->reply = decide(r, &view, &decision, &refusal);
     struct app_refusal why;

@@ -194,6 +194,9 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
         }
     }
     app_ports_probe(r->f, q, b.reply, pool);
+    bool backups_on = false;
+    b.reply->knows_backups = r->f->knows_backups != NULL && r->f->knows_backups(r->f, &backups_on);
+    b.reply->backups_on = backups_on;
     *durable = b.durable;
     *ready = b.durable && b.described && (b.reply->host != NULL || !is_starting(r, b.now_ms));
     return b.reply;

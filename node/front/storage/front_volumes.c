@@ -9,7 +9,7 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_round.h"
 #include "node/front/storage/storage.h"
-#include "proto/base/check.h"
+#include "node/front/storage/volume_users.h"
 
 enum { QUESTION_MAX = 512 };
 
@@ -78,27 +78,45 @@ static bool collaborates(const struct front *f, const struct gate_peer *user, co
            f->sharing->volume(f, user, subject, NULL);
 }
 
-static void answer_shared(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
-                          void *user)
+/* A copy whose volumes the caller may change. */
+static Fly__V1__VolumesReply copy_of(const ProtobufCMessage *all, struct pool *pool)
 {
     const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)all;
     Fly__V1__VolumesReply reply = *told;
+    Fly__V1__HostVolume *copies = pool_take(pool, told->n_volumes, sizeof *copies);
+
+    reply.volumes = (Fly__V1__HostVolume **)pool_take(pool, told->n_volumes, sizeof(void *));
+    for (size_t i = 0; i < told->n_volumes; i++) {
+        copies[i] = *told->volumes[i];
+        reply.volumes[i] = &copies[i];
+    }
+    return reply;
+}
+
+static void answer_list(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                        void *user)
+{
+    struct pool pool = {0};
 
     (void)user;
     if (call == NULL) {
         return;
     }
+    const struct gate_peer *caller = front_user(call);
+    Fly__V1__VolumesReply reply = copy_of(all, &pool);
+    const size_t count = reply.n_volumes;
     reply.n_volumes = 0;
-    reply.volumes = (Fly__V1__HostVolume **)calloc(told->n_volumes + 1, sizeof(void *));
-    FLY_CHECK(reply.volumes != NULL);
-    for (size_t i = 0; i < told->n_volumes; i++) {
-        Fly__V1__HostVolume *volume = told->volumes[i];
-        if (f->sharing->volume(f, front_user(call), volume->subject, volume->name)) {
+    for (size_t i = 0; i < count; i++) {
+        Fly__V1__HostVolume *volume = reply.volumes[i];
+        if ((caller->scopes & TOKEN_SCOPE_ADMIN) != 0 ||
+            strcmp(volume->subject, caller->subject) == 0 ||
+            f->sharing->volume(f, caller, volume->subject, volume->name)) {
             reply.volumes[reply.n_volumes++] = volume;
         }
     }
+    volume_users_name(f, &reply, &pool);
     rpc_call_reply(call, &reply.base);
-    free((void *)reply.volumes);
+    pool_free(&pool);
 }
 
 static void list_volumes(struct front *f, const struct front_request *in)
@@ -116,7 +134,42 @@ static void list_volumes(struct front *f, const struct front_request *in)
                         in->user->subject);
         return;
     }
-    (void)ask_all(f, in->call, &q, shared ? answer_shared : front_round_answer, NULL);
+    (void)ask_all(f, in->call, &q, answer_list, NULL);
+}
+
+static bool removes_volume(const Fly__V1__ChangeVolumeRequest *q)
+{
+    return q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
+}
+
+static void refuse_removal(struct rpc_call *call, enum volume_use use)
+{
+    front_turn_away(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
+                    "try again in a moment", "%s: nothing was removed",
+                    use == VOLUME_MOUNTED
+                        ? "an app mounts the volume"
+                        : "this node does not know yet whether an app mounts the volume");
+}
+
+/* `all` lists every copy of a volume that an app mounts. */
+static void remove_if_spare(struct front *f, struct rpc_call *call, const ProtobufCMessage *all,
+                            void *user)
+{
+    struct pool pool = {0};
+
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    Fly__V1__ChangeVolumeRequest q = *(const Fly__V1__ChangeVolumeRequest *)rpc_call_request(call);
+    Fly__V1__VolumesReply reply = copy_of(all, &pool);
+    q.subject = front_whose(front_user(call), q.name, q.subject);
+    if (volume_users_allow_removal(f, q.machine, &reply, &pool)) {
+        (void)ask_all(f, call, &q, front_round_answer, NULL);
+    } else {
+        rpc_call_reply(call, &reply.base);
+    }
+    pool_free(&pool);
 }
 
 static void change_volume(struct front *f, const struct front_request *in)
@@ -131,7 +184,26 @@ static void change_volume(struct front *f, const struct front_request *in)
         return;
     }
     q.subject = front_whose(in->user, q.name, q.subject);
-    (void)ask_all(f, in->call, &q, front_round_answer, NULL);
+    const enum volume_use use =
+        removes_volume(&q) ? volume_users_find(f, q.subject, q.name, 0) : VOLUME_UNUSED;
+    if (use == VOLUME_USE_UNKNOWN) {
+        refuse_removal(in->call, use);
+    } else if (use == VOLUME_MOUNTED) {
+        Fly__V1__ChangeVolumeRequest look = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
+        look.name = q.name;
+        look.subject = q.subject;
+        (void)ask_all(f, in->call, &look, remove_if_spare, NULL);
+    } else {
+        (void)ask_all(f, in->call, &q, front_round_answer, NULL);
+    }
+}
+
+static bool is_for_this_host(const struct front *f, const Fly__V1__ChangeVolumeRequest *q)
+{
+    static struct host_facts facts; /* the loop's thread only */
+
+    return q->machine[0] == '\0' || !hosts_own(f->config.hosts, &facts) ||
+           strcmp(q->machine, facts.machine) == 0;
 }
 
 static void front_slice_volumes(struct front *f, const struct front_request *in)
@@ -154,7 +226,13 @@ static void front_slice_volumes(struct front *f, const struct front_request *in)
     if (!tells || !collaborates(f, user, q.subject)) { /* else the edge filters the answer */
         q.subject = front_whose(user, q.name, q.subject);
     }
-    if (pack(&q, packed, &about)) {
+    /* The edge has checked this too, unless it is older or has missed a deploy. */
+    const enum volume_use use = removes_volume(&q) && is_for_this_host(f, &q)
+                                    ? volume_users_find(f, q.subject, q.name, f->config.tag)
+                                    : VOLUME_UNUSED;
+    if (use != VOLUME_UNUSED) {
+        refuse_removal(in->call, use);
+    } else if (pack(&q, packed, &about)) {
         front_round_here(f, in->call, &kind, &about);
     } else {
         refuse_question(in->call);
