@@ -4,14 +4,11 @@
 #include <string.h>
 
 #include "client/app/app_parts.h"
+#include "client/compose/compose.h"
 #include "proto/base/check.h"
 #include "proto/model/word_list.h"
 
 #define MOVE "move these settings to flylight.toml"
-#define COMPOSE(name)                                                                              \
-    {                                                                                              \
-        name, WHOLE, "to deploy its services instead, use --file " name                            \
-    }
 
 enum syntax { WHOLE, JSON, YAML };
 
@@ -41,10 +38,6 @@ static const struct {
     {"fly.json", WHOLE, MOVE},
     {"fly.yaml", WHOLE, MOVE},
     {"config/deploy.yml", WHOLE, MOVE},
-    COMPOSE("compose.yaml"),
-    COMPOSE("compose.yml"),
-    COMPOSE("docker-compose.yaml"),
-    COMPOSE("docker-compose.yml"),
 };
 
 static const struct {
@@ -168,8 +161,21 @@ static void note_file(struct app *app, const char *folder, const char *name, enu
     free(text);
 }
 
+static void note_compose_file(struct app *app, const char *folder, const char *name)
+{
+    json_t *options = compose_file_options(folder, name);
+    json_t *advice =
+        json_sprintf("to deploy its services instead, use %s", json_string_value(options));
+
+    note_file(app, folder, name, WHOLE, json_string_value(advice));
+    json_decref(advice);
+    json_decref(options);
+}
+
 void app_note_other_files(struct app *app, const char *folder)
 {
+    static const char *const compose_files[] = {"compose.yaml", "compose.yml",
+                                                "docker-compose.yaml", "docker-compose.yml"};
     const bool has_own = app_has(folder, "flylight.toml");
 
     if (has_own) {
@@ -181,5 +187,10 @@ void app_note_other_files(struct app *app, const char *folder)
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(files); i++) {
         note_file(app, folder, files[i].name, files[i].syntax, files[i].advice);
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(compose_files); i++) {
+        if (app_has(folder, compose_files[i])) {
+            note_compose_file(app, folder, compose_files[i]);
+        }
     }
 }

@@ -55,6 +55,7 @@ static bool read_variables(struct compose_reader *r)
     }
     (void)json_object_update_missing(r->variables, found);
     json_decref(found);
+    compose_settle_variables(r->variables, "COMPOSE_");
     return ok;
 }
 
@@ -72,11 +73,11 @@ static json_t *choose_list(const json_t *given, const char *text, const char *se
     return list;
 }
 
-static json_t *choose_files(const struct compose_reader *r)
+static json_t *choose_files(const struct compose_reader *r, const json_t *given)
 {
     const char *directory = r->request->directory;
     const char *separator = compose_variable(r, "COMPOSE_PATH_SEPARATOR");
-    json_t *paths = choose_list(r->request->files, compose_variable(r, "COMPOSE_FILE"),
+    json_t *paths = choose_list(given, compose_variable(r, "COMPOSE_FILE"),
                                 separator != NULL ? separator : ":");
 
     if (json_array_size(paths) == 0) {
@@ -86,6 +87,73 @@ static json_t *choose_files(const struct compose_reader *r)
             paths, json_string(first_existing(directory, overrides, FLY_ARRAY_COUNT(overrides))));
     }
     return paths;
+}
+
+static bool lists_file(const json_t *paths, const char *path)
+{
+    json_t *wanted = compose_join(".", path);
+    bool found = false;
+
+    for (size_t i = 0; i < json_array_size(paths) && !found; i++) {
+        json_t *clean = compose_join(".", json_string_value(json_array_get(paths, i)));
+        found = json_equal(clean, wanted);
+        json_decref(clean);
+    }
+    json_decref(wanted);
+    return found;
+}
+
+/* As in Docker Compose, a list of files replaces the default ones. */
+static void warn_about_skipped_files(const struct compose_reader *r)
+{
+    json_t *paths = choose_files(r, NULL);
+    const char *first = json_string_value(json_array_get(paths, 0));
+    const bool reads_first = first != NULL && lists_file(r->request->files, first);
+
+    for (size_t i = 1; reads_first && i < json_array_size(paths); i++) {
+        const char *path = json_string_value(json_array_get(paths, i));
+        if (!lists_file(r->files, path)) {
+            (void)json_array_append_new(
+                r->warnings, json_sprintf("%s is not read, because --file chooses the files: to "
+                                          "apply it, give it as a further --file after the others",
+                                          path));
+        }
+    }
+    json_decref(paths);
+}
+
+json_t *compose_file_options(const char *directory, const char *name)
+{
+    const struct compose_request request = {.directory = directory, .confined = true};
+    const char *chosen = getenv("COMPOSE_FILE");
+    struct fly_error ignored = {0};
+    struct compose_reader r = {.request = &request,
+                               .variables = json_object(),
+                               .unset = json_object(),
+                               .warnings = json_array(),
+                               .error = &ignored};
+    json_t *options = json_string("");
+
+    (void)json_object_set_new(r.variables, "COMPOSE_FILE", json_string(chosen));
+    (void)read_variables(&r);
+    json_t *paths = choose_files(&r, NULL);
+    if (!lists_file(paths, name)) {
+        (void)json_array_clear(paths);
+        (void)json_array_append_new(paths, json_string(name));
+        (void)json_array_append_new(
+            paths, json_string(first_existing(directory, overrides, FLY_ARRAY_COUNT(overrides))));
+    }
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        json_t *longer = json_sprintf("%s%s--file %s", json_string_value(options), i > 0 ? " " : "",
+                                      json_string_value(json_array_get(paths, i)));
+        json_decref(options);
+        options = longer;
+    }
+    json_decref(paths);
+    json_decref(r.variables);
+    json_decref(r.unset);
+    json_decref(r.warnings);
+    return options;
 }
 
 /* Lower case, and only letters, digits, - and _. */
@@ -110,7 +178,7 @@ static bool load_named(struct compose_reader *r, const struct compose_document *
         r->request->name != NULL ? r->request->name : compose_variable(r, "COMPOSE_PROJECT_NAME");
     const bool fixed = given != NULL && given[0] != '\0';
     char real[PATH_MAX];
-    json_t *paths = choose_files(r);
+    json_t *paths = choose_files(r, r->request->files);
 
     if (fixed) {
         set_name(r, given);
@@ -144,11 +212,15 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
     *project = (struct compose_project){.config = json_object(),
                                         .files = json_array(),
                                         .warnings = json_array(),
-                                        .origins = json_object()};
+                                        .origins = json_object(),
+                                        .split = json_object(),
+                                        .inactive = json_object()};
     const struct compose_document document = {project->config, project->origins};
     struct compose_reader r = {.request = request,
                                .variables = json_object(),
                                .unset = json_object(),
+                               .split = project->split,
+                               .inactive = project->inactive,
                                .files = project->files,
                                .warnings = project->warnings,
                                .error = &cause};
@@ -157,6 +229,11 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
         choose_list(request->profiles, compose_variable(&r, "COMPOSE_PROFILES"), ", ");
 
     ok = ok && compose_resolve(&r, &document, profiles) && compose_check_references(&r, &document);
+    if (ok) {
+        warn_about_skipped_files(&r);
+        project->templates = compose_templates(&r, &document);
+        ok = project->templates != NULL;
+    }
     project->variables = r.variables;
     json_decref(profiles);
     json_decref(r.unset);
@@ -174,6 +251,9 @@ void compose_free(struct compose_project *project)
     json_decref(project->warnings);
     json_decref(project->origins);
     json_decref(project->variables);
+    json_decref(project->templates);
+    json_decref(project->split);
+    json_decref(project->inactive);
     *project = (struct compose_project){.config = NULL};
 }
 

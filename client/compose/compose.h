@@ -20,6 +20,8 @@ struct compose_request {
     /* The project is another user's: it sees no environment variable of this process, and no file
      * outside `directory`. */
     bool confined;
+    json_t *secrets; /* its keys are the names that secrets will fill, so they may be unset */
+    bool any_secret; /* every name may be unset: the secrets are not known yet */
 };
 
 struct compose_project {
@@ -30,10 +32,19 @@ struct compose_project {
     json_t *warnings;  /* sentences, such as for a variable that is not set */
     json_t *origins;   /* for compose_origin */
     json_t *variables; /* what references saw; also for secrets and configs with `environment` */
+    /* Like `config`, but a value that a secret may fill is a template
+     * (client/lib/input/template.h). A secret or config with `environment` has a template as its
+     * `content`. */
+    json_t *templates;
+    json_t *split;    /* its keys are the variables that were split into the words of a command */
+    json_t *inactive; /* its keys are the services outside the active profiles */
 };
 
 /* The name of the default Compose file in `directory`, or NULL. */
 const char *compose_find(const char *directory);
+/* The options that select `name` together with the files that a deploy without --file would merge
+ * into it: "--file compose.yaml --file compose.override.yaml". A new string. */
+json_t *compose_file_options(const char *directory, const char *name);
 /* INVALID_ARGUMENT, with "FILE:LINE: " and the cause. After a failure there is nothing to free. */
 enum fly_status compose_read(const struct compose_request *request, struct compose_project *project,
                              struct fly_error *error);

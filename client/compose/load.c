@@ -94,7 +94,7 @@ static json_t *read_file(struct compose_reader *r, const json_t *origin, const c
     for (size_t i = 0; ok && i < json_array_size(documents); i++) {
         const struct compose_document document = document_of(json_array_get(documents, i));
         ok = json_is_object(document.values) || (i > 0 && json_is_null(document.values))
-                 ? compose_normalize(r, &document)
+                 ? compose_settle(r, &document, false) && compose_normalize(r, &document)
                  : compose_refuse(r, NULL, "%s:1: a Compose file must be a mapping", path);
         if (ok && directory != NULL) {
             rebase(directory, document.values);

@@ -36,6 +36,8 @@ struct compose_reader {
     const struct compose_request *request;
     json_t *variables; /* of the project or the included project that is being read */
     json_t *unset;     /* the variables that were already reported */
+    json_t *split;     /* these two: as in compose_project */
+    json_t *inactive;
     json_t *files;
     json_t *warnings;
     size_t expanded; /* toward COMPOSE_EXPANDED_MAX */
@@ -71,6 +73,14 @@ json_t *compose_interpolate(struct compose_reader *r, const json_t *origin, cons
 /* Adds the variables of a file to `into`. `raw`: the file has no quotes and no references. */
 bool compose_env_file(struct compose_reader *r, const json_t *origin, const char *path, bool raw,
                       json_t *into);
+
+/* templates.c. Values from the two functions above are templates (client/lib/input/template.h). */
+/* Expands the references that no secret can fill, or all of them. */
+bool compose_settle(struct compose_reader *r, const struct compose_document *document, bool all);
+/* Expands the variables whose names begin with `prefix`. */
+void compose_settle_variables(json_t *variables, const char *prefix);
+/* Expands the resolved project and its variables. Returns compose_project.templates. */
+json_t *compose_templates(struct compose_reader *r, const struct compose_document *project);
 
 /* scalar.c. Conversions return a new value, or NULL for a bad value without setting an error. */
 json_t *compose_plain_scalar(const char *text); /* NULL: it is a string */

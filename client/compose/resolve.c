@@ -263,6 +263,7 @@ bool compose_resolve(struct compose_reader *r, const struct compose_document *pr
     json_object_foreach_safe(services, next, name, service)
     {
         if (!is_active(service, profiles)) {
+            (void)json_object_set_new(r->inactive, name, json_true());
             (void)json_object_del(services, name);
         } else if (!resolve_service(r, service, compose_below(origins, name))) {
             return false;

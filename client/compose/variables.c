@@ -41,10 +41,17 @@ static void warn_unset(void *user, const char *name)
     }
 }
 
+static bool is_secret(void *user, const char *name)
+{
+    const struct compose_request *request = ((const struct scope *)user)->reader->request;
+
+    return request->any_secret || json_object_get(request->secrets, name) != NULL;
+}
+
 json_t *compose_interpolate(struct compose_reader *r, const json_t *origin, const char *text)
 {
     struct scope scope = {.reader = r, .place = compose_text(origin, ORIGIN_LINE)};
-    const struct interpolation with = {find, &scope, warn_unset};
+    const struct interpolation with = {find, &scope, warn_unset, is_secret};
     struct fly_error cause = {.status = FLY_OK};
     enum fly_status status = FLY_OK;
 
@@ -96,7 +103,7 @@ bool compose_env_file(struct compose_reader *r, const json_t *origin, const char
                       json_t *into)
 {
     struct scope scope = {.reader = r, .first = into, .place = path};
-    const struct interpolation with = {find, &scope, warn_unset};
+    const struct interpolation with = {find, &scope, warn_unset, is_secret};
     struct envfile file = {.path = path, .compose = &with};
     const char *name = NULL;
     const json_t *one = NULL;

@@ -14,6 +14,7 @@
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/redeploy/persistent.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "fly/v1/council.rpc.h"
@@ -170,8 +171,12 @@ static bool is_project(const struct deploy *d)
         return true;
     }
     if (json_object_get(d->compose, "profile") != NULL || d->target.recreates || d->pull != NULL) {
+        const char *directory = d->plan.source.path;
+        const char *name = d->plan.source.kind == DEPLOY_FOLDER ? compose_find(directory) : NULL;
         command_usage(
-            "--profile, --pull and --force-recreate need a Compose file: choose it with --file");
+            "--profile, --pull and --force-recreate need a Compose file: choose it with %s",
+            name != NULL ? json_string_value(persistent_hold(compose_file_options(directory, name)))
+                         : "--file");
     }
     return false;
 }
@@ -184,9 +189,12 @@ static int show_plan(struct deploy *d)
         return DEPLOY_OTHER_KIND;
     }
     inherit(d);
-    deploy_inherit_variables(&d->inherit);
-    deploy_plan_put(&d->plan, &d->command);
-    return EXIT_DONE;
+    const int code = deploy_inherit_secrets(&d->inherit);
+    if (code == EXIT_DONE) {
+        deploy_inherit_variables(&d->inherit);
+        deploy_plan_put(&d->plan, &d->command);
+    }
+    return code;
 }
 
 static void mix_text(struct deploy_release *of, const char *text)
@@ -356,6 +364,10 @@ static int deploy(struct deploy *d)
             return DEPLOY_OTHER_KIND;
         }
         inherit(d);
+        code = deploy_inherit_secrets(&d->inherit);
+        if (code != EXIT_DONE) {
+            break;
+        }
         make_release(d, migrates);
         code = deploy_rollout_run(&d->target);
         if (d->target.is_worker && code != EXIT_INTERRUPTED) {

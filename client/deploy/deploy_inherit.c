@@ -5,6 +5,7 @@
 
 #include "client/deploy/deploy_files.h"
 #include "client/redeploy/attached.h"
+#include "client/redeploy/filled.h"
 #include "client/redeploy/persistent.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
@@ -259,6 +260,47 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
 
 /* --- environment variables --- */
 
+int deploy_inherit_secrets(struct deploy_inherit *in)
+{
+    static struct secrets_process live[DEPLOY_PROCESSES_MAX];
+    struct deploy_target *t = in->target;
+    const struct variables *given = &in->plan->input.program.variables;
+    const struct secrets_change change = {.app = t->name, .notes = persistent_hold(json_array())};
+    const int code = deploy_target_read_secrets(t, &in->secrets, live);
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    service_secrets_assign(&in->secrets, &change);
+    filled_clear(t->previous);
+    for (size_t i = 0; i < given->count; i++) {
+        if (given->list[i]->secret) {
+            (void)service_secrets_share(&in->secrets, given->list[i]->name);
+        }
+    }
+    json_t *secrets = t->current != NULL ? filled_secrets(&t->previous->variables) : NULL;
+    json_object_foreach(secrets, name, value)
+    {
+        const bool is_given = variables_is_given(given, name);
+        const char *in_file = json_string_value(json_object_get(in->plan->app.env, name));
+        if (is_given && !variables_get(given, name)->secret) {
+            command_say(t->command,
+                        "warning: --env or --env-file replaces the secret %s with an "
+                        "ordinary variable, which the next deploy drops; --secret keeps it secret",
+                        name);
+        } else if (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0) {
+            command_say(t->command,
+                        "the secret %s takes precedence over its value in the app's files", name);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(change.notes); i++) {
+        command_say(t->command, "%s", json_string_value(json_array_get(change.notes, i)));
+    }
+    return EXIT_DONE;
+}
+
 void deploy_inherit_variables(struct deploy_inherit *in)
 {
     struct deploy_plan *plan = in->plan;
@@ -281,6 +323,8 @@ void deploy_inherit_variables(struct deploy_inherit *in)
             persistent_keep(&r->processes[i].program->variables, before);
         }
     }
+    const struct secrets_process first = {.name = "", .program = &plan->input.program};
+    (void)service_secrets_write(&in->secrets, &first, 1);
     for (size_t i = 0; r->current != NULL && i < before->count; i++) {
         const char *name = before->list[i]->name;
         if (!unread && variables_get(now, name) == NULL &&

@@ -17,6 +17,7 @@ struct deploy_inherit {
 
     json_t *record; /* of the previous release; NULL: it has none */
     json_t *notes;
+    struct service_secrets secrets; /* of the services, if the app is or was a Compose project */
 };
 
 /* Refuses a name that is taken, or that belongs to an app with another source. With --plan it adds
@@ -28,6 +29,9 @@ bool deploy_inherit_check_name(const struct deploy_inherit *in, const json_t *re
 void deploy_inherit_settings(struct deploy_inherit *in);
 /* After deploy_plan_pack: the command of an image whose previous release has no record. */
 void deploy_inherit_image_command(struct deploy_inherit *in);
+/* Before deploy_inherit_variables: says which secrets the deploy replaces or sets aside. Returns an
+ * exit code, and has shown any failure. */
+int deploy_inherit_secrets(struct deploy_inherit *in);
 /* Adds the app's persistent variables to each process, and names the environment variables that the
  * new release drops. */
 void deploy_inherit_variables(struct deploy_inherit *in);

@@ -179,6 +179,23 @@ static void say_changed_services(const struct deploy_target *t)
     command_say(t->command, "new or changed services: %s", names[0] != '\0' ? names : "none");
 }
 
+/* A request for no particular service would run every completed one again. */
+static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
+{
+    char **names = (char **)deploy_allocate(t->process_count * sizeof(char *));
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (!t->processes[i].rests) {
+            names[count++] = t->processes[i].name;
+        }
+    }
+    if (count < t->process_count) {
+        request->services = names;
+        request->n_services = count;
+    }
+}
+
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
@@ -188,6 +205,7 @@ static int deploy(struct deploy_target *t)
     if (code == EXIT_DONE) {
         request.rollout = deploy_spec_rollout(t);
         request.recreate = t->recreates;
+        leave_out_resting(t, &request);
         if (app_service_is_project(request.rollout->release) && t->live != NULL) {
             say_changed_services(t);
         }

@@ -12,6 +12,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/container/host_access.h"
 
 enum {
@@ -38,12 +39,13 @@ static int by_name(const void *a, const void *b)
     return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
 }
 
-/* The record is left out: `made_of` has the part of it that requires a new release. */
+/* Records are left out: `made_of` and `record_changes` say when they require a new release. */
 static void add_variables(crypto_generichash_state *state, struct variables sorted)
 {
     qsort((void *)sorted.list, sorted.count, sizeof(Fly__V1__Variable *), by_name);
     for (size_t i = 0; i < sorted.count; i++) {
-        if (strcmp(sorted.list[i]->name, RECORD_VARIABLE) != 0) {
+        if (strcmp(sorted.list[i]->name, RECORD_VARIABLE) != 0 &&
+            !env_is_withheld(sorted.list[i]->name)) {
             add_text(state, sorted.list[i]->name);
             add_text(state, sorted.list[i]->secret ? "secret" : "");
             add_text(state, sorted.list[i]->value);

@@ -6,8 +6,11 @@
 
 #include "client/cli/arguments.h"
 #include "client/lib/app_groups.h"
+#include "client/spec/cluster_version.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum { ANSWERS_BYTES = 1 << 30 };
 
@@ -265,6 +268,26 @@ int deploy_target_load(struct deploy_target *t)
     for (size_t i = 1; i < t->process_count && code == EXIT_DONE; i++) {
         code = deploy_target_load_live(t, &t->processes[i], t->live->processes[i]);
     }
+    return code;
+}
+
+int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *secrets,
+                               struct secrets_process live[static DEPLOY_PROCESSES_MAX])
+{
+    const bool project = t->current != NULL && app_service_is_project(t->live);
+    const size_t count = project ? t->live->n_processes : t->current != NULL;
+    int code = EXIT_DONE;
+
+    FLY_CHECK(count <= DEPLOY_PROCESSES_MAX);
+    for (size_t i = 0; i < count && code == EXIT_DONE; i++) {
+        struct deploy_process process = {.program = t->previous};
+        code = i > 0 ? deploy_target_load_live(t, &process, t->live->processes[i]) : code;
+        live[i] = (struct secrets_process){.name = project ? t->live->processes[i]->name : "",
+                                           .program = process.program};
+    }
+    service_secrets_read(secrets, t->name, live, code == EXIT_DONE ? count : 0);
+    secrets->may_keep = project && json_object_size(secrets->own) > 0 &&
+                        !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
     return code;
 }
 

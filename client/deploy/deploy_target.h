@@ -9,6 +9,7 @@
 #include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_releases.h"
+#include "client/redeploy/service_secrets.h"
 
 enum {
     DEPLOY_START_MS = 60000, /* until a replica must be healthy, without --timeout */
@@ -31,6 +32,7 @@ struct deploy_process {
     char digest[DEPLOY_DIGEST_SIZE];
     uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
     bool volumes_held; /* a replica has one of them mounted */
+    bool rests;        /* a completed service that does not run again unless it has changed */
     uint32_t refused_by[DEPLOY_REFUSALS_MAX]; /* slices whose hosts deny it the access it needs */
     size_t refusal_count;
     char **external; /* the volumes that its Compose file marks so; NULL: it is a stored process */
@@ -123,6 +125,10 @@ int deploy_target_load_process(struct deploy_target *t, struct deploy_process *p
 /* The same for a process of the live release. */
 int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
                             const Fly__V1__AppProcess *live);
+/* Reads who has which secrets, after deploy_target_read_previous. `live` receives the main process,
+ * or all services of a project in the record's order. After a failure, `secrets` is empty. */
+int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *secrets,
+                               struct secrets_process live[static DEPLOY_PROCESSES_MAX]);
 /* A process of the live release; NULL: it has none of this name. */
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
 

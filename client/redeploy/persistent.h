@@ -5,6 +5,8 @@
 #ifndef FLY_CLIENT_REDEPLOY_PERSISTENT_H
 #define FLY_CLIENT_REDEPLOY_PERSISTENT_H
 
+#include <jansson.h>
+
 #include "client/spec/variables.h"
 
 /* Whether Flylight itself manages the variable. */
@@ -19,5 +21,16 @@ bool persistent_unset(struct variables *v, const char *name);
 void persistent_keep(struct variables *now, const struct variables *before);
 /* Removes all of them. */
 void persistent_clear(struct variables *v);
+
+/* Takes the value over, and keeps it until the process ends, so that variables can borrow it. */
+json_t *persistent_hold(json_t *value);
+/* A held object that maps each name to [value, is_secret]. */
+json_t *persistent_to_json(const struct variables *v);
+/* Sets the variables of such an object, which must be held. */
+void persistent_from_json(struct variables *v, json_t *variables);
+/* The held JSON object in a variable; an empty one if there is none. */
+json_t *persistent_read_record(const struct variables *v, const char *name);
+/* Removes the record's empty and false members, and stores the rest, if any. */
+void persistent_write_record(struct variables *v, const char *name, json_t *record, bool secret);
 
 #endif

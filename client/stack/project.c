@@ -150,7 +150,9 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
                                             .env_files = env_files,
                                             .profiles = json_object_get(selection, "profile"),
                                             .name = name,
-                                            .confined = d->plan.isolated};
+                                            .confined = d->plan.isolated,
+                                            .secrets = stack->secret_names,
+                                            .any_secret = stack->any_secret};
     const enum fly_status status = compose_read(&request, &stack->project, error);
     json_decref(files);
     json_decref(env_files);

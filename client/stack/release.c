@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "client/redeploy/persistent.h"
 #include "client/redeploy/record.h"
+#include "client/stack/secrets.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 
@@ -58,61 +58,6 @@ int release_keep_sizes(struct stack *stack, const struct deploy_target *t, const
         p->reserved = vm_size_reserved(p->reserved, p->memory_bytes);
     }
     return code;
-}
-
-/* --- environment variables --- */
-
-/* Leaves in `common` the secrets and persistent variables that `other` has too. */
-static void intersect(struct variables *common, const struct variables *other)
-{
-    for (size_t i = common->count; i > 0; i--) {
-        const Fly__V1__Variable *own = common->list[i - 1];
-        const Fly__V1__Variable *same = variables_get(other, own->name);
-        if (!persistent_is_internal(own->name) &&
-            (same == NULL || strcmp(same->value, own->value) != 0)) {
-            (void)persistent_unset(common, own->name);
-        }
-    }
-}
-
-/* A service keeps its own persistent variables. A new service gets those that all services have. */
-static int keep_variables(const struct stack *stack, struct deploy_target *t)
-{
-    struct variables *common = deploy_allocate(sizeof *common);
-    bool kept[DEPLOY_PROCESSES_MAX] = {false};
-
-    persistent_keep(common, &t->previous->variables);
-    for (size_t i = 0; t->current != NULL && t->live != NULL && i < t->live->n_processes; i++) {
-        const struct stack_service *service = stack_find(stack, t->live->processes[i]->name);
-        struct deploy_process before = {.count = 0};
-        const int code = deploy_target_load_live(t, &before, t->live->processes[i]);
-        if (code != EXIT_DONE) {
-            return code;
-        }
-        intersect(common, &before.program->variables);
-        if (service != NULL) {
-            persistent_keep(&service->process.program->variables, &before.program->variables);
-            kept[service - stack->services] = true;
-        }
-    }
-    for (size_t i = 0; i < stack->count; i++) {
-        if (!kept[i]) {
-            persistent_keep(&stack->services[i].process.program->variables, common);
-        }
-    }
-    return EXIT_DONE;
-}
-
-static void add_secrets(const struct stack *stack, struct deploy *d)
-{
-    const struct variables *given = &d->plan.input.program.variables;
-
-    for (size_t i = 0; i < given->count; i++) {
-        for (size_t k = 0; given->list[i]->secret && k < stack->count; k++) {
-            persistent_set(&stack->services[k].process.program->variables, given->list[i]);
-            d->target.secrets_change = true;
-        }
-    }
 }
 
 /* --- the release --- */
@@ -208,14 +153,13 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
 
     deploy_describe_source(d);
     identify(stack, &t->of);
-    const int code = keep_variables(stack, t);
-    add_secrets(stack, d);
     write_record(stack, d, selection);
+    secrets_give(stack, d);
     t->process_count = stack->count;
     for (size_t i = 0; i < stack->count; i++) {
         t->processes[i] = stack->services[i].process;
     }
     deploy_choose_failover(d);
     say_removals(stack, t);
-    return code;
+    return EXIT_DONE;
 }

@@ -43,11 +43,14 @@ struct stack {
     bool builds;            /* images may be built on this machine */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
     json_t *volumes;        /* object: its keys are the owner's existing volumes; may be NULL */
+    json_t *secret_names;   /* object: its keys are the secrets of any service; may be NULL */
+    bool any_secret;        /* see compose_request */
     int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */
 
     struct stack_service *services; /* the first one gets the app's address */
     size_t count;
-    bool wants_https; /* a service publishes TCP port 443 */
+    struct stack_secrets *secrets; /* see secrets.h */
+    bool wants_https;              /* a service publishes TCP port 443 */
     /* Arrays of sentences that begin with "FILE:LINE: KEY: ". */
     json_t *unsupported; /* prevents the deploy */
     json_t *missing;     /* local files whose absence prevents the deploy, but not the plan */

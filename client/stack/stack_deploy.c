@@ -10,6 +10,7 @@
 #include "client/stack/plan.h"
 #include "client/stack/project.h"
 #include "client/stack/release.h"
+#include "client/stack/secrets.h"
 #include "client/stack/sources.h"
 #include "client/stack/translate.h"
 #include "client/stack/values.h"
@@ -87,18 +88,30 @@ static bool check_name(struct job *job)
     return own;
 }
 
+/* The app's secrets may fill variables that the project requires, and are not known before the
+ * app's name is. */
+static enum fly_status read_for_name(struct job *job, struct fly_error *error)
+{
+    const char *name = job->d->plan.input.name;
+    struct fly_error ignored = {0};
+
+    if (project_read(&job->stack, job->d, job->selection, name, error) == FLY_OK) {
+        return FLY_OK;
+    }
+    job->stack.any_secret = true;
+    return project_read(&job->stack, job->d, job->selection, name, &ignored);
+}
+
 /* The name may come from the project, and the project's files from the app of that name. */
-static bool read_project(struct job *job)
+static int read_project(struct job *job)
 {
     struct deploy *d = job->d;
+    const char *given = d->plan.input.name;
     struct fly_error error = {0};
-    enum fly_status status =
-        project_read(&job->stack, d, job->selection, d->plan.input.name, &error);
+    enum fly_status status = read_for_name(job, &error);
     const char *own = status == FLY_OK ? project_app_name(&job->stack) : "";
-    const bool fails =
-        status != FLY_OK && d->plan.input.name == NULL && d->plan.source.name[0] == '\0';
 
-    if (fails) {
+    if (status != FLY_OK && given == NULL && d->plan.source.name[0] == '\0') {
         command_usage("%s", error.text);
     }
     set_name(d, own);
@@ -109,21 +122,29 @@ static bool read_project(struct job *job)
         json_decref(job->record);
         job->record = NULL;
         d->target.live = NULL;
+        d->target.current = NULL;
     }
     if (recorded(job, "command") != NULL && json_object_get(job->selection, "file") == NULL &&
         json_object_get(d->inherit.unset, "command") == NULL) {
-        return false;
+        return DEPLOY_OTHER_KIND;
     }
-    if (keep_selection(job) || (status == FLY_OK && own[0] == '\0')) {
+    const int code = secrets_read(&job->stack, d);
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    const bool uses_app_name = keep_selection(job) || (status == FLY_OK && own[0] == '\0');
+    if (uses_app_name || job->stack.any_secret || json_object_size(job->stack.secret_names) > 0) {
         if (status == FLY_OK) {
             compose_free(&job->stack.project);
         }
-        status = project_read(&job->stack, d, job->selection, job->stack.app, &error);
+        job->stack.any_secret = false;
+        status = project_read(&job->stack, d, job->selection,
+                              uses_app_name ? job->stack.app : given, &error);
     }
     if (status != FLY_OK) {
         command_usage("%s", error.text);
     }
-    return true;
+    return EXIT_DONE;
 }
 
 static void choose_region(struct deploy *d)
@@ -155,6 +176,8 @@ static void show_plan(struct job *job)
     for (size_t i = 0; i < job->stack.count; i++) {
         sources_check(&job->stack.services[i], d->target.live);
     }
+    secrets_choose(&job->stack, d);
+    secrets_mask(&job->stack);
     d->command.json = json;
     stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept);
 }
@@ -180,6 +203,25 @@ static void refuse_findings(const struct job *job, const json_t *findings)
     }
 }
 
+/* The project's commands were split into words for the secrets that were known then. */
+static int read_secrets_again(struct job *job)
+{
+    const json_t *known = job->stack.secret_names;
+    const int code = secrets_read(&job->stack, job->d);
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    json_object_foreach(job->stack.secret_names, name, value)
+    {
+        if (code == EXIT_DONE && json_object_get(known, name) == NULL &&
+            json_object_get(job->stack.project.split, name) != NULL) {
+            return deploy_refuse(&job->d->command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_NONE,
+                                 "the secret %.64s was not known at first: try again", name);
+        }
+    }
+    return code;
+}
+
 /* Reads the app, and translates the project for its present state. */
 static int translate_for_app(struct job *job)
 {
@@ -190,10 +232,12 @@ static int translate_for_app(struct job *job)
     if (code == EXIT_DONE && check_name(job)) {
         code = cluster_describe(&job->stack, t);
     }
+    code = code == EXIT_DONE ? read_secrets_again(job) : code;
     if (code == EXIT_DONE) {
         choose_region(job->d);
         stack_translate(&job->stack);
         refuse_findings(job, job->stack.unsupported);
+        secrets_choose(&job->stack, job->d);
         refuse_findings(job, job->stack.missing);
     }
     return code;
@@ -250,8 +294,9 @@ int stack_deploy(struct deploy *d)
     }
     job.d = d;
     job.selection = project_select(d);
-    if (!read_project(&job)) {
-        return DEPLOY_OTHER_KIND;
+    const int code = read_project(&job);
+    if (code != EXIT_DONE) {
+        return code;
     }
     if (d->single_program_option != NULL) {
         command_usage("%s does not apply to a Compose project: its file has the settings of each "

@@ -17,6 +17,7 @@
 #include "node/agent/agent_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
 
 enum { NAME_SIZE = 2 * FLY_WORKLOAD_SIZE + sizeof ".env" };
@@ -186,7 +187,8 @@ static bool put_file(const char *path, const Fly__V1__Workload *variables, uint3
 
     for (size_t i = 0; ok && i < variables->n_env; i++) {
         const Fly__V1__Variable *one = variables->env[i];
-        ok = dprintf(fd, "%s=%s", one->name, one->value) > 0 && write(fd, "", 1) == 1;
+        ok = env_is_withheld(one->name) ||
+             (dprintf(fd, "%s=%s", one->name, one->value) > 0 && write(fd, "", 1) == 1);
     }
     int kept = errno;
     if (fd >= 0) {

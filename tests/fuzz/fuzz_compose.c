@@ -25,12 +25,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; ok && i < json_array_size(documents); i++) {
         const json_t *pair = json_array_get(documents, i);
         const struct compose_document one = {json_array_get(pair, 0), json_array_get(pair, 1)};
-        ok = compose_normalize(&r, &one);
+        ok = !json_is_object(one.values) || compose_settle(&r, &one, false);
+        ok = ok && compose_normalize(&r, &one);
         if (ok) {
             compose_merge(&all, &one);
         }
     }
-    ok = ok && compose_resolve(&r, &all, NULL) && compose_check_references(&r, &all);
+    ok = ok && compose_resolve(&r, &all, NULL) && compose_check_references(&r, &all) &&
+         compose_settle(&r, &all, true);
     FLY_CHECK(ok || error.text[0] != '\0');
     if (ok) {
         json_t *printable = compose_printable(&(struct compose_project){.config = all.values});

@@ -9,6 +9,7 @@
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_watch.h"
+#include "client/deploy/manage/rollback_keeps.h"
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
 #include "client/redeploy/persistent.h"
@@ -207,43 +208,6 @@ static void keep_size(struct deploy_process *p, const struct deploy_release *sto
 
 static bool restores_env; /* --restore-env */
 
-/* Gives an earlier release the current secrets, and by default the variables of `flyrpc env`. */
-static void keep_persistent(struct variables *earlier, const struct variables *current)
-{
-    if (!restores_env) {
-        persistent_clear(earlier);
-        persistent_keep(earlier, current);
-        return;
-    }
-    for (size_t i = earlier->count; i > 0; i--) {
-        if (earlier->list[i - 1]->secret) {
-            (void)variables_drop(earlier, earlier->list[i - 1]->name);
-        }
-    }
-    for (size_t i = 0; i < current->count; i++) {
-        if (current->list[i]->secret) {
-            persistent_set(earlier, current->list[i]);
-        }
-    }
-}
-
-/* A service has variables of its own. One that is no longer live gets those of the main process. */
-static int load_earlier(struct deploy_target *t, struct deploy_process *p,
-                        const struct deploy_release *stored)
-{
-    struct deploy_process now = {.program = t->previous};
-    int code = deploy_target_load_process(t, p, stored->number, stored->digest);
-    const Fly__V1__Service *service = p->program->workload.service;
-    const Fly__V1__AppProcess *live =
-        service != NULL ? deploy_target_live(t, service->process) : NULL;
-
-    if (code == EXIT_DONE && live != NULL && t->current != NULL) {
-        code = deploy_target_load_live(t, &now, live);
-    }
-    keep_persistent(&p->program->variables, &now.program->variables);
-    return code;
-}
-
 static int add_process(struct deploy_target *t, const struct deploy_release *stored)
 {
     struct deploy_process *p = &t->processes[t->process_count++];
@@ -251,7 +215,7 @@ static int add_process(struct deploy_target *t, const struct deploy_release *sto
     *p = (struct deploy_process){.count = 0};
     (void)fly_copy_string(p->name, sizeof p->name, stored->process);
     keep_size(p, stored, deploy_target_live(t, p->name));
-    return load_earlier(t, p, stored);
+    return deploy_target_load_process(t, p, stored->number, stored->digest);
 }
 
 static bool has_process(const struct deploy_target *t, const char *name)
@@ -327,22 +291,6 @@ static const struct deploy_release *find_service(struct deploy_target *t,
     return is_first ? release : NULL;
 }
 
-/* The service keeps its place in the project: its dependencies, and the record of the deploy. */
-static void keep_place(struct program *earlier, const struct program *now)
-{
-    const Fly__V1__Variable *record = variables_get(&now->variables, RECORD_VARIABLE);
-    Fly__V1__Service *service = deploy_allocate(sizeof *service);
-
-    *service = *earlier->workload.service;
-    service->depends_on = now->workload.service->depends_on;
-    service->n_depends_on = now->workload.service->n_depends_on;
-    earlier->workload.service = service;
-    (void)variables_drop(&earlier->variables, RECORD_VARIABLE);
-    if (record != NULL) {
-        variables_replace(&earlier->variables, record);
-    }
-}
-
 /* By default it takes the newest earlier release in which the service was different. */
 static int restore_service(struct deploy_target *t, const char *word)
 {
@@ -358,13 +306,16 @@ static int restore_service(struct deploy_target *t, const char *word)
         const struct deploy_release *release = &t->releases.list[i];
         const bool meant = named != NULL ? release == named : release->number < t->live->number;
         const struct deploy_release *stored = meant ? find_service(t, release) : NULL;
-        code = stored != NULL ? load_earlier(t, p, stored) : code;
+        code = stored != NULL ? deploy_target_load_process(t, p, stored->number, stored->digest)
+                              : code;
         if (stored == NULL || code != EXIT_DONE || p->program->workload.service == NULL) {
             continue;
         }
-        keep_place(p->program, now);
+        json_t *notes = persistent_hold(json_array());
+        rollback_keep_in_service(p->program, now, restores_env, notes);
         deploy_spec_digest(t, p);
         if (named != NULL || strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
+            rollback_say(t, notes);
             deploy_release_mix(&t->of, p->digest, sizeof p->digest);
             (void)snprintf(t->what, sizeof t->what, "rollback of %.28s to release %u", p->name,
                            release->number);
@@ -406,6 +357,7 @@ static int restore(struct deploy_target *t, void *user)
                     t->live->number);
     }
     code = code == EXIT_DONE ? restore_processes(t, to) : code;
+    code = code == EXIT_DONE ? rollback_keep_in_release(t, to->number, restores_env, true) : code;
     if (code != EXIT_DONE) {
         return code;
     }
@@ -471,7 +423,8 @@ COMMAND_MAIN(command_rollback)
                "During a rollout, it cancels the rollout. Otherwise it creates a new release with "
                "the old files and settings. Secrets, variables from 'flyrpc env', sizes and "
                "replica counts keep their current values. Volumes and links that were added later "
-               "stay, but each path gets back the volume that it had.",
+               "stay, but each path gets back the volume that it had. One-shot services, such as "
+               "migrations, keep their current version.",
         .options = options,
         .take = take_rollback_option,
         .user = &target,

@@ -8,14 +8,20 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/deploy/manage/secret_references.h"
+#include "client/redeploy/filled.h"
 #include "client/redeploy/persistent.h"
 #include "proto/base/check.h"
+#include "proto/model/container/env_names.h"
 
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
 
 static struct deploy_target target;
 static struct command command;
 static struct variables given;
+static struct secrets_process processes[DEPLOY_PROCESSES_MAX];
+static struct service_secrets owners;
+static const char *named_service; /* of `unset`, for which it may be a removed one */
 static const struct argp_option secret_options[] = {DEPLOY_SINGLE_HOST_OPTION(KEY_SINGLE_HOST),
                                                     DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
                                                     DEPLOY_DETACH_OPTION(KEY_DETACH),
@@ -36,6 +42,16 @@ static void begin(const struct command_spec *spec, int argc, char **argv)
 {
     command_begin(&command, spec, argc, argv);
     deploy_target_init_word(&target, &command, NULL);
+}
+
+/* After deploy_target_load. */
+static void read_owners(struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        processes[i] = (struct secrets_process){.name = t->processes[i].name,
+                                                .program = t->processes[i].program};
+    }
+    service_secrets_read(&owners, t->name, processes, t->process_count);
 }
 
 /* --- list --- */
@@ -90,17 +106,37 @@ static struct variables *listed_variables(bool secrets)
     return own;
 }
 
+static void say_removed_services(void)
+{
+    const char *name = NULL;
+    const json_t *entry = NULL;
+
+    read_owners(&target);
+    json_object_foreach(owners.removed, name, entry)
+    {
+        json_t *variables = service_secrets_of_removed(&owners, name);
+        if (json_object_size(variables) > 0) {
+            command_say(&command, "kept for the removed service %s: %s", name,
+                        service_secrets_list(variables));
+        }
+    }
+}
+
 static int list(const struct command_spec *spec, int argc, char **argv, bool secrets)
 {
     size_t count = 0;
 
     begin(spec, argc, argv);
     const int code = read_app();
+    if (code == EXIT_DONE && secrets && target.service == NULL) {
+        say_removed_services();
+    }
     struct variables *variables = code == EXIT_DONE ? listed_variables(secrets) : &given;
     qsort((void *)variables->list, variables->count, sizeof(Fly__V1__Variable *), by_name);
     for (size_t i = 0; code == EXIT_DONE && i < variables->count; i++) {
         const Fly__V1__Variable *one = variables->list[i];
-        if (secrets ? one->secret : !one->secret && !persistent_is_internal(one->name)) {
+        if (secrets ? one->secret && !env_is_withheld(one->name)
+                    : !one->secret && !persistent_is_internal(one->name)) {
             put_variable(variables, one, count++);
         }
     }
@@ -126,7 +162,7 @@ static void refuse_secret(const struct deploy_target *t, const char *name)
 
 static void refuse_internal(const char *name)
 {
-    if (!target.secrets_change && persistent_is_internal(name)) {
+    if (env_is_withheld(name) || (!target.secrets_change && persistent_is_internal(name))) {
         command_usage("environment variable %.64s: names that begin with FLYLIGHT_ are reserved",
                       name);
     }
@@ -138,7 +174,46 @@ static int load(struct deploy_target *t)
     if (t->service != NULL && !app_service_is_project(t->live)) {
         command_usage("only the services of a Compose project have variables of their own");
     }
-    return deploy_target_load(t);
+    const int code = deploy_target_load(t);
+    if (code == EXIT_DONE) {
+        read_owners(t);
+    }
+    return code;
+}
+
+static void clear_filled(const struct deploy_target *t)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        filled_clear(t->processes[i].program);
+    }
+}
+
+/* Fills the services again, and records which secrets belong to single services. */
+static void finish(struct deploy_target *t)
+{
+    const size_t count = given.count > 0 ? given.count : (size_t)command.word_count - 1;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const json_t *seen = filled_apply(t->processes[i].program);
+        for (size_t k = 0; k < count && t->secrets_change; k++) {
+            secret_references_say(t, &t->processes[i], seen,
+                                  given.count > 0 ? given.list[k]->name : command.words[k + 1],
+                                  given.count > 0);
+        }
+    }
+    t->record_changes = service_secrets_write(&owners, processes, t->process_count);
+}
+
+static void share(const struct deploy_target *t, const char *name)
+{
+    const bool was_own = json_object_get(owners.own, name) != NULL;
+
+    if (service_secrets_share(&owners, name) || was_own) {
+        command_say(t->command,
+                    "%s now applies to all services, and replaces the values that were set for "
+                    "single services",
+                    name);
+    }
 }
 
 static int apply_set(struct deploy_target *t, void *user)
@@ -146,39 +221,97 @@ static int apply_set(struct deploy_target *t, void *user)
     const int code = load(t);
 
     (void)user;
-    for (size_t i = 0; code == EXIT_DONE && i < given.count; i++) {
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    for (size_t i = 0; i < given.count; i++) {
         refuse_secret(t, given.list[i]->name);
+    }
+    clear_filled(t);
+    for (size_t i = 0; i < given.count; i++) {
+        if (t->service != NULL) {
+            (void)json_object_set_new(owners.own, given.list[i]->name, json_true());
+        } else {
+            share(t, given.list[i]->name);
+        }
         for (size_t k = 0; k < t->process_count; k++) {
             if (deploy_target_includes(t, &t->processes[k])) {
                 persistent_set(&t->processes[k].program->variables, given.list[i]);
             }
         }
     }
-    return code;
+    finish(t);
+    return EXIT_DONE;
+}
+
+static _Noreturn void refuse_missing(const struct deploy_target *t, const char *name)
+{
+    command_usage("%s has no %s %.64s: see `flyrpc %s list %s`", t->name,
+                  t->secrets_change ? "secret" : "environment variable", name,
+                  t->secrets_change ? "secrets" : "env", t->name);
+}
+
+static void unset_one(struct deploy_target *t, const char *name)
+{
+    bool found = t->service == NULL && service_secrets_share(&owners, name);
+    const char *filled = NULL;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        struct variables *variables = &t->processes[i].program->variables;
+        if (!deploy_target_includes(t, &t->processes[i])) {
+            continue;
+        }
+        if (filled_has(filled_read(variables), name)) {
+            filled = t->processes[i].name;
+        } else {
+            found = persistent_unset(variables, name) || found;
+        }
+    }
+    if (!found && filled != NULL) {
+        command_usage("the Compose file fills %.64s of %s with another secret: unset that secret, "
+                      "or change the file",
+                      name, filled);
+    }
+    if (!found) {
+        refuse_missing(t, name);
+    }
+}
+
+static void unset_removed(struct deploy_target *t, json_t *variables)
+{
+    for (int i = 1; i < command.word_count; i++) {
+        if (json_object_del(variables, command.words[i]) != 0) {
+            refuse_missing(t, command.words[i]);
+        }
+    }
+    t->record_changes = service_secrets_write(&owners, processes, t->process_count);
+    t->service = t->processes[0].name; /* it stores the record */
 }
 
 static int apply_unset(struct deploy_target *t, void *user)
 {
-    const int code = load(t);
-
     (void)user;
-    for (int i = 1; code == EXIT_DONE && i < command.word_count; i++) {
-        const char *name = command.words[i];
-        bool found = false;
-        refuse_internal(name);
-        refuse_secret(t, name);
-        for (size_t k = 0; k < t->process_count; k++) {
-            if (deploy_target_includes(t, &t->processes[k])) {
-                found = persistent_unset(&t->processes[k].program->variables, name) || found;
-            }
-        }
-        if (!found) {
-            command_usage("%s has no %s %.64s: see `flyrpc %s list %s`", t->name,
-                          t->secrets_change ? "secret" : "environment variable", name,
-                          t->secrets_change ? "secrets" : "env", t->name);
-        }
+    t->service = named_service;
+    const int code = load(t);
+    if (code != EXIT_DONE) {
+        return code;
     }
-    return code;
+    json_t *removed = t->service != NULL ? service_secrets_of_removed(&owners, t->service) : NULL;
+    if (removed != NULL) {
+        unset_removed(t, removed);
+        return EXIT_DONE;
+    }
+    if (t->service != NULL) {
+        app_service_require(t->view.app, t->service);
+    }
+    for (int i = 1; i < command.word_count; i++) {
+        refuse_internal(command.words[i]);
+        refuse_secret(t, command.words[i]);
+        unset_one(t, command.words[i]);
+    }
+    clear_filled(t);
+    finish(t);
+    return EXIT_DONE;
 }
 
 /* The arguments, or else the lines of stdin as --env-file takes them. */
@@ -218,9 +351,16 @@ static int change(struct command_spec spec, int argc, char **argv, bool secrets,
                    secrets ? "secrets" : "environment variables");
     if (sets) {
         read_variables(secrets);
+    } else {
+        named_service = target.service;
+        target.service = NULL;
     }
-    return command_end(&command,
-                       deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL));
+    const int code = deploy_rollout_change(&target, sets ? apply_set : apply_unset, NULL);
+    if (code == EXIT_ERROR && secrets && sets && target.view.app != NULL && target.live == NULL) {
+        command_say(&command,
+                    "hint: give the secrets of a first release with `flyrpc deploy --secret NAME`");
+    }
+    return command_end(&command, code);
 }
 
 /* --- the commands --- */

@@ -65,10 +65,20 @@ static void report_unset(void *user, const char *name)
     r->file->compose->unset(r->file->compose->user, name);
 }
 
+static bool is_secret(void *user, const char *name)
+{
+    const struct reader *r = user;
+
+    return r->file->compose->is_secret(r->file->compose->user, name);
+}
+
 static enum fly_status put_reference(struct reader *r, const char **at)
 {
     struct fly_error cause;
-    const struct interpolation with = {find, r, r->file->compose != NULL ? report_unset : NULL};
+    const struct interpolation *compose = r->file->compose;
+    const struct interpolation with = {find, r, compose != NULL ? report_unset : NULL,
+                                       compose != NULL && compose->is_secret != NULL ? is_secret
+                                                                                     : NULL};
     const enum fly_status status = interpolate(&with, at, &r->values, &cause);
 
     return status == FLY_OK

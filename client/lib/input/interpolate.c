@@ -1,5 +1,7 @@
 #include "client/lib/input/interpolate.h"
 
+#include "client/lib/input/template.h"
+
 enum { NAME_SIZE = 256 };
 
 static const char first[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_";
@@ -28,6 +30,36 @@ static enum fly_status malformed(struct fly_error *error)
                          "invalid reference: write ${NAME} or ${NAME:-DEFAULT}");
 }
 
+static void put_open(const struct interpolation *with, struct fly_writer *out,
+                     enum template_kind kind, const char *name)
+{
+    if (with->is_secret != NULL) {
+        fly_put_bytes(out, TEMPLATE_OPEN, strlen(TEMPLATE_OPEN));
+        fly_put_u8(out, (uint8_t)kind);
+        fly_put_bytes(out, name, strlen(name));
+        fly_put_u8(out, ':');
+    }
+}
+
+static void put_close(const struct interpolation *with, struct fly_writer *out)
+{
+    if (with->is_secret != NULL) {
+        fly_put_bytes(out, TEMPLATE_CLOSE, strlen(TEMPLATE_CLOSE));
+    }
+}
+
+/* What a reference with an operator becomes. `set`: the variable counts as set. */
+static enum template_kind choose_kind(char sign, bool colon, bool set, bool secret)
+{
+    if (sign == '+') {
+        return set ? TEMPLATE_ALWAYS : secret ? TEMPLATE_IF_SECRET : TEMPLATE_SKIPPED;
+    }
+    if (set) {
+        return TEMPLATE_VALUE;
+    }
+    return sign == '?' ? TEMPLATE_REQUIRED : colon ? TEMPLATE_NONEMPTY : TEMPLATE_DEFAULT;
+}
+
 /* Writes the variable's value, or leaves *at in the word that replaces it and increments *words. */
 static enum fly_status expand(const struct interpolation *with, const char **at, size_t *words,
                               struct fly_writer *out, struct fly_error *error)
@@ -43,37 +75,45 @@ static enum fly_status expand(const struct interpolation *with, const char **at,
     memcpy(name, next, size);
     next += size;
     const char *value = with->find(with->user, name, braces);
+    const bool secret = with->is_secret != NULL && with->is_secret(with->user, name);
+    enum template_kind kind = value != NULL ? TEMPLATE_VALUE
+                              : secret      ? TEMPLATE_AWAITED
+                                            : TEMPLATE_UNSET;
     if (braces && *next != '}') {
-        const bool set = value != NULL && (*next != ':' || value[0] != '\0');
-        next += *next == ':';
-        const char sign = *next;
+        const bool colon = *next == ':';
+        const char sign = next[colon];
         if (sign == '\0' || strchr("-+?", sign) == NULL) {
             return malformed(error);
         }
-        const char *word = next + 1;
-        if (sign == '?' && !set) {
+        const char *word = next + colon + 1;
+        const bool set = value != NULL && (!colon || !template_is_empty(value));
+        kind = choose_kind(sign, colon, set, secret);
+        if (kind == TEMPLATE_REQUIRED && !secret) {
             return fly_error_set(error, FLY_INVALID_ARGUMENT, "%.64s is required: %.*s", name,
                                  (int)(word_end(word) - word), word);
         }
-        if (set == (sign == '+')) {
+        if (kind != TEMPLATE_VALUE && kind != TEMPLATE_REQUIRED && kind != TEMPLATE_SKIPPED) {
+            put_open(with, out, kind, name);
             *at = word;
             ++*words;
             return FLY_OK;
         }
-        value = set ? value : "";
         next = word_end(word);
     }
     if (braces && *next++ != '}') {
         return malformed(error);
     }
-    if (value == NULL && with->unset != NULL) {
-        with->unset(with->user, name);
-        value = "";
-    }
-    if (value == NULL) {
+    if (kind == TEMPLATE_UNSET && with->unset == NULL) {
         return fly_error_set(error, FLY_NOT_FOUND, "%.64s is not set", name);
     }
-    fly_put_bytes(out, value, strlen(value));
+    if (kind == TEMPLATE_UNSET) {
+        with->unset(with->user, name);
+    }
+    put_open(with, out, kind, name);
+    if (kind == TEMPLATE_VALUE && value != NULL) {
+        fly_put_bytes(out, value, strlen(value));
+    }
+    put_close(with, out);
     *at = next;
     return FLY_OK;
 }
@@ -90,6 +130,7 @@ enum fly_status interpolate(const struct interpolation *with, const char **at,
         } else if (interpolate_begins(*at)) {
             status = expand(with, at, &words, out, error);
         } else if (**at == '}') {
+            put_close(with, out);
             words--;
             ++*at;
         } else {

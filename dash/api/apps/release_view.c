@@ -13,6 +13,7 @@
 #include "proto/base/start_script.h"
 #include "proto/base/time.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/ports/published.h"
 #include "proto/model/workload.h"
 
@@ -56,6 +57,21 @@ static bool reveals(const struct release_view *release, const char *text)
         }
     }
     return false;
+}
+
+/* Whether a secret of any length fills the process's command (client/redeploy/filled.h). */
+static bool has_secret_command(const Fly__V1__Workload *all)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < all->n_env; i++) {
+        if (strcmp(all->env[i]->name, ENV_SERVICE_RECORD) == 0) {
+            json_t *record = json_loads(all->env[i]->value, 0, NULL);
+            found = json_is_true(json_object_get(record, "secret_command"));
+            json_decref(record);
+        }
+    }
+    return found;
 }
 
 /* shape_text cuts long texts, and the page sends a value back when the user edits it. */
@@ -162,11 +178,12 @@ static json_t *process_json(const struct release_view *release, const struct rel
             mounts, json_pack("{s:o,s:o,s:b}", "volume", shape_text(v->name), "path",
                               shape_text(v->path), "read_only", v->read_only));
     }
-    json_t *object = json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(p->name),
-                               "image", w->image != NULL ? shape_text(w->image->name) : json_null(),
-                               "command", visible(release, command), "port",
-                               w->port != 0 ? json_integer(w->port) : json_null(), "env", env,
-                               "secrets", secrets, "mounts", mounts);
+    json_t *object =
+        json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(p->name), "image",
+                  w->image != NULL ? shape_text(w->image->name) : json_null(), "command",
+                  has_secret_command(p->variables) ? json_null() : visible(release, command),
+                  "port", w->port != 0 ? json_integer(w->port) : json_null(), "env", env, "secrets",
+                  secrets, "mounts", mounts);
     free(command);
     return object;
 }
@@ -251,13 +268,15 @@ static void add_variables(struct facts *f, const Fly__V1__Workload *all, bool ma
     }
 }
 
-static void add_code(struct facts *f, const Fly__V1__Workload *w)
+static void add_code(struct facts *f, const Fly__V1__Workload *w, bool secret_command)
 {
     uint8_t hash[HASH_SIZE];
     crypto_generichash_state state;
     char *command = command_text(w);
 
-    add_text(f, "command", "", command);
+    if (command[0] != '\0') {
+        add_data(f, "command", "", command, strlen(command), secret_command ? NULL : command);
+    }
     free(command);
     if (w->folder.len > 0) {
         add_data(f, "files", "", w->folder.data, w->folder.len, NULL);
@@ -365,7 +384,7 @@ static json_t *facts_of(const struct release_view *release, const struct release
     struct facts f = {json_object(), {release, other}};
     char word[80];
 
-    add_code(&f, p->workload);
+    add_code(&f, p->workload, has_secret_command(p->variables));
     add_variables(&f, p->variables, p == &release->processes[0]);
     add_resources(&f, p->workload);
     for (unsigned i = 0; i < fly__v1__workload__descriptor.n_fields; i++) {
