@@ -14,6 +14,7 @@
 #include "client/deploy/deploy_packages.h"
 #include "client/deploy/deploy_processes.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/deploy/deploy_volumes.h"
 #include "client/redeploy/persistent.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
@@ -116,7 +117,7 @@ static void warn_about_links(struct deploy *d)
 }
 
 /* Completes the plan with what the app keeps. */
-static void inherit(struct deploy *d)
+static int inherit(struct deploy *d)
 {
     struct deploy_target *t = &d->target;
 
@@ -129,8 +130,9 @@ static void inherit(struct deploy *d)
     deploy_inherit_settings(&d->inherit);
     deploy_plan_finish(&d->plan, &d->command, t->current == NULL && t->live == NULL);
     prefer_region(d);
-    deploy_processes_plan(t, &d->plan);
+    const int code = deploy_processes_plan(t, &d->plan);
     warn_about_links(d);
+    return code;
 }
 
 static int read_app(struct deploy_target *t, enum deploy_purpose purpose)
@@ -188,13 +190,21 @@ static int show_plan(struct deploy *d)
     if (is_project(d)) {
         return DEPLOY_OTHER_KIND;
     }
-    inherit(d);
-    const int code = deploy_inherit_secrets(&d->inherit);
-    if (code == EXIT_DONE) {
-        deploy_inherit_variables(&d->inherit);
-        deploy_plan_put(&d->plan, &d->command);
+    int code = inherit(d);
+    code = code == EXIT_DONE ? deploy_inherit_secrets(&d->inherit) : code;
+    if (code != EXIT_DONE) {
+        return code;
     }
-    return code;
+    deploy_inherit_variables(&d->inherit);
+    deploy_volumes_say_plan(&d->target);
+    if ((d->plan.app.kind == APP_IMAGE || d->plan.app.kind == APP_BUILD) &&
+        d->target.live == NULL) {
+        command_say(&d->command, "a plan does not read the image: any VOLUME path of it %s",
+                    d->plan.input.count > 1 ? "is temporary, because of the several replicas"
+                                            : "gets a volume");
+    }
+    deploy_plan_put(&d->plan, &d->command);
+    return EXIT_DONE;
 }
 
 static void mix_text(struct deploy_release *of, const char *text)
@@ -206,6 +216,7 @@ static void mix_text(struct deploy_release *of, const char *text)
 static void identify(struct deploy *d)
 {
     static struct program open;
+    static Fly__V1__Volume *volumes[WORKLOAD_VOLUMES_MAX];
     struct deploy_target *t = &d->target;
     const struct deploy_plan *plan = &d->plan;
     const char *origin =
@@ -217,6 +228,7 @@ static void identify(struct deploy *d)
     for (size_t i = 0; i < t->process_count; i++) {
         const struct program *program = t->processes[i].program;
         open.workload = program->workload;
+        image_volumes_drop(&open.workload, volumes); /* they depend on the count */
         open.variables = variables_open(&program->variables);
         const struct fly_bytes bytes = program_bytes(&open);
         deploy_release_mix(&t->of, bytes.data, bytes.size);
@@ -363,8 +375,8 @@ static int deploy(struct deploy *d)
         if (is_project(d)) {
             return DEPLOY_OTHER_KIND;
         }
-        inherit(d);
-        code = deploy_inherit_secrets(&d->inherit);
+        code = inherit(d);
+        code = code == EXIT_DONE ? deploy_inherit_secrets(&d->inherit) : code;
         if (code != EXIT_DONE) {
             break;
         }

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "client/cli/arguments.h"
@@ -81,6 +82,16 @@ int deploy_host_memory(struct command *command, const char *regions, struct host
     rpc_reply_fini(&reply);
     *out = memory;
     return code;
+}
+
+bool deploy_has_name(char *const *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void *deploy_allocate(size_t size)

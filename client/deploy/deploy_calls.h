@@ -18,6 +18,7 @@ const Fly__V1__Vm *deploy_status(struct command *command, const char *id, struct
 bool deploy_regions_allow(const char *regions, const char *region);
 /* Zeroed memory that lasts until the process ends. Workloads borrow from each other freely. */
 void *deploy_allocate(size_t size);
+bool deploy_has_name(char *const *names, size_t count, const char *name);
 
 /* Memory that hosts offer. Both are 0 if the regions have no host. */
 struct host_memory {

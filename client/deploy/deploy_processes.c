@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/deploy/deploy_volumes.h"
 #include "client/lib/output/shape_size.h"
 #include "client/redeploy/publishing.h"
 #include "proto/base/check.h"
@@ -56,7 +57,7 @@ static void plan_main(struct deploy_target *t, struct deploy_plan *plan)
 
 /* Completes the declaration from the other tables of the files, and from the live release. */
 static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, const char *name,
-                       json_t *declared)
+                       json_t *declared, uint64_t image_limit)
 {
     static struct app tables;
     const Fly__V1__AppProcess *live = deploy_target_live(t, name);
@@ -72,7 +73,12 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     *p = (struct deploy_process){.count = count != NULL  ? (uint32_t)json_integer_value(count)
                                           : live != NULL ? live->count
                                                          : !one_off};
-    deploy_size_other(p, declared, &tables, live, &t->processes[0]);
+    struct deploy_process model = t->processes[0];
+    if (string_of(declared, "image") != NULL && image_limit != 0 &&
+        model.reserved.memory_bytes != 0) {
+        model.memory_bytes = image_limit;
+    }
+    deploy_size_other(p, declared, &tables, live, &model);
     (void)fly_copy_string(p->name, sizeof p->name, name);
     json_t *complete = json_pack(
         "{s:s,s:s?,s:s?,s:i,s:i,s:I,s:O}", "name", name, "start", string_of(declared, "command"),
@@ -88,18 +94,48 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     }
 }
 
-void deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
+/* The default memory limit of an image that the app does not run yet. As for a Compose service, it
+ * is what a host offers, because an image expects Docker's absence of a limit. 0: it is not needed,
+ * or a plan has no cluster. */
+static int find_image_limit(const struct deploy_target *t, const struct deploy_plan *plan,
+                            bool gets_image, uint64_t *limit)
 {
+    struct host_memory memory = {0, 0};
     const char *name = NULL;
     json_t *declared = NULL;
+    bool needed = gets_image;
 
+    json_object_foreach(plan->app.processes, name, declared)
+    {
+        needed =
+            needed || (string_of(declared, "image") != NULL && deploy_target_live(t, name) == NULL);
+    }
+    const int code = needed && plan->any_limit && t->view.app != NULL
+                         ? deploy_host_memory(t->command, plan->input.region, &memory)
+                         : EXIT_DONE;
+    *limit = memory.usual_bytes >= VM_SIZE_RESERVED ? memory.usual_bytes : 0;
+    return code;
+}
+
+int deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
+{
+    const bool gets_image = (plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD) &&
+                            t->previous->workload.image == NULL;
+    const char *name = NULL;
+    json_t *declared = NULL;
+    uint64_t image_limit = 0;
+    const int code = find_image_limit(t, plan, gets_image, &image_limit);
+
+    if (gets_image && image_limit != 0) {
+        plan->input.memory_bytes = image_limit;
+    }
     plan_main(t, plan);
     t->process_count = 1;
     t->release_command.program = NULL;
     plan->processes = json_array();
     json_object_foreach(plan->app.processes, name, declared)
     {
-        plan_other(t, plan, name, declared);
+        plan_other(t, plan, name, declared, image_limit);
     }
     for (size_t i = 1; t->live != NULL && i < t->live->n_processes; i++) {
         name = t->live->processes[i]->name;
@@ -108,6 +144,7 @@ void deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
             command_say(t->command, "the new release removes the process %s", name);
         }
     }
+    return code;
 }
 
 /* --- programs --- */
@@ -212,7 +249,7 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
     Fly__V1__Workload *w = &program->workload;
 
     variables_copy(&program->variables, variables);
-    program->given = true;
+    program->given = program->is_app = true;
     program->image_from = string_of(declared, "image");
     program->arch = plan->input.arch;
     program->links = from->links;
@@ -247,7 +284,7 @@ static void mount(const struct deploy_target *t, const struct deploy_process *p,
     program->workload.volumes = volumes->list;
     program->workload.n_volumes = volumes->count;
     for (size_t i = 0; live != NULL && i < live->n_volumes; i++) {
-        bool stays = false;
+        bool stays = deploy_volumes_is_for_image(t, p, live->volumes[i]);
         for (size_t k = 0; k < volumes->count; k++) {
             stays = stays || strcmp(volumes->list[k]->name, live->volumes[i]) == 0;
         }
@@ -277,6 +314,7 @@ void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
     struct program *main_program = &plan->input.program;
     struct variables *without_image = deploy_allocate(sizeof *without_image);
 
+    main_program->is_app = true;
     deploy_plan_take_variables(plan, t->command);
     variables_copy(without_image, &main_program->variables);
     (void)deploy_plan_pack(plan, t->command);

@@ -10,8 +10,8 @@
 #include "client/deploy/deploy_target.h"
 
 /* After deploy_plan_finish: sets the name, count and size of each process. What neither an option
- * nor a file gives stays as it is in the live release. */
-void deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan);
+ * nor a file gives stays as it is in the live release. Returns an exit code. */
+int deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan);
 /* Packs the programs of all processes, and builds their images. May call command_usage. */
 void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan);
 /* Adds the release command, once the main process has all its variables. */

@@ -269,6 +269,11 @@ static bool is_live(struct deploy_target *t)
 
 int deploy_rollout_run(struct deploy_target *t)
 {
+    const int fitted = deploy_volumes_fit(t);
+
+    if (fitted != EXIT_DONE) {
+        return fitted;
+    }
     refuse_volume_conflicts(t);
     t->command->session.patient = true; /* an edge that is gone may be restarting */
     if (t->live != NULL && t->view.app->stopped) {

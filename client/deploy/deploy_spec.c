@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/deploy/deploy_volumes.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
 #include "proto/base/check.h"
@@ -102,6 +101,12 @@ void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p)
         add_service(&state, p);
     } else {
         (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
+    }
+    for (size_t i = 0; i < p->program->workload.n_volumes; i++) { /* `made_of` omits these */
+        const Fly__V1__Volume *volume = p->program->workload.volumes[i];
+        if (image_volume_is(&p->program->workload, volume)) {
+            add_text(&state, volume->name);
+        }
     }
     add_variables(&state, p->program->variables);
     (void)crypto_generichash_final(&state, hash, sizeof hash);
@@ -276,6 +281,12 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->refused_by = p->refused_by;
     out->n_refused_by = p->refusal_count;
     describe_volumes(out, w);
+    if (p->image_paths != NULL) {
+        out->image_paths = p->image_paths->list;
+        out->n_image_paths = p->image_paths->count;
+        out->detached_paths = p->detached_paths->list;
+        out->n_detached_paths = p->detached_paths->count;
+    }
     out->links = (char **)deploy_allocate(w->n_links * sizeof(char *));
     for (size_t i = 0; i < w->n_links; i++) {
         out->links[out->n_links++] = w->links[i]->name;
@@ -311,6 +322,47 @@ static Fly__V1__AppProcess *describe_release_command(struct deploy_target *t)
 
 /* --- the release --- */
 
+/* Whether the Compose file that is being deployed says anything about the volume. */
+static bool is_declared(const struct deploy_target *t, const char *name)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; p->external != NULL && k < p->program->workload.n_volumes; k++) {
+            if (strcmp(p->program->workload.volumes[k]->name, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A volume stays external after it is unmounted, so that a rollback may mount it again. */
+char **deploy_spec_external(const struct deploy_target *t, size_t *count)
+{
+    const size_t before = t->live != NULL ? t->live->n_external_volumes : 0;
+    size_t room = before;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        room += t->processes[i].external_count;
+    }
+    char **names = (char **)deploy_allocate(room * sizeof(char *));
+    *count = 0;
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; k < p->external_count; k++) {
+            if (!deploy_has_name(names, *count, p->external[k])) {
+                names[(*count)++] = p->external[k];
+            }
+        }
+    }
+    for (size_t i = 0; i < before; i++) {
+        if (!is_declared(t, t->live->external_volumes[i])) {
+            names[(*count)++] = t->live->external_volumes[i];
+        }
+    }
+    return names;
+}
+
 static void describe_schedules(Fly__V1__AppRelease *out, const struct variables *v)
 {
     const size_t prefix = strlen(APP_CRON_VARIABLE);
@@ -344,7 +396,7 @@ static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
     for (size_t i = 0; i < t->process_count; i++) {
         out->processes[out->n_processes++] = describe_process(t, &t->processes[i]);
     }
-    out->external_volumes = deploy_volumes_external(t, &out->n_external_volumes);
+    out->external_volumes = deploy_spec_external(t, &out->n_external_volumes);
     describe_schedules(out, &t->processes[0].program->variables);
     return out;
 }

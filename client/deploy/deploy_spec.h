@@ -14,5 +14,7 @@ void deploy_spec_digests(struct deploy_target *t);
 /* Gives the release its number and time, and describes it. The result lasts until the process ends.
  * Calls command_usage if a workload is invalid. */
 Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t);
+/* The volumes that the new release may share with other apps. They last until the process ends. */
+char **deploy_spec_external(const struct deploy_target *t, size_t *count);
 
 #endif

@@ -9,6 +9,7 @@
 #include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_releases.h"
+#include "client/redeploy/image_volumes.h"
 #include "client/redeploy/service_secrets.h"
 
 enum {
@@ -37,6 +38,8 @@ struct deploy_process {
     size_t refusal_count;
     char **external; /* the volumes that its Compose file marks so; NULL: it is a stored process */
     size_t external_count;
+    struct image_paths *image_paths; /* as in AppProcess; deploy_volumes_fit sets these two */
+    struct image_paths *detached_paths;
 };
 
 struct deploy_target {

@@ -1,8 +1,10 @@
 #include "client/deploy/deploy_volumes.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/deploy/deploy_spec.h"
 #include "client/spec/cluster_version.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
@@ -202,7 +204,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
             code = check_missing(t, user, wanted->name);
         } else if (t->current != NULL) {
             command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
-                        wanted->concurrent ? "is created" : "starts empty");
+                        wanted->concurrent || wanted->fill ? "is created" : "starts empty");
         }
     }
     rpc_reply_fini(&reply);
@@ -222,69 +224,16 @@ int deploy_volumes_locate(struct deploy_target *t)
     return code;
 }
 
-/* --- external volumes --- */
-
-static bool has_name(char *const *names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (strcmp(names[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whether the Compose file that is being deployed says anything about the volume. */
-static bool is_declared(const struct deploy_target *t, const char *name)
-{
-    for (size_t i = 0; i < t->process_count; i++) {
-        const struct deploy_process *p = &t->processes[i];
-        for (size_t k = 0; p->external != NULL && k < p->program->workload.n_volumes; k++) {
-            if (strcmp(p->program->workload.volumes[k]->name, name) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* A volume stays external after it is unmounted, so that a rollback may mount it again. */
-char **deploy_volumes_external(const struct deploy_target *t, size_t *count)
-{
-    const size_t before = t->live != NULL ? t->live->n_external_volumes : 0;
-    size_t room = before;
-
-    for (size_t i = 0; i < t->process_count; i++) {
-        room += t->processes[i].external_count;
-    }
-    char **names = (char **)deploy_allocate(room * sizeof(char *));
-    *count = 0;
-    for (size_t i = 0; i < t->process_count; i++) {
-        const struct deploy_process *p = &t->processes[i];
-        for (size_t k = 0; k < p->external_count; k++) {
-            if (!has_name(names, *count, p->external[k])) {
-                names[(*count)++] = p->external[k];
-            }
-        }
-    }
-    for (size_t i = 0; i < before; i++) {
-        if (!is_declared(t, t->live->external_volumes[i])) {
-            names[(*count)++] = t->live->external_volumes[i];
-        }
-    }
-    return names;
-}
-
 bool deploy_volumes_need_release(const struct deploy_target *t)
 {
     const char *state = t->view.status->state;
     const bool is_well = strcmp(state, "running") == 0 || strcmp(state, "sleeping") == 0;
     size_t count = 0;
-    char *const *external = deploy_volumes_external(t, &count);
+    char *const *external = deploy_spec_external(t, &count);
     bool needed = count != t->live->n_external_volumes;
 
     for (size_t i = 0; i < count && !needed; i++) {
-        needed = !has_name(t->live->external_volumes, count, external[i]);
+        needed = !deploy_has_name(t->live->external_volumes, count, external[i]);
     }
     for (size_t i = 0; i < t->live->n_processes && !needed; i++) {
         const Fly__V1__AppProcess *live = t->live->processes[i];
@@ -292,4 +241,232 @@ bool deploy_volumes_need_release(const struct deploy_target *t)
                  is_forgotten(t->command, live->slice, !is_well);
     }
     return needed;
+}
+
+/* --- the VOLUME paths of images --- */
+
+/* NULL: the process is new. */
+static const Fly__V1__AppProcess *live_of(const struct deploy_target *t,
+                                          const struct deploy_process *p)
+{
+    return p == &t->processes[0] && t->live != NULL ? t->live->processes[0]
+                                                    : deploy_target_live(t, p->name);
+}
+
+static char *name_for(const struct deploy_target *t, const struct deploy_process *p,
+                      const char *path)
+{
+    char *name = deploy_allocate(VOLUME_NAME_SIZE);
+
+    image_volume_name(t->name, p == &t->processes[0] ? "" : p->name, path, name);
+    return name;
+}
+
+bool deploy_volumes_is_for_image(const struct deploy_target *t, const struct deploy_process *p,
+                                 const char *volume)
+{
+    const Fly__V1__AppProcess *live = live_of(t, p);
+
+    for (size_t i = 0; live != NULL && i < live->n_image_paths; i++) {
+        if (strcmp(name_for(t, p, live->image_paths[i]), volume) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A collaborator cannot add a volume to a release. */
+static bool may_mount(const struct deploy_target *t)
+{
+    const struct token_claims claims = deploy_claims(t->command);
+
+    return strcmp(claims.subject, t->owner) == 0 || (claims.scopes & TOKEN_SCOPE_ADMIN) != 0;
+}
+
+static bool count_needs_release(const struct deploy_target *t, const struct deploy_process *p)
+{
+    const Fly__V1__AppProcess *live = live_of(t, p);
+    bool unmounts = live != NULL && p->count > 1 && live->n_volumes > 0;
+
+    for (size_t i = 0; unmounts && i < live->n_volumes; i++) {
+        unmounts = deploy_volumes_is_for_image(t, p, live->volumes[i]);
+    }
+    return unmounts ||
+           (live != NULL && live->n_detached_paths > 0 && p->count == 1 && may_mount(t));
+}
+
+/* Hosts do not store an image's configuration, so the record has the paths of a stored release. */
+static void find_declared(const struct deploy_target *t, const struct deploy_process *p)
+{
+    const Fly__V1__AppProcess *live = live_of(t, p);
+    const json_t *config = p->files->image.config;
+    const char *path = NULL;
+    json_t *nothing = NULL;
+
+    json_object_foreach(json_object_get(json_object_get(config, "config"), "Volumes"), path,
+                        nothing)
+    {
+        char *clean = deploy_allocate(strlen(path) + 2);
+        image_path_clean(path, clean);
+        image_paths_add(p->image_paths, clean);
+    }
+    for (size_t i = 0; config == NULL && live != NULL && i < live->n_image_paths; i++) {
+        image_paths_add(p->image_paths, live->image_paths[i]);
+    }
+}
+
+/* The paths that have a volume, whether it is mounted or not. Only a new app gets new ones. */
+static void find_owned(const struct deploy_target *t, const struct deploy_process *p,
+                       struct image_paths *owned)
+{
+    const Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__AppProcess *live = live_of(t, p);
+    const bool is_new = t->live == NULL && t->current == NULL && p->count <= 1 &&
+                        t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+    /* A deploy or a rollback carries over only the main process's volumes by itself. */
+    const bool inherits = live != NULL && p != &t->processes[0] && t->of.number != t->live->number;
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        if (image_volume_is(w, w->volumes[i])) {
+            image_paths_add(owned, w->volumes[i]->path);
+        }
+    }
+    for (size_t i = 0; live != NULL && i < live->n_image_paths; i++) {
+        char *path = live->image_paths[i];
+        if (deploy_has_name(live->detached_paths, live->n_detached_paths, path) ||
+            (inherits && deploy_has_name(live->volumes, live->n_volumes, name_for(t, p, path)))) {
+            image_paths_add(owned, path);
+        }
+    }
+    for (size_t i = 0; is_new && i < p->image_paths->count; i++) {
+        char *path = p->image_paths->list[i];
+        if (image_volume_covering(w, path) == NULL && image_volume_suits(w, path)) {
+            image_paths_add(owned, path);
+        }
+    }
+}
+
+static void mount_owned(const struct deploy_target *t, struct deploy_process *p,
+                        const struct image_paths *owned)
+{
+    Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__AppProcess *live = live_of(t, p);
+    Fly__V1__Volume **room =
+        (Fly__V1__Volume **)deploy_allocate(WORKLOAD_VOLUMES_MAX * sizeof(void *));
+
+    image_volumes_drop(w, room);
+    for (size_t i = 0; i < owned->count; i++) {
+        Fly__V1__Volume *volume = deploy_allocate(sizeof *volume);
+        fly__v1__volume__init(volume);
+        volume->path = owned->list[i];
+        volume->name = name_for(t, p, volume->path);
+        const Fly__V1__Volume *other = image_volume_covering(w, volume->path);
+        const bool was_mounted =
+            live != NULL && deploy_has_name(live->volumes, live->n_volumes, volume->name);
+        image_paths_add(p->image_paths, volume->path); /* a newer image may not declare it */
+        if (other != NULL && strcmp(other->path, volume->path) == 0) {
+            command_say(t->command, "volume '%s' replaces volume '%s' at %s, whose data stays",
+                        other->name, volume->name, volume->path);
+        } else if (p->count > 1 || !(was_mounted || may_mount(t))) {
+            image_paths_add(p->detached_paths, volume->path);
+        } else {
+            image_volumes_add(w, room, volume);
+            if (!was_mounted) {
+                command_say(t->command,
+                            "the image keeps data in %s, so volume '%s' is mounted there",
+                            volume->path, volume->name);
+            }
+        }
+    }
+}
+
+static void say_temporary(const struct deploy_target *t, const struct deploy_process *p,
+                          const char *path, bool detached)
+{
+    char advice[RPC_TEXT_SIZE];
+
+    if (detached) {
+        (void)snprintf(advice, sizeof advice,
+                       "replicas cannot share volume '%s', which keeps the earlier data and is "
+                       "mounted again when the owner scales to 1",
+                       name_for(t, p, path));
+    } else {
+        (void)snprintf(advice, sizeof advice, "to keep later data, %s %s",
+                       p->count > 1 ? "run one replica and use" : "use",
+                       p == &t->processes[0] ? "--volume NAME:PATH" : "[mounts]");
+    }
+    command_say(t->command,
+                "warning: %s%s%s is temporary, and its data is deleted with each replica: %s", path,
+                t->process_count > 1 ? " of " : "", t->process_count > 1 ? p->name : "", advice);
+}
+
+/* `p` has no program with an image that was read. */
+static void say_live_temporary(const struct deploy_target *t, const struct deploy_process *p)
+{
+    const Fly__V1__AppProcess *live = live_of(t, p);
+
+    for (size_t i = 0; live != NULL && i < live->n_image_paths; i++) {
+        const char *path = live->image_paths[i];
+        if (p->program != NULL ? image_volume_covering(&p->program->workload, path) == NULL
+                               : live->n_volumes == 0 && live->count != p->count) {
+            say_temporary(t, p, path,
+                          deploy_has_name(live->detached_paths, live->n_detached_paths, path));
+        }
+    }
+}
+
+void deploy_volumes_say_plan(const struct deploy_target *t)
+{
+    const struct deploy_process *p = &t->processes[0];
+
+    p->program->workload.volumes = p->program->volumes.list;
+    p->program->workload.n_volumes = p->program->volumes.count;
+    say_live_temporary(t, p);
+}
+
+static void fit_process(const struct deploy_target *t, struct deploy_process *p)
+{
+    const Fly__V1__Workload *w = &p->program->workload;
+    struct image_paths owned = {.count = 0};
+
+    p->image_paths = deploy_allocate(sizeof *p->image_paths);
+    p->detached_paths = deploy_allocate(sizeof *p->detached_paths);
+    if (w->service != NULL) {
+        return;
+    }
+    for (size_t i = 0; w->image == NULL && i < w->n_volumes; i++) {
+        w->volumes[i]->fill = false; /* the app no longer has an image, and keeps the volume */
+    }
+    if (w->image == NULL) {
+        return;
+    }
+    find_declared(t, p);
+    find_owned(t, p, &owned);
+    mount_owned(t, p, &owned);
+    for (size_t i = 0; i < p->image_paths->count; i++) {
+        const char *path = p->image_paths->list[i];
+        if (image_volume_covering(w, path) == NULL && image_volume_suits(w, path)) {
+            say_temporary(t, p, path, image_paths_have(p->detached_paths, path));
+        }
+    }
+}
+
+int deploy_volumes_fit(struct deploy_target *t)
+{
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < t->process_count && code == EXIT_DONE; i++) {
+        if (t->processes[0].program == NULL && count_needs_release(t, &t->processes[i])) {
+            (void)snprintf(t->what, sizeof t->what, "count changed");
+            code = deploy_target_load(t);
+        }
+    }
+    for (size_t i = 0; i < t->process_count && code == EXIT_DONE; i++) {
+        if (t->processes[i].program != NULL) {
+            fit_process(t, &t->processes[i]);
+        } else {
+            say_live_temporary(t, &t->processes[i]);
+        }
+    }
+    return code;
 }

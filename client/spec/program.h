@@ -46,7 +46,8 @@ enum {
 };
 
 struct program {
-    bool given; /* something is to run; else the VM is an allocation */
+    bool given;  /* something is to run; else the VM is an allocation */
+    bool is_app; /* a deploy handles the VOLUME paths of its image */
     Fly__V1__Workload workload;
     const char *restart;    /* as it was written; NULL: not */
     const char *ttl;        /* likewise */

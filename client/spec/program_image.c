@@ -223,7 +223,9 @@ void program_take_image(struct program *program, struct command *command)
     take_variables(program, command);
     take_port(program, command);
     take_stop_signal(program, command);
-    tell_volumes(program, command);
+    if (!program->is_app) {
+        tell_volumes(program, command);
+    }
     program->arch = image->arch;
     program->workload.image = program_describe_image(program);
 }

@@ -13,6 +13,7 @@
 #include "dash/api/apps/upgrade.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
+#include "fly/v1/deploys.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -22,7 +23,7 @@ enum {
     LINES_MAX = 50,
 };
 
-enum step { STEP_READ, STEP_SEND, STEP_WATCH };
+enum step { STEP_READ, STEP_SEND, STEP_WATCH, STEP_DELEGATE, STEP_FOLLOW };
 
 struct edit {
     struct api *api;
@@ -38,6 +39,7 @@ struct edit {
     struct rpc_reply before; /* of Apps.Get */
     uint64_t generation;     /* of the record after the change */
     uint64_t revision;
+    char deploy[EDIT_ID_SIZE]; /* that carries the change out, from STEP_FOLLOW on */
 
     Fly__V1__DeployState state;
     int64_t ended_ms;
@@ -95,7 +97,7 @@ static void fail_text(struct edit *edit, int code, enum fly_status status, const
 
 static void fail_call(struct edit *edit, const struct failure *failure)
 {
-    const bool lost = edit->step == STEP_SEND && failure->sent &&
+    const bool lost = edit->step != STEP_READ && failure->sent &&
                       failure->reason == FLY__V1__REASON__REASON_NONE &&
                       (failure->status == FLY_DEADLINE_EXCEEDED ||
                        failure->status == FLY_UNAVAILABLE || failure->status == FLY_CANCELLED);
@@ -197,6 +199,59 @@ static void on_watched(struct edit *edit, const struct task *task)
     }
 }
 
+/* --- counts that need a release --- */
+
+/* Whether the new count mounts or unmounts the volumes of an image's VOLUME paths. */
+static bool needs_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live)
+{
+    for (size_t i = 0; live != NULL && q->n_counts == 1 && i < live->n_processes; i++) {
+        const Fly__V1__AppProcess *p = live->processes[i];
+        const Fly__V1__AppCount *wanted = q->counts[0];
+        if (wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) {
+            return wanted->count > 1 ? p->n_image_paths > 0 && p->n_volumes > 0
+                                     : wanted->count == 1 && p->n_detached_paths > 0;
+        }
+    }
+    return false;
+}
+
+static struct task *next_deploy_task(const struct edit *edit, void (*ended)(struct task *task))
+{
+    Fly__V1__StartDeployRequest start = FLY__V1__START_DEPLOY_REQUEST__INIT;
+    Fly__V1__GetDeployRequest get = FLY__V1__GET_DEPLOY_REQUEST__INIT;
+
+    if (edit->step == STEP_FOLLOW) {
+        get.id = (char *)(uintptr_t)edit->deploy;
+        return task_create(edit->api, edit->token, &rpc_deploys_get, &get.base, ended);
+    }
+    start.action = FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE;
+    start.app = edit->request->name;
+    start.process = edit->request->counts[0]->process;
+    start.count = &edit->request->counts[0]->count;
+    start.n_count = 1;
+    struct task *task = task_create(edit->api, edit->token, &rpc_deploys_start, &start.base, ended);
+    task->once = true;
+    return task;
+}
+
+static void on_deploy(struct edit *edit, const struct task *task)
+{
+    if (task->status != FLY_OK) {
+        fail_call(edit, &task->failure);
+        return;
+    }
+    const Fly__V1__Deploy *deploy = (const Fly__V1__Deploy *)task->reply.message;
+    json_t *progress = progress_of_deploy(deploy);
+    (void)fly_copy_string(edit->deploy, sizeof edit->deploy, deploy->id);
+    edit->step = STEP_FOLLOW;
+    (void)json_array_clear(edit->said);
+    (void)json_array_extend(edit->said, json_object_get(progress, "said"));
+    if (progress_ended(progress)) {
+        end(edit, (int)deploy->exit_code, json_incref(json_object_get(progress, "result")));
+    }
+    json_decref(progress);
+}
+
 /* --- reading and sending --- */
 
 static int64_t start_period_ms(const Fly__V1__App *app)
@@ -250,7 +305,7 @@ static void on_read(struct edit *edit, struct task *task)
     } else {
         rpc_reply_fini(&edit->before);
         rpc_reply_move(&edit->before, &task->reply);
-        edit->step = STEP_SEND;
+        edit->step = needs_release(edit->request, status->app->current) ? STEP_DELEGATE : STEP_SEND;
     }
 }
 
@@ -263,6 +318,8 @@ static void on_task(struct task *task)
         on_read(edit, task);
     } else if (edit->step == STEP_SEND) {
         on_sent(edit, task);
+    } else if (edit->step != STEP_WATCH) {
+        on_deploy(edit, task);
     } else {
         on_watched(edit, task);
     }
@@ -275,6 +332,9 @@ static struct task *next_task(const struct edit *edit)
     Fly__V1__GetAppRequest get = FLY__V1__GET_APP_REQUEST__INIT;
     Fly__V1__ChangeAppRequest change = *edit->request;
 
+    if (edit->step == STEP_DELEGATE || edit->step == STEP_FOLLOW) {
+        return next_deploy_task(edit, on_task);
+    }
     get.name = change.name;
     if (before != NULL) {
         get.owner = change.owner = before->app->owner;
@@ -293,7 +353,7 @@ void edit_tick(struct edit *edit)
     if (edit->calling || edit->ended_ms != 0) {
         return;
     }
-    if (edit->cancelled && edit->step == STEP_SEND) {
+    if (edit->cancelled && (edit->step == STEP_SEND || edit->step == STEP_DELEGATE)) {
         edit->step = STEP_READ;
     }
     struct task *task = next_task(edit);

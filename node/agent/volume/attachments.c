@@ -128,7 +128,7 @@ static uint64_t size_of(const struct agent *a, const char *owner, const char *na
 
 static bool starts_thin(const Fly__V1__Volume *v)
 {
-    return v->thin && v->size_bytes == 0 && thin_is_supported();
+    return v->size_bytes == 0 && thin_is_supported();
 }
 
 static uint64_t space_needed(const struct agent *a, const Fly__V1__Workload *w, size_t index)

@@ -104,7 +104,7 @@ static enum fly_status check_volume(const Fly__V1__Workload *w, size_t index,
     }
     if (v->size_bytes != 0 &&
         (v->size_bytes < WORKLOAD_DISK_MIN || v->size_bytes > WORKLOAD_DISK_MAX)) {
-        return INVALID("the size of volume '%.64s' must be 10 MB to 10 TB (default 1 GB)", v->name);
+        return INVALID("the size of volume '%.64s' must be 10 MB to 10 TB", v->name);
     }
     if (v->subpath[0] != '\0' && !is_relative(v->subpath)) {
         return INVALID("the subpath '%.64s' of volume '%.64s' must be a relative path inside it",
