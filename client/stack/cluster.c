@@ -21,7 +21,7 @@ static int list_volumes(struct stack *stack, struct deploy_target *t)
         FLY_OK) {
         const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
         for (size_t i = 0; i < list->n_volumes; i++) {
-            (void)json_object_set_new(stack->volumes, list->volumes[i]->name, json_true());
+            (void)json_object_set_new(stack->volumes, list->volumes[i]->name, json_false());
         }
         (void)fly_copy_string(t->unlisted_host, sizeof t->unlisted_host,
                               list->n_unreachable > 0 ? list->unreachable[0] : "");

@@ -42,7 +42,7 @@ struct stack {
     const char *root;       /* no file outside this real path is read; NULL: any file may be */
     bool builds;            /* images may be built on this machine */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
-    json_t *volumes;        /* object: its keys are the owner's existing volumes; may be NULL */
+    json_t *volumes;        /* object: the owner's volumes, true if the app mounts one; or NULL */
     json_t *secret_names;   /* object: its keys are the secrets of any service; may be NULL */
     bool any_secret;        /* see compose_request */
     int64_t last_event_ms;  /* of the app, such as a failed deploy; 0: it has none */

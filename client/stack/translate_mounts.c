@@ -15,7 +15,12 @@
 #include "proto/base/check.h"
 #include "proto/model/volume/mounts.h"
 
-enum { SECRET_MODE = 0444, ID_MAX = 65535 };
+enum {
+    SECRET_MODE = 0444,
+    ID_MAX = 65535,
+    NAME_HASH_SIZE = 13 /* with its hyphen */,
+    HYPHENS_MAX = 10
+};
 
 /* --- messages --- */
 
@@ -165,6 +170,79 @@ static bool is_mounted(const Fly__V1__Workload *w, const char *target)
     return false;
 }
 
+/* The path below `directory` that has this volume; NULL: none was found. A volume's name has its
+ * path with hyphens for slashes, unless the path is long, and a hash that confirms a guess. */
+static const char *path_of(const struct stack *stack, const char *name, const char *directory,
+                           bool is_file)
+{
+    const char *base = strcmp(directory, ".") == 0 ? "" : stack_format("%s/", directory);
+    const char *prefix = volume_of(stack, base, is_file);
+    const size_t size = strlen(prefix) - NAME_HASH_SIZE;
+    char *hyphens[HYPHENS_MAX];
+    size_t count = 0;
+
+    if (strlen(name) <= strlen(prefix) || strncmp(name, prefix, size) != 0) {
+        return NULL;
+    }
+    char *path = stack_format("%s%.*s", base, (int)(strlen(name) - strlen(prefix)), name + size);
+    for (char *at = path + strlen(base); *at != '\0' && count < HYPHENS_MAX; at++) {
+        hyphens[count] = at;
+        count += *at == '-';
+    }
+    for (unsigned slashes = 0; slashes < 1U << count; slashes++) {
+        for (size_t i = 0; i < count; i++) {
+            *hyphens[i] = (slashes >> i & 1) != 0 ? '/' : '-';
+        }
+        if (strcmp(volume_of(stack, path, is_file), name) == 0) {
+            return path;
+        }
+    }
+    return NULL;
+}
+
+/* Mounts the volume of `root` if it is below the outer mount. If `unwanted` is its name, a note
+ * mentions it instead. */
+static void mount_below(struct stack_service *service, const json_t *outer, const char *root,
+                        const char *unwanted)
+{
+    const char *below = mount_path_below(root, value_member(outer, "source"));
+
+    if (below == NULL || below[0] == '\0') {
+        return;
+    }
+    const char *target = stack_format("%s/%s", value_member(outer, "target"), below);
+    if (is_mounted(stack_workload(service), target) || mount_list_has(service, target)) {
+        return;
+    }
+    if (unwanted != NULL) {
+        stack_note(
+            SERVICE_KEY(service, "volumes"),
+            "volume %s has earlier data of %.200s: to use it, give that path a mount of its own",
+            unwanted, shown_path(root));
+    } else {
+        mount_from_volume(service, root, root, target,
+                          json_is_true(json_object_get(outer, "read_only")));
+    }
+}
+
+/* Mounts the volumes of paths whose own mounts were removed from the file. A volume that the app
+ * has stopped using may be older than the files above it. */
+static void mount_joined(struct stack_service *service, const json_t *outer)
+{
+    const char *directory = value_member(outer, "source");
+    const char *name = NULL;
+    json_t *in_use = NULL;
+
+    json_object_foreach(service->stack->volumes, name, in_use)
+    {
+        const char *path = path_of(service->stack, name, directory, false);
+        path = path != NULL ? path : path_of(service->stack, name, directory, true);
+        if (path != NULL) {
+            mount_below(service, outer, path, json_is_true(in_use) ? NULL : name);
+        }
+    }
+}
+
 /* A directory also shows the paths below it that have volumes of their own. */
 static void mount_nested(struct stack_service *service, const json_t *outer)
 {
@@ -175,18 +253,12 @@ static void mount_nested(struct stack_service *service, const json_t *outer)
             const json_t *mount = json_array_get(stack->services[i].mounts, k);
             const bool local = strcmp(value_member(mount, "kind"), "project") == 0;
             const char *root = local ? find_root(stack, value_member(mount, "source")) : NULL;
-            const char *below =
-                root != NULL ? mount_path_below(root, value_member(outer, "source")) : NULL;
-            if (below == NULL || below[0] == '\0') {
-                continue;
-            }
-            const char *target = stack_format("%s/%s", value_member(outer, "target"), below);
-            if (!is_mounted(stack_workload(service), target) && !mount_list_has(service, target)) {
-                mount_from_volume(service, root, root, target,
-                                  json_is_true(json_object_get(outer, "read_only")));
+            if (root != NULL) {
+                mount_below(service, outer, root, NULL);
             }
         }
     }
+    mount_joined(service, outer);
 }
 
 static void mount_project(struct stack_service *service, const json_t *mount)

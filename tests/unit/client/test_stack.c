@@ -260,6 +260,37 @@ static void test_nested_mounts(void **state)
     assert_string_equal(volume_at(stack, "web", "/up")->name, child);
 }
 
+static void test_joined_mounts(void **state)
+{
+    static const struct {
+        const char *before;
+        const char *after;
+        const char *target; /* NULL: the volume is not below the new mount */
+    } rows[] = {
+        {"./d/db", "./d", "/srv/db"},
+        {"./d/my-db/rows", "./d", "/srv/my-db/rows"},
+        {"./d/db", ".", "/srv/d/db"},
+        {"./d-db", "./d", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct stack *stack = translate_web(stack_format("volumes: [%s:/x]", rows[i].before));
+        const char *name = volume_at(stack, "web", "/x")->name;
+        stack = translate_web(stack_format("volumes: [%s:/srv]", rows[i].after));
+        pretend_volume(stack, name);
+        assert_int_equal(stack_workload(&stack->services[0])->n_volumes,
+                         1 + (rows[i].target != NULL));
+        if (rows[i].target != NULL) {
+            assert_string_equal(volume_at(stack, "web", rows[i].target)->name, name);
+        }
+        (void)json_object_set_new(stack->volumes, name, json_false());
+        stack_translate(stack);
+        assert_int_equal(stack_workload(&stack->services[0])->n_volumes, 1);
+        assert_int_equal(contains(stack->notes, "has earlier data"), rows[i].target != NULL);
+    }
+}
+
 /* Whether a deploy seeds the volume of ./NAME, which the app already uses if `deployed` is set. */
 static bool seeds(const char *name, bool deployed)
 {
@@ -395,11 +426,17 @@ static void test_clean_paths(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_findings),           cmocka_unit_test(test_command_and_check),
-        cmocka_unit_test(test_image_settings),     cmocka_unit_test(test_address),
-        cmocka_unit_test(test_nested_mounts),      cmocka_unit_test(test_seeds),
-        cmocka_unit_test(test_left_over_database), cmocka_unit_test(test_dockers_volume_name),
-        cmocka_unit_test(test_private_files),      cmocka_unit_test(test_confinement),
+        cmocka_unit_test(test_findings),
+        cmocka_unit_test(test_command_and_check),
+        cmocka_unit_test(test_image_settings),
+        cmocka_unit_test(test_address),
+        cmocka_unit_test(test_nested_mounts),
+        cmocka_unit_test(test_joined_mounts),
+        cmocka_unit_test(test_seeds),
+        cmocka_unit_test(test_left_over_database),
+        cmocka_unit_test(test_dockers_volume_name),
+        cmocka_unit_test(test_private_files),
+        cmocka_unit_test(test_confinement),
         cmocka_unit_test(test_clean_paths),
     };
 
