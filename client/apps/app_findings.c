@@ -132,6 +132,15 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
         report_replicas(status, report, user);
     }
     report_full_disks(status, report, user);
+    if (app->restoring != NULL) {
+        (void)snprintf(problem, sizeof problem,
+                       "the restore of %.64s from backup %.64s has not finished", app->name,
+                       app->restoring->backup);
+        (void)snprintf(fix, sizeof fix,
+                       "unless it is running: flyrpc backup restore --app %.64s --skip-existing",
+                       app->name);
+        report(user, problem, fix);
+    }
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {
             (void)snprintf(problem, sizeof problem,

@@ -258,6 +258,25 @@ const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const cha
     return NULL;
 }
 
+bool backup_names_include(char *const *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool backup_is_restoring(const Fly__V1__App *app, const char *owner, const char *volume)
+{
+    const Fly__V1__AppRestore *restore = app->restoring;
+
+    return restore != NULL && strcmp(app->owner, owner) == 0 &&
+           (backup_names_include(restore->pending, restore->n_pending, volume) ||
+            backup_names_include(restore->written, restore->n_written, volume));
+}
+
 void backup_waited(void *job)
 {
     stall_step(&((struct backup_job *)job)->restic.stall);

@@ -10,8 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/backup/repository.h"
+#include "client/backup/prune.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_backup.h"
 
 enum { FIRST_MS = 600000 };
 
@@ -121,12 +122,24 @@ static bool open_or_create(struct backup_job *job, char **id, bool *created)
            repository_open(job, id);
 }
 
+static json_t *describe_settings(const Fly__V1__BackupSettings *settings)
+{
+    Fly__V1__BackupSettings shown = *settings;
+    Fly__V1__BackupRepository repository = *settings->repository;
+    const char *stored[BACKUP_STORED_MAX];
+    char location[BACKUP_LOCATION_SIZE];
+
+    backup_location_text(repository.location, location);
+    repository.location = location;
+    shown.repository = &repository;
+    return shape_backup_settings(&shown, stored, backup_repository_stored(&repository, stored));
+}
+
 bool backup_set_up(struct backup_job *job)
 {
     Fly__V1__BackupSettings *settings = job->request->settings;
     Fly__V1__BackupRepository *repository = settings->repository;
     const int64_t interval_ms = settings->interval_s * INT64_C(1000);
-    char location[BACKUP_LOCATION_SIZE];
     struct backup_catalog catalog = {0};
     bool created = false;
     size_t foreign = 0;
@@ -146,6 +159,13 @@ bool backup_set_up(struct backup_job *job)
                     "the repository has backups of another cluster, which this cluster can restore "
                     "and never prunes");
     }
+    const size_t expired = prune_count(job, &catalog);
+    if (expired > 0) {
+        command_say(job->command,
+                    "warning: with this retention, the next backup deletes at least %zu of the "
+                    "existing backups; to keep them, run setup again with higher --keep options",
+                    expired);
+    }
     char *hosts = restic_known_hosts(&job->restic);
     if (repository->ssh_known_hosts[0] == '\0' && hosts[0] != '\0') {
         repository->ssh_known_hosts = backup_text(job, "%s", hosts);
@@ -156,11 +176,8 @@ bool backup_set_up(struct backup_job *job)
     settings->first_ms = session_wall_ms(&job->command->session) +
                          (foreign > 0 || interval_ms < FIRST_MS ? interval_ms : FIRST_MS);
     job->outcome.settings = settings;
-    backup_location_text(repository->location, location);
-    (void)json_object_update_new(
-        job->result, json_pack("{s:o,s:s?,s:b,s:I}", "repository", shape_text(location), "node",
-                               repository->node[0] != '\0' ? repository->node : NULL, "created",
-                               created, "interval_s", (json_int_t)settings->interval_s));
+    (void)json_object_update_new(job->result, describe_settings(settings));
+    (void)json_object_set_new(job->result, "created", json_boolean(created));
     return true;
 }
 
@@ -179,9 +196,10 @@ static json_t *summarize(const struct backup_job *job, const struct backup_snaps
 static json_t *entry(const char *kind, const char *name, const char *owner, int64_t time_ms,
                      const Fly__V1__SavedPart *part)
 {
-    return json_pack("{s:s,s:o,s:o,s:o,s:I}", "kind", kind, "name", shape_text(name), "owner",
+    return json_pack("{s:s,s:o,s:o,s:o,s:I,s:o}", "kind", kind, "name", shape_text(name), "owner",
                      shape_text(owner), "time", backup_time_json(time_ms), "bytes",
-                     (json_int_t)(part != NULL ? part->size : 0));
+                     (json_int_t)(part != NULL ? part->size : 0), "snapshot",
+                     part != NULL ? shape_text(part->snapshot) : json_null());
 }
 
 static bool list_contents(struct backup_job *job, const struct backup_snapshot *backup)
@@ -216,7 +234,8 @@ static bool list_contents(struct backup_job *job, const struct backup_snapshot *
     }
     (void)json_object_update_new(job->result, summarize(job, backup));
     (void)json_object_update_new(
-        job->result, json_pack("{s:o,s:o}", "contents", contents, "problems", problems));
+        job->result, json_pack("{s:o,s:o,s:o}", "contents", contents, "problems", problems,
+                               "skipped", shape_backup_skipped(m->skipped, m->n_skipped)));
     return true;
 }
 

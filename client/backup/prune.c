@@ -40,7 +40,7 @@ static bool has(const struct ids *sorted, const char *id)
 
 static bool is_own(const struct backup_job *job, const struct backup_snapshot *s)
 {
-    return strcmp(s->series, job->request->settings->series) == 0;
+    return strcmp(s->series, job->order->own_series) == 0;
 }
 
 static bool forget(struct backup_job *job, const struct ids *ids)
@@ -79,7 +79,30 @@ static const struct backup_age *judge(struct backup_job *job, const struct backu
     return ages;
 }
 
-bool prune_backups(struct backup_job *job)
+size_t prune_count(struct backup_job *job, const struct backup_catalog *catalog)
+{
+    const struct backup_age *age = judge(job, catalog);
+    size_t count = 0;
+
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        count += s->is_manifest && is_own(job, s) && !(age++)->keep;
+    }
+    return count;
+}
+
+static bool is_being_restored(const Fly__V1__ListAppsReply *apps, const struct backup_snapshot *s)
+{
+    for (size_t i = 0; i < apps->n_apps; i++) {
+        const Fly__V1__AppRestore *restore = apps->apps[i]->app->restoring;
+        if (restore != NULL && strcmp(restore->backup, s->id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool prune_backups(struct backup_job *job, const Fly__V1__ListAppsReply *apps)
 {
     const int64_t now_ms = session_wall_ms(&job->command->session);
     struct backup_catalog catalog;
@@ -97,7 +120,8 @@ bool prune_backups(struct backup_job *job)
     const struct backup_age *age = judge(job, &catalog);
     for (size_t i = 0; i < catalog.n_snapshots; i++) {
         const struct backup_snapshot *s = catalog.snapshots[i];
-        const bool expired = s->is_manifest && is_own(job, s) && !(age++)->keep;
+        const bool expired =
+            s->is_manifest && is_own(job, s) && !(age++)->keep && !is_being_restored(apps, s);
         add_parts(job, expired ? &released : &needed, s);
         if (expired) {
             BACKUP_APPEND(job, &backups, list, s->id);

@@ -6,7 +6,10 @@
 
 #include "client/backup/repository.h"
 
-bool prune_backups(struct backup_job *job);
+/* Also keeps the backups that the unfinished restores of `apps` need. */
+bool prune_backups(struct backup_job *job, const Fly__V1__ListAppsReply *apps);
+/* How many of the cluster's backups the request's retention does not keep. */
+size_t prune_count(struct backup_job *job, const struct backup_catalog *catalog);
 /* After a backup that failed: tries to remove what it added to `before`. */
 void prune_unfinished(struct backup_job *job, const struct backup_catalog *before);
 

@@ -12,7 +12,7 @@
 
 #define MANIFEST_NAME "manifest"
 
-enum { PIPE_SIZE = 1 << 20, ID_DIGITS = 8 };
+enum { PIPE_SIZE = 1 << 20, ID_DIGITS = 8, FULL_ID_DIGITS = 64 };
 
 struct words {
     const char **list;
@@ -95,20 +95,67 @@ static int newest_first(const void *a, const void *b)
     return (x->time_ms < y->time_ms) - (x->time_ms > y->time_ms);
 }
 
+static json_t *read_snapshots(struct backup_job *job)
+{
+    return read_json(job, (const char *const[]){"snapshots", "--json", "--no-lock", NULL});
+}
+
+/* Whether `snapshots` lacks one of the ids, which are one to a line. */
+static bool lacks_any(const json_t *snapshots, const char *ids)
+{
+    json_t *known = json_object();
+    bool lacks = false;
+
+    for (size_t i = 0; i < json_array_size(snapshots); i++) {
+        const char *id = json_string_value(json_object_get(json_array_get(snapshots, i), "id"));
+        (void)json_object_set_new(known, id != NULL ? id : "", json_true());
+    }
+    for (const char *at = ids; *at != '\0' && !lacks; at += strspn(at, "\n")) {
+        const size_t size = strcspn(at, "\n");
+        lacks = size == FULL_ID_DIGITS && json_object_getn(known, at, size) == NULL;
+        at += size;
+    }
+    json_decref(known);
+    return lacks;
+}
+
+/* `restic snapshots` leaves out what it cannot read, and exits with 0. `restic list` names every
+ * file. A second reading finds a snapshot that was only stored in between. */
+static json_t *read_all_snapshots(struct backup_job *job, bool *damaged)
+{
+    const char *const arguments[] = {"list", "snapshots", "--no-lock", "--quiet", NULL};
+    json_t *list = read_snapshots(job);
+    char *ids = NULL;
+
+    if (list == NULL || restic_run(&job->restic, arguments, &ids, NULL, &job->error) != FLY_OK) {
+        json_decref(list);
+        return NULL;
+    }
+    if (lacks_any(list, ids)) {
+        json_decref(list);
+        list = read_snapshots(job);
+        *damaged = lacks_any(list, ids);
+    }
+    free(ids);
+    return list;
+}
+
 bool repository_list(struct backup_job *job, struct backup_catalog *out)
 {
-    json_t *list = read_json(
-        job, (const char *const[]){"snapshots", "--json", "--no-lock", "--tag=flylight", NULL});
+    *out = (struct backup_catalog){0};
+    json_t *list = read_all_snapshots(job, &out->damaged);
 
-    *out = (struct backup_catalog){.damaged = job->restic.warned};
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *tags = json_object_get(json_array_get(list, i), "tags");
         const char *id = json_string_value(json_object_get(json_array_get(list, i), "id"));
         struct backup_snapshot *s = backup_alloc(job, sizeof *s);
+        bool is_ours = false;
         for (size_t k = 0; json_is_string(json_array_get(tags, k)); k++) {
-            take_tag(job, s, json_string_value(json_array_get(tags, k)));
+            const char *tag = json_string_value(json_array_get(tags, k));
+            is_ours = is_ours || strcmp(tag, "flylight") == 0;
+            take_tag(job, s, tag);
         }
-        if (id != NULL && s->series != NULL && s->time_ms > 0) {
+        if (is_ours && id != NULL && s->series != NULL && s->time_ms > 0) {
             s->id = backup_text(job, "%.*s", ID_DIGITS, id);
             BACKUP_APPEND(job, out, snapshots, s);
         }

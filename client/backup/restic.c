@@ -13,12 +13,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/lib/output/text.h"
+#include "client/backup/restic_failure.h"
 #include "client/lib/session/session.h"
 #include "proto/base/check.h"
 #include "proto/base/parent_death.h"
 
-enum { EXIT_MISSING = 127, SECRET_MIN = 8, DETAIL_SIZE = 200 };
+enum { EXIT_MISSING = 127 };
 enum { STALL_STEP_MS = 1000, STALL_MINUTES = 5, STALL_IF_FULL_MS = 15000, FULL_BYTES = 40 << 20 };
 
 static volatile sig_atomic_t running;
@@ -234,88 +234,6 @@ void restic_interrupt(void)
     }
 }
 
-/* --- failures --- */
-
-static void mask(char *text, const char *secret, size_t size)
-{
-    for (char *at = text; size > 0 && (at = memmem(at, strlen(at), secret, size)) != NULL;
-         at += size) {
-        memset(at, '*', size);
-    }
-}
-
-static void mask_secrets(const Fly__V1__BackupRepository *repository, char *text)
-{
-    const char *url = strstr(repository->location, "://");
-    const char *colon = url != NULL ? strchr(url + strlen("://"), ':') : NULL;
-    const char *end = colon != NULL ? strrchr(colon, '@') : NULL;
-
-    if (end != NULL) {
-        mask(text, colon, (size_t)(end - colon) + 1);
-    }
-    for (size_t i = 0; i < repository->n_env; i++) {
-        const char *value = strchr(repository->env[i], '=') + 1;
-        mask(text, value, strlen(value) >= SECRET_MIN ? strlen(value) : 0);
-    }
-}
-
-/* restic has one exit code for all failures, so its words tell them apart. The first match counts.
- */
-static const struct cause {
-    const char *words;
-    enum fly_status status;
-    const char *meaning;
-} causes[] = {
-    {"wrong password", FLY_UNAUTHENTICATED, "the repository's password is wrong"},
-    {"no space left", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
-    {"quota exceeded", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
-    {"insufficient storage", FLY_RESOURCE_EXHAUSTED, "the repository is full"},
-    {"already locked", FLY_ABORTED, "another restic process has locked the repository"},
-    {"host key", FLY_UNAVAILABLE, "the SFTP server's host key is unknown or has changed"},
-    {"permission denied (", FLY_UNAVAILABLE, "the SFTP server refuses the key (see --ssh-key)"},
-    {"permission denied", FLY_PERMISSION_DENIED, "the node may not use the repository"},
-    {"read-only file system", FLY_PERMISSION_DENIED, "the node may not write to the repository"},
-    {"x509", FLY_UNAVAILABLE, "the server's certificate is not trusted (see --cacert)"},
-    {"signature", FLY_PERMISSION_DENIED, "the server refuses the credentials"},
-    {"access key", FLY_PERMISSION_DENIED, "the server refuses the credentials"},
-    {"access denied", FLY_PERMISSION_DENIED, "the server refuses the credentials"},
-    {"unauthorized", FLY_PERMISSION_DENIED, "the server refuses the credentials"},
-    {"subprocess ssh", FLY_UNAVAILABLE, "cannot reach the SFTP server"},
-    {"dial tcp", FLY_UNAVAILABLE, "cannot reach the repository"},
-    {"unable to open config file", FLY_NOT_FOUND, "there is no repository at this location"},
-    {"create repository", FLY_UNAVAILABLE, "cannot create the repository"},
-    {"verification failed", FLY_DATA_LOSS, "the repository is damaged"},
-    {"does not match", FLY_DATA_LOSS, "the repository is damaged"},
-    {"invalid data", FLY_DATA_LOSS, "the repository is damaged"},
-    {"not found in", FLY_DATA_LOSS, "the repository is damaged"},
-    {"no such file", FLY_DATA_LOSS, "the repository is damaged"},
-    {"does not exist", FLY_DATA_LOSS, "the repository is damaged"},
-    {"unexpected EOF", FLY_DATA_LOSS, "the repository is damaged"},
-    {"contains errors", FLY_DATA_LOSS, "the repository is damaged"},
-    {"no matching ID", FLY_DATA_LOSS, "the repository is damaged"},
-    {"Fatal:", FLY_UNAVAILABLE, "restic failed"},
-    {"", FLY_UNAVAILABLE, "restic failed"},
-};
-
-static enum fly_status explain(const struct restic *r, char *errors, struct fly_error *error)
-{
-    const struct cause *cause = causes;
-    char detail[DETAIL_SIZE];
-
-    mask_secrets(r->repository, errors);
-    while (strcasestr(errors, cause->words) == NULL) {
-        cause++;
-    }
-    char *line = strcasestr(errors, cause->words);
-    while (line > errors && line[-1] != '\n') {
-        line--;
-    }
-    line[strcspn(line, "\r\n")] = '\0';
-    const size_t size = strlen(line); /* a long line ends with the cause */
-    text_clean(line + (size < sizeof detail ? 0 : size - sizeof detail + 1), detail, sizeof detail);
-    return fly_error_set(error, cause->status, "%s (restic: %s)", cause->meaning, detail);
-}
-
 enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struct fly_error *error)
 {
     enum fly_status status = FLY_OK;
@@ -328,7 +246,6 @@ enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struc
     (void)waitpid(r->pid, NULL, 0);
     r->pid = 0;
     char *errors = restic_read_file(r->errors, NULL);
-    r->warned = errors[0] != '\0';
     if (session_interrupted()) {
         status = fly_error_set(error, FLY_CANCELLED, "interrupted");
     } else if (r->stall.stalled && is_nearly_full(r->repository)) {
@@ -345,7 +262,7 @@ enum fly_status restic_finish(struct restic *r, char **text, size_t *size, struc
         status = fly_error_set(error, FLY_FAILED_PRECONDITION,
                                "restic is not installed: sudo apt install restic");
     } else if (end.si_status != 0) {
-        status = explain(r, errors, error);
+        status = restic_explain(r->repository, end.si_status, errors, error);
     } else if (text != NULL) {
         *text = restic_read_file(r->output, size);
     }

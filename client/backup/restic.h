@@ -27,7 +27,6 @@ struct restic {
     struct stall stall; /* ends a hung restic; wait on restic's pipes only through it */
     int output;
     int errors;
-    bool warned; /* the last process printed to stderr */
 };
 
 /* Borrows the repository, which passed backup_repository_check. `cache` NULL: no cache. */

@@ -19,6 +19,28 @@ static void say_age(const struct restoring *r, const char *kind, const char *nam
     }
 }
 
+/* What the app will not get from the backup. */
+static void note_gaps(struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->n_records; i++) {
+        if (restore_find_planned(r, r->records[i]) == app) {
+            restore_note_settings(r, app, r->records[i]);
+        }
+    }
+    for (size_t i = 0; i < r->manifest->n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->manifest->volumes[i];
+        if (v->image == NULL && backup_volume_user(app, v->owner, v->name) != NULL) {
+            restore_note(r, backup_text(r->job, "the backup has no copy of volume %s", v->name));
+        }
+    }
+    for (size_t i = 0; i < r->manifest->n_skipped; i++) {
+        const Fly__V1__BackupOmission *skipped = r->manifest->skipped[i];
+        if (strcmp(skipped->app, app->name) == 0 && strcmp(skipped->owner, app->owner) == 0) {
+            restore_note(r, backup_text(r->job, "the backup has no copy of %s", skipped->text));
+        }
+    }
+}
+
 static void describe_plan(struct restoring *r)
 {
     json_t *planned = json_array();
@@ -30,6 +52,7 @@ static void describe_plan(struct restoring *r)
     for (size_t i = 0; i < r->plan.n_apps; i++) {
         const Fly__V1__App *app = r->plan.apps[i]->record;
         say_age(r, "app", app->name, r->plan.apps[i]->time_ms);
+        note_gaps(r, app);
         (void)json_array_append_new(planned, json_sprintf("app %s of %s", app->name, app->owner));
     }
     for (size_t i = 0; i < r->plan.n_volumes; i++) {
@@ -172,9 +195,10 @@ static void apply_plan(struct restoring *r)
     }
     for (size_t i = 0; i < r->plan.n_volumes && !session_interrupted(); i++) {
         if (!r->volume_tried[i]) {
-            (void)restore_volume(r, i, 0, NULL);
+            (void)restore_volume(r, i, 0);
         }
     }
+    restore_end_holds(r);
     restore_rehome(r);
     if (q->volume[0] == '\0') {
         restore_domains(r);
@@ -226,8 +250,8 @@ bool backup_restore(struct backup_job *job)
     apply_plan(&r);
     if (session_interrupted()) {
         return backup_fail(job, FLY_CANCELLED,
-                           "interrupted: repeat the command with %s to continue",
-                           q->overwrite ? "--yes" : "--skip-existing");
+                           "interrupted: repeat the command with --from %s %s to continue",
+                           r.backup->id, q->overwrite ? "--yes" : "--skip-existing");
     }
     return json_array_size(r.problems) == 0 ||
            backup_fail(job, FLY_UNKNOWN, "the restore is incomplete: %s",

@@ -2,12 +2,24 @@
  * restore - puts one volume, one app or everything in a backup into the cluster.
  *
  * It first reads all the data that it needs, so a damaged repository changes nothing. Each volume
- * and each app then appears atomically, and an app only after its volumes.
+ * and each app then appears atomically, and an app only after its volumes. Meanwhile, the app's
+ * record keeps it from starting, and lets a later restore continue with the same backup.
  */
 #ifndef FLY_CLIENT_BACKUP_RESTORE_H
 #define FLY_CLIENT_BACKUP_RESTORE_H
 
 #include "client/backup/repository.h"
+
+/* An app whose volumes the restore writes. */
+struct restore_hold {
+    const Fly__V1__App *app; /* its record before the restore; the app need not exist */
+    Fly__V1__AppRestore progress;
+    bool recorded; /* the cluster may have stored `progress` */
+    bool stopped;  /* this job has asked the app to stop */
+    bool doubtful; /* a volume whose import failed may have been written */
+    bool failed;
+    bool ended;
+};
 
 struct restoring {
     struct backup_job *job;
@@ -17,11 +29,15 @@ struct restoring {
     bool *volume_tried;           /* for each volume of the plan */
     /* The cluster, before the restore: */
     const Fly__V1__ListAppsReply *apps;
+    const Fly__V1__App **records; /* of these apps, and of the backup's apps that do not exist */
+    size_t n_records;
     const Fly__V1__ListMachinesReply *hosts;
     const Fly__V1__WorkReply *queues;
     const Fly__V1__VolumesReply *volumes;
     Fly__V1__VolumesReply placed; /* the volumes that this restore has written */
-    json_t *restored;             /* arrays of texts */
+    struct restore_hold **holds;
+    size_t n_holds;
+    json_t *restored; /* arrays of texts */
     json_t *problems;
 };
 
@@ -29,23 +45,56 @@ struct restoring {
 void restore_done(struct restoring *r, const char *kind, const char *name, const char *owner);
 /* Notes the job's error as the reason why this was not restored. Always false. */
 bool restore_problem(struct restoring *r, const char *kind, const char *name, const char *owner);
+/* Tells the user what the restore will not do as they may expect. Also in a dry run. */
+void restore_note(struct restoring *r, const char *text);
 /* In the cluster; NULL: there is none. */
 const Fly__V1__App *restore_find_app(const struct restoring *r, const char *owner,
                                      const char *name);
 const Fly__V1__HostVolume *restore_find_volume(const struct restoring *r, const char *owner,
                                                const char *name);
 const Fly__V1__WorkQueue *restore_find_queue(const struct restoring *r, const char *name);
+/* The record from the backup, if the plan has the app; otherwise NULL. */
+const Fly__V1__App *restore_find_planned(const struct restoring *r, const Fly__V1__App *app);
+/* The present record, whether the app exists or not. NULL: the call failed. */
+const Fly__V1__App *restore_read_record(struct restoring *r, const Fly__V1__App *app);
 /* NULL: the slice has no host, or has been given up. */
 const Fly__V1__Machine *restore_find_host(const struct restoring *r, uint32_t slice);
+
+/* restore_resume.c. The first two look at the unfinished restores that the request is about. */
+bool restore_continues(const struct restoring *r, const Fly__V1__App *record);
+/* Whether such a restore has yet to write the volume, or with `app`, to deploy that app. */
+bool restore_is_pending(const struct restoring *r, const char *owner, const char *volume,
+                        const char *app);
+/* Fills in `records`. Without --from, changes `backup` to that of an unfinished restore. */
+bool restore_find_unfinished(struct restoring *r, const struct backup_catalog *catalog);
+/* Fills in `holds` for the plan. False: the plan would mix two backups in one app. */
+bool restore_plan_holds(struct restoring *r);
+
+/* restore_holds.c. NULL: the app has no hold. */
+struct restore_hold *restore_find_hold(const struct restoring *r, const Fly__V1__App *app);
+bool restore_hold_awaits(const struct restore_hold *h, const Fly__V1__SavedVolume *v);
+/* Before a volume is written: keeps its apps from starting. `stops`: and stops its users. */
+bool restore_hold_apps(struct restoring *r, const Fly__V1__SavedVolume *v, bool stops);
+enum restore_outcome { RESTORE_WRITTEN, RESTORE_UNCHANGED, RESTORE_DOUBTFUL };
+/* Afterwards: records the outcome, and starts the apps whose data is of one time. */
+void restore_release_apps(struct restoring *r, const Fly__V1__SavedVolume *v,
+                          enum restore_outcome outcome);
+/* At the end: does the same for all apps, and notes those that must stay stopped. */
+void restore_end_holds(struct restoring *r);
+
+/* restore_settings.c. The settings that the app gets beside its release. They borrow from both
+ * records. Also marks the services of `saved` as stopped, or not, as they are today. */
+Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *saved,
+                              const Fly__V1__App *live);
+void restore_note_settings(struct restoring *r, const Fly__V1__App *saved,
+                           const Fly__V1__App *live);
 
 /* restore_plan.c: chooses the backup and fills in `plan`. Changes nothing. */
 bool restore_plan(struct restoring *r);
 
 /* restore_volumes.c. Restores a volume of the plan, and notes the outcome. A volume that exists is
- * replaced where it is, while its apps are stopped. `slice` 0: any host. `stays_stopped` (may be
- * NULL) is an app that the caller starts. */
-bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
-                    const Fly__V1__App *stays_stopped);
+ * replaced where it is, while its apps are stopped. `slice` 0: any host. */
+bool restore_volume(struct restoring *r, size_t index, uint32_t slice);
 
 /* Sends each process whose host was given up to the host that now has all of its volumes. This is
  * for the apps that the request concerns and that the plan does not replace. Notes the outcome. */

@@ -12,7 +12,9 @@ enum { HOSTS_WANTED = 2 };
 struct app_restore {
     struct restoring *r;
     const Fly__V1__SavedApp *saved;
-    Fly__V1__App *app; /* the backup's record, adapted to this cluster */
+    Fly__V1__App *app;         /* the backup's record, adapted to this cluster */
+    struct restore_hold *hold; /* NULL: none of its volumes is written */
+    const char *lost;          /* a volume that neither the backup nor the cluster has */
     Fly__V1__Workload **workloads;
     size_t n_workloads;
     Fly__V1__ChangeAppRequest request;
@@ -87,29 +89,15 @@ static void follow_volumes(const struct app_restore *a)
     }
 }
 
-static const Fly__V1__App *read_live(const struct app_restore *a)
-{
-    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
-
-    request.name = a->app->name;
-    request.owner = a->app->owner;
-    const Fly__V1__GetAppReply *got = backup_call(a->r->job, &rpc_apps_get, &request.base);
-    return got != NULL ? got->status->app : NULL;
-}
-
 static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run)
 {
-    const Fly__V1__App *live = read_live(a);
-    Fly__V1__App settings = FLY__V1__APP__INIT;
+    const Fly__V1__App *live = restore_read_record(a->r, a->app);
 
     if (live == NULL) {
         return NULL;
     }
-    settings.stopped = a->app->stopped;
-    settings.port = a->app->port;
-    settings.collaborators = a->app->collaborators;
-    settings.n_collaborators = a->app->n_collaborators;
-    settings.follow = a->app->follow;
+    Fly__V1__App settings = restore_settings(a->r, a->app, live);
+    settings.stopped = settings.stopped || a->lost != NULL;
     a->rollout.release = a->app->current;
     a->rollout.what = backup_text(a->r->job, "restored from backup %s", a->r->backup->id);
     a->request.name = a->app->name;
@@ -121,6 +109,7 @@ static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run
     a->request.rollout = &a->rollout;
     Fly__V1__ChangeAppRequest request = a->request;
     request.restore = &settings;
+    request.restoring = a->hold != NULL ? &a->hold->progress : NULL;
     return backup_call(a->r->job, &rpc_apps_change, &request.base);
 }
 
@@ -154,28 +143,16 @@ static uint32_t planned_slice(const Fly__V1__ChangeAppReply *plan, const Fly__V1
     return p != NULL && p->slice != 0 ? p->slice : plan->n_hosts > 0 ? plan->hosts[0]->slice : 0;
 }
 
-static bool was_restored(const struct restoring *r, const Fly__V1__SavedVolume *v)
-{
-    for (size_t i = 0; i < r->placed.n_volumes; i++) {
-        if (r->placed.volumes[i]->name == v->name) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool restore_volumes(struct app_restore *a, const Fly__V1__ChangeAppReply *plan)
 {
     struct restoring *r = a->r;
-    const Fly__V1__App *existing = restore_find_app(r, a->app->owner, a->app->name);
 
     for (size_t i = 0; i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
-        if (backup_volume_user(a->app, v->owner, v->name) != NULL &&
-            !(r->volume_tried[i] ? was_restored(r, v)
-                                 : restore_volume(r, i, planned_slice(plan, v), existing))) {
-            return backup_fail(r->job, FLY_UNAVAILABLE, "its volume %s was not restored%s", v->name,
-                               existing != NULL ? ", and the app may be stopped" : "");
+        if (a->hold != NULL && restore_hold_awaits(a->hold, v) &&
+            (r->volume_tried[i] || session_interrupted() ||
+             !restore_volume(r, i, planned_slice(plan, v)))) {
+            return backup_fail(r->job, FLY_UNAVAILABLE, "its volume %s was not restored", v->name);
         }
     }
     follow_volumes(a);
@@ -198,8 +175,11 @@ static const char *lost_volume(const struct app_restore *a)
 static bool restore_record(struct app_restore *a)
 {
     struct backup_job *job = a->r->job;
-    const Fly__V1__App *live = read_live(a);
+    const Fly__V1__App *live = restore_read_record(a->r, a->app);
 
+    if (a->hold != NULL && a->hold->failed) {
+        return backup_fail(job, FLY_UNAVAILABLE, "one of its volumes was not restored");
+    }
     if (live == NULL || !adapt_releases(a, live)) {
         return false;
     }
@@ -208,10 +188,12 @@ static bool restore_record(struct app_restore *a)
     if (plan == NULL || !restore_volumes(a, plan)) {
         return false;
     }
-    const char *lost = lost_volume(a);
-    a->app->stopped = a->app->stopped || lost != NULL;
+    a->lost = lost_volume(a);
     if (!stage(a, plan) || submit(a, false) == NULL) {
         return false;
+    }
+    if (a->hold != NULL) {
+        a->hold->ended = true;
     }
     restore_done(a->r, "app", a->app->name, a->app->owner);
     for (size_t i = 0; i < a->app->n_standbys; i++) {
@@ -221,9 +203,10 @@ static bool restore_record(struct app_restore *a)
                         entry->volumes[0]);
         }
     }
-    return lost == NULL ||
+    return a->lost == NULL ||
            backup_fail(job, FLY_DATA_LOSS,
-                       "it stays stopped, because the backup has no copy of its volume %s", lost);
+                       "it stays stopped, because the backup has no copy of its volume %s",
+                       a->lost);
 }
 
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved)
@@ -231,11 +214,15 @@ void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved)
     struct app_restore a = {.r = r,
                             .saved = saved,
                             .app = saved->record,
+                            .hold = restore_find_hold(r, saved->record),
                             .request = FLY__V1__CHANGE_APP_REQUEST__INIT,
                             .rollout = FLY__V1__APP_ROLLOUT__INIT};
 
     command_say(r->job->command, "restoring app %s of %s", a.app->name, a.app->owner);
     if (!restore_record(&a)) {
         (void)restore_problem(r, "app", a.app->name, a.app->owner);
+        if (a.hold != NULL && !a.hold->ended) {
+            a.hold->failed = true;
+        }
     }
 }

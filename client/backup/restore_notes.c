@@ -4,6 +4,7 @@
 
 #include "client/backup/restore.h"
 #include "client/lib/output/shape.h"
+#include "fly/v1/apps.rpc.h"
 
 static char *describe(struct restoring *r, const char *kind, const char *name, const char *owner)
 {
@@ -26,6 +27,33 @@ bool restore_problem(struct restoring *r, const char *kind, const char *name, co
     command_say(r->job->command, "%s", text);
     (void)json_array_append_new(r->problems, shape_text(text));
     return false;
+}
+
+void restore_note(struct restoring *r, const char *text)
+{
+    command_say(r->job->command, "%s", text);
+    (void)json_array_append_new(json_object_get(r->job->result, "notes"), shape_text(text));
+}
+
+const Fly__V1__App *restore_find_planned(const struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->plan.n_apps; i++) {
+        const Fly__V1__App *saved = r->plan.apps[i]->record;
+        if (strcmp(saved->name, app->name) == 0 && strcmp(saved->owner, app->owner) == 0) {
+            return saved;
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__App *restore_read_record(struct restoring *r, const Fly__V1__App *app)
+{
+    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
+
+    request.name = app->name;
+    request.owner = app->owner;
+    const Fly__V1__GetAppReply *got = backup_call(r->job, &rpc_apps_get, &request.base);
+    return got != NULL ? got->status->app : NULL;
 }
 
 const Fly__V1__App *restore_find_app(const struct restoring *r, const char *owner, const char *name)

@@ -1,4 +1,5 @@
 /* restore_plan - chooses the backup and what to restore from it, and finds what is in the way. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/backup/restore.h"
@@ -102,11 +103,27 @@ static bool choose_backup(struct restoring *r, const struct backup_catalog *cata
 /* Notes something that exists already. Returns whether it is to be restored nevertheless. */
 static bool meets(struct restoring *r, const char *kind, const char *name, const char *owner)
 {
+    const bool pending =
+        (strcmp(kind, "volume") == 0 && restore_is_pending(r, owner, name, NULL)) ||
+        (strcmp(kind, "app") == 0 && restore_is_pending(r, owner, NULL, name));
     const char *text =
         backup_text(r->job, "%s %s%s%s", kind, name, owner[0] != '\0' ? " of " : "", owner);
 
     (void)json_array_append_new(json_object_get(r->job->result, "existing"), shape_text(text));
-    return !r->job->request->skip_existing;
+    if (r->job->request->skip_existing && !pending) {
+        command_say(r->job->command, "keeping %s, which exists", text);
+        return false;
+    }
+    return true;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const Fly__V1__SavedVolume *x = *(Fly__V1__SavedVolume *const *)a;
+    const Fly__V1__SavedVolume *y = *(Fly__V1__SavedVolume *const *)b;
+    const int order = strcmp(x->owner, y->owner);
+
+    return order != 0 ? order : strcmp(x->name, y->name);
 }
 
 static void select_volumes(struct restoring *r, const Fly__V1__App *app)
@@ -116,13 +133,17 @@ static void select_volumes(struct restoring *r, const Fly__V1__App *app)
     for (size_t i = 0; i < r->manifest->n_volumes; i++) {
         Fly__V1__SavedVolume *v = r->manifest->volumes[i];
         const bool wanted = app != NULL
-                                ? backup_volume_user(app, v->owner, v->name) != NULL
+                                ? backup_volume_user(app, v->owner, v->name) != NULL ||
+                                      restore_is_pending(r, v->owner, v->name, NULL)
                                 : !names_one(q) || is_wanted(q, q->volume, v->owner, v->name);
         if (wanted && v->image != NULL &&
             (restore_find_volume(r, v->owner, v->name) == NULL ||
              meets(r, "volume", v->name, v->owner))) {
             BACKUP_APPEND(r->job, &r->plan, volumes, v);
         }
+    }
+    if (r->plan.n_volumes > 0) {
+        qsort(r->plan.volumes, r->plan.n_volumes, sizeof(void *), by_name);
     }
 }
 
@@ -224,7 +245,8 @@ bool restore_plan(struct restoring *r)
     const Fly__V1__StartBackupRequest *q = job->request;
     struct backup_catalog catalog;
 
-    if (!repository_list(job, &catalog) || !choose_backup(r, &catalog)) {
+    if (!repository_list(job, &catalog) || !choose_backup(r, &catalog) || !read_cluster(r) ||
+        !restore_find_unfinished(r, &catalog)) {
         return false;
     }
     const size_t named = count_named(q, r->manifest);
@@ -236,13 +258,10 @@ bool restore_plan(struct restoring *r)
                            q->app[0] != '\0' ? "app" : "volume", q->app, q->volume,
                            named > 1 ? ": choose one with --owner" : "");
     }
-    (void)json_object_update_new(job->result,
-                                 json_pack("{s:s,s:o,s:[]}", "backup", r->backup->id, "time",
-                                           backup_time_json(r->manifest->time_ms), "existing"));
-    if (!read_cluster(r)) {
-        return false;
-    }
+    (void)json_object_update_new(
+        job->result, json_pack("{s:s,s:o,s:[],s:[]}", "backup", r->backup->id, "time",
+                               backup_time_json(r->manifest->time_ms), "existing", "notes"));
     select_all(r);
     r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
-    return check_standbys(r) && check_hosts(r);
+    return check_standbys(r) && check_hosts(r) && restore_plan_holds(r);
 }

@@ -5,28 +5,31 @@
 #include "client/backup/restore.h"
 #include "client/lib/volume/transfer.h"
 #include "fly/v1/apps.rpc.h"
-#include "proto/base/clock.h"
 
-enum { STOP_MS = 600000, POLL_MS = 200 };
+enum { IN_FLIGHT_BYTES = 1 << 20 }; /* more than one request of an import holds */
 
 struct import {
     const Fly__V1__SavedVolume *saved;
     uint32_t slice;
     bool replace;
     const char *what;
+    uint64_t sent_bytes;
+    bool written;
+    bool doubtful; /* the import failed, but the host may have received all of it */
 };
 
 static void show_progress(void *user, uint64_t done_bytes, uint64_t estimate_bytes)
 {
-    const struct import *import = user;
+    struct import *import = user;
 
     (void)estimate_bytes;
+    import->sent_bytes = done_bytes;
     backup_show_progress((void *)(uintptr_t)import->what, done_bytes, import->saved->image->size);
 }
 
 static bool import_image(struct backup_job *job, int fd, void *user)
 {
-    const struct import *import = user;
+    struct import *import = user;
     const struct volume_transfer transfer = {.slice = import->slice,
                                              .name = import->saved->name,
                                              .subject = import->saved->owner,
@@ -39,8 +42,11 @@ static bool import_image(struct backup_job *job, int fd, void *user)
                                              .waiter = job};
     struct failure failure = {0};
 
-    return volume_import(&job->command->session, &transfer, &failure) == FLY_OK ||
-           backup_fail_call(job, &failure);
+    const enum fly_status status = volume_import(&job->command->session, &transfer, &failure);
+    import->written = status == FLY_OK;
+    import->doubtful = status != FLY_FAILED_PRECONDITION && /* the host's own refusal */
+                       import->sent_bytes + IN_FLIGHT_BYTES >= import->saved->image->size;
+    return import->written || backup_fail_call(job, &failure);
 }
 
 /* --- the host --- */
@@ -104,66 +110,9 @@ static bool has_space(struct backup_job *job, const Fly__V1__Machine *host,
     return now != NULL;
 }
 
-/* --- the apps that use it --- */
+/* --- the volume --- */
 
-static bool change_app(struct backup_job *job, const Fly__V1__App *app, Fly__V1__AppChange change)
-{
-    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
-
-    request.name = app->name;
-    request.owner = app->owner;
-    request.change = change;
-    request.any_revision = true;
-    request.id = fly_rng_next(&job->command->session.rng) | 1;
-    return backup_call(job, &rpc_apps_change, &request.base) != NULL;
-}
-
-static bool stop_app(struct backup_job *job, const Fly__V1__App *app)
-{
-    const int64_t until_ms = fly_clock_boot_ms() + STOP_MS;
-    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
-
-    request.name = app->name;
-    request.owner = app->owner;
-    command_say(job->command, "stopping app %s", app->name);
-    if (!change_app(job, app, FLY__V1__APP_CHANGE__APP_CHANGE_STOP)) {
-        return false;
-    }
-    do {
-        const Fly__V1__GetAppReply *got = backup_call(job, &rpc_apps_get, &request.base);
-        if (got == NULL || (got->status != NULL && strcmp(got->status->state, "stopped") == 0)) {
-            return got != NULL;
-        }
-    } while (fly_clock_boot_ms() < until_ms && session_pause(POLL_MS));
-    return backup_fail(job, FLY_UNAVAILABLE, "app %s did not stop", app->name);
-}
-
-static bool runs_with(const Fly__V1__App *app, const Fly__V1__SavedVolume *v)
-{
-    return !app->stopped && backup_volume_user(app, v->owner, v->name) != NULL;
-}
-
-static void start_apps(struct restoring *r, const Fly__V1__SavedVolume *v, const Fly__V1__App *skip)
-{
-    const bool interrupted = session_resume();
-
-    for (size_t i = 0; i < r->apps->n_apps; i++) {
-        const Fly__V1__App *app = r->apps->apps[i]->app;
-        if (app == skip || !runs_with(app, v)) {
-            continue;
-        }
-        command_say(r->job->command, "starting app %s", app->name);
-        if (!change_app(r->job, app, FLY__V1__APP_CHANGE__APP_CHANGE_START)) {
-            (void)restore_problem(r, "cannot start app", app->name, app->owner);
-        }
-    }
-    if (interrupted) {
-        session_interrupt();
-    }
-}
-
-bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
-                    const Fly__V1__App *stays_stopped)
+bool restore_volume(struct restoring *r, size_t index, uint32_t slice)
 {
     struct backup_job *job = r->job;
     const Fly__V1__SavedVolume *v = r->plan.volumes[index];
@@ -178,48 +127,27 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice,
     const Fly__V1__Machine *host = restore_find_host(r, import.slice);
     if (host == NULL) {
         (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
-        return restore_problem(r, "volume", v->name, v->owner);
-    }
-    if (!has_space(job, host, v)) {
-        return restore_problem(r, "volume", v->name, v->owner);
-    }
-    bool ok = true;
-    for (size_t i = 0; ok && old != NULL && i < r->apps->n_apps; i++) {
-        ok = !runs_with(r->apps->apps[i]->app, v) || stop_app(job, r->apps->apps[i]->app);
-    }
-    if (ok) {
+    } else if (has_space(job, host, v) && restore_hold_apps(r, v, old != NULL)) {
         command_say(job->command, "writing volume %s to %s", v->name, host->name);
-        ok = repository_read_part(job, v->image, import_image, &import);
+        (void)repository_read_part(job, v->image, import_image, &import);
     }
-    if (ok) {
-        Fly__V1__HostVolume *placed = backup_message(job, &fly__v1__host_volume__descriptor);
-        placed->name = v->name;
-        placed->subject = v->owner;
-        placed->machine = v->machine; /* in the backup */
-        placed->slice = import.slice;
-        BACKUP_APPEND(job, &r->placed, volumes, placed);
-        restore_done(r, "volume", v->name, v->owner);
-    } else {
+    if (!import.written) {
         (void)restore_problem(r, "volume", v->name, v->owner);
+        restore_release_apps(r, v, import.doubtful ? RESTORE_DOUBTFUL : RESTORE_UNCHANGED);
+        return false;
     }
-    if (old != NULL) {
-        start_apps(r, v, r->placed.n_volumes > 0 ? stays_stopped : NULL);
-    }
-    return ok;
+    Fly__V1__HostVolume *placed = backup_message(job, &fly__v1__host_volume__descriptor);
+    placed->name = v->name;
+    placed->subject = v->owner;
+    placed->machine = v->machine; /* in the backup */
+    placed->slice = import.slice;
+    BACKUP_APPEND(job, &r->placed, volumes, placed);
+    restore_done(r, "volume", v->name, v->owner);
+    restore_release_apps(r, v, RESTORE_WRITTEN);
+    return true;
 }
 
 /* --- the processes of a lost host --- */
-
-static bool is_replaced(const struct restoring *r, const Fly__V1__App *app)
-{
-    for (size_t i = 0; i < r->plan.n_apps; i++) {
-        const Fly__V1__App *saved = r->plan.apps[i]->record;
-        if (strcmp(saved->name, app->name) == 0 && strcmp(saved->owner, app->owner) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool is_concerned(const Fly__V1__StartBackupRequest *q, const Fly__V1__App *app,
                          const Fly__V1__AppProcess *p)
@@ -267,8 +195,9 @@ void restore_rehome(struct restoring *r)
 {
     for (size_t i = 0; i < r->apps->n_apps && !session_interrupted(); i++) {
         const Fly__V1__App *app = r->apps->apps[i]->app;
-        const size_t count =
-            app->current != NULL && !is_replaced(r, app) ? app->current->n_processes : 0;
+        const size_t count = app->current != NULL && restore_find_planned(r, app) == NULL
+                                 ? app->current->n_processes
+                                 : 0;
         for (size_t k = 0; k < count; k++) {
             const Fly__V1__AppProcess *p = app->current->processes[k];
             if (p->n_volumes > 0 && p->slice != 0 && restore_find_host(r, p->slice) == NULL &&

@@ -8,6 +8,7 @@
 
 #include "client/backup/prune.h"
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_backup.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
@@ -114,6 +115,7 @@ static bool store(struct saving *s)
         !save_queues(s) || !save_volumes(s)) {
         return false;
     }
+    save_skip_vms(s);
     char *id = repository_write_manifest(job, s->manifest);
     job->outcome.backup = id != NULL ? id : job->outcome.backup;
     return id != NULL;
@@ -144,6 +146,10 @@ static void report(const struct saving *s)
                   backup_time_json(m->time_ms), "apps", (json_int_t)m->n_apps, "volumes",
                   (json_int_t)m->n_volumes, "queues", (json_int_t)m->n_queues, "complete",
                   m->n_problems == 0, "problems", problems));
+    (void)json_object_set_new(job->result, "skipped",
+                              shape_backup_skipped(m->skipped, m->n_skipped));
+    job->outcome.skipped = m->skipped;
+    job->outcome.n_skipped = m->n_skipped;
 }
 
 /* A small repository is read whole, and a large one in the course of SUBSETS scheduled backups. */
@@ -192,7 +198,7 @@ bool backup_save(struct backup_job *job)
         return backup_fail(job, job->error.status, "backup %s was stored, but not verified: %s",
                            job->outcome.backup, job->error.text);
     }
-    if (!prune_backups(job)) {
+    if (!prune_backups(job, s.apps)) {
         return backup_fail(job, job->error.status, "backup %s was stored, but pruning failed: %s",
                            job->outcome.backup, job->error.text);
     }

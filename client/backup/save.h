@@ -24,6 +24,11 @@ static inline void saving_problem(struct saving *s, char *text)
     BACKUP_APPEND(s->job, s->manifest, problems, text);
 }
 
+/* save_skipped.c: notes what backups never copy. That does not make the backup partial. */
+void save_skip(struct saving *s, char *owner, char *app, char *text);
+void save_skip_host_paths(struct saving *s, const Fly__V1__App *app, const Fly__V1__Workload *w);
+void save_skip_vms(struct saving *s);
+
 /* These return false if the backup cannot go on. */
 bool save_apps(struct saving *s);
 bool save_volumes(struct saving *s);

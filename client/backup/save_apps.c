@@ -98,6 +98,9 @@ static bool read_workload(struct reading *r, const Fly__V1__Release *of)
                backup_fail(job, FLY_UNAVAILABLE, "no reachable host has release %u", of->number);
     }
     BACKUP_APPEND(job, r->saved, workloads, backup_pack(job, &w->base));
+    if (of->number == r->saved->record->current->number) {
+        save_skip_host_paths(r->s, r->saved->record, w);
+    }
     add_file(r, w->folder, false);
     for (size_t i = 0; w->image != NULL && i < w->image->n_layers; i++) {
         add_file(r, w->image->layers[i]->digest, true);
@@ -308,7 +311,9 @@ static bool save_app(struct saving *s, Fly__V1__App *app)
     FLY_CHECK(crypto_box_keypair(r.own, r.secret) == 0);
     r.saved->record = app;
     r.saved->time_ms = s->manifest->time_ms;
-    if (read_workloads(&r) && save_files(&r, old, &refused)) {
+    if (app->restoring != NULL) {
+        (void)backup_fail(job, FLY_FAILED_PRECONDITION, "its restore has not finished");
+    } else if (read_workloads(&r) && save_files(&r, old, &refused)) {
         BACKUP_APPEND(job, s->manifest, apps, r.saved);
         return true;
     }
@@ -327,7 +332,11 @@ bool save_apps(struct saving *s)
 {
     for (size_t i = 0; i < s->apps->n_apps; i++) {
         Fly__V1__App *app = s->apps->apps[i]->app;
-        if (app->current != NULL && !save_app(s, app)) {
+        if (app->current == NULL) {
+            save_skip(s, app->owner, app->name,
+                      backup_text(s->job, "app %s of %s, whose first deploy has not finished",
+                                  app->name, app->owner));
+        } else if (!save_app(s, app)) {
             return false;
         }
     }

@@ -85,6 +85,10 @@ static bool save_volume(struct saving *s, Fly__V1__HostVolume *host)
                                      export_image, host, &refused);
     if (v->image != NULL) {
         BACKUP_APPEND(job, s->manifest, volumes, v);
+        if (host->n_snapshots > 0) {
+            save_skip(s, v->owner, backup_text(job, "%s", ""),
+                      backup_text(job, "the snapshots of volume %s of %s", v->name, v->owner));
+        }
     } else if (refused || session_interrupted()) {
         return false;
     } else {
@@ -151,6 +155,17 @@ static void keep_absent(struct saving *s, const Fly__V1__VolumesReply *found)
     }
 }
 
+/* A backup of it would hold data of two different times, and look complete. */
+static bool is_half_restored(const struct saving *s, const Fly__V1__HostVolume *v)
+{
+    for (size_t i = 0; i < s->apps->n_apps; i++) {
+        if (backup_is_restoring(s->apps->apps[i]->app, v->subject, v->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool save_volumes(struct saving *s)
 {
     const Fly__V1__VolumesReply *found = backup_list_volumes(s->job);
@@ -159,13 +174,16 @@ bool save_volumes(struct saving *s)
         Fly__V1__HostVolume *v = found->volumes[i];
         const uint32_t slice = slice_in_use(s, v->subject, v->name);
         if (slice != 0 && slice != v->slice) {
-            command_say(s->job->command, "skipping volume %s on %s: its app uses another host",
-                        v->name, v->machine);
+            save_skip(s, v->subject, backup_text(s->job, "%s", ""),
+                      backup_text(s->job, "volume %s of %s on %s: its app uses another host",
+                                  v->name, v->subject, v->machine));
         } else if (find(s->manifest, v->subject, v->name) != NULL) {
             saving_problem(s, backup_text(s->job,
                                           "volume %s of %s on %s was not copied: another host has "
                                           "a volume of this name",
                                           v->name, v->subject, v->machine));
+        } else if (is_half_restored(s, v)) {
+            keep_previous(s, v->subject, v->name, "the restore of its app has not finished");
         } else if (!save_volume(s, v)) {
             return false;
         }

@@ -26,6 +26,7 @@ struct app_draft {
     Fly__V1__AppRollout rollout;
     Fly__V1__AppProcess command;
     Fly__V1__AppFollow follow;
+    Fly__V1__AppRestore restoring;
     Fly__V1__AppSlot slots[APP_SLOTS_MAX];
     Fly__V1__AppSlot *slot_pointers[APP_SLOTS_MAX];
     Fly__V1__AppRestart restarts[APP_RESTARTS_MAX];

@@ -147,18 +147,25 @@ enum fly_status backup_repository_check(const Fly__V1__BackupRepository *r, stru
     return FLY_OK;
 }
 
-enum fly_status backup_settings_check(const Fly__V1__BackupSettings *s, struct fly_error *error)
+enum fly_status backup_schedule_check(const Fly__V1__BackupSettings *s, struct fly_error *error)
 {
-    if (s == NULL || s->repository == NULL) {
-        return INVALID(error, "the settings need a repository");
-    }
     if (s->interval_s < BACKUP_INTERVAL_MIN_S || s->interval_s > BACKUP_INTERVAL_MAX_S) {
         return INVALID(error, "the time between backups must be from 10 seconds to 366 days");
     }
     if (s->retention == NULL || s->retention->last == 0) {
         return INVALID(error, "pruning must keep at least the last backup");
     }
-    return backup_repository_check(s->repository, error);
+    return FLY_OK;
+}
+
+enum fly_status backup_settings_check(const Fly__V1__BackupSettings *s, struct fly_error *error)
+{
+    if (s == NULL || s->repository == NULL) {
+        return INVALID(error, "the settings need a repository");
+    }
+    return backup_schedule_check(s, error) != FLY_OK
+               ? error->status
+               : backup_repository_check(s->repository, error);
 }
 
 void backup_location_text(const char *location, char out[static BACKUP_LOCATION_SIZE])
@@ -173,4 +180,118 @@ void backup_location_text(const char *location, char out[static BACKUP_LOCATION_
     } else {
         (void)snprintf(out, BACKUP_LOCATION_SIZE, "%s", location);
     }
+}
+
+/* --- changing the stored settings --- */
+
+bool backup_same_location(const char *a, const char *b)
+{
+    char texts[2][BACKUP_LOCATION_SIZE];
+
+    for (size_t i = 0; i < 2; i++) {
+        backup_location_text(i == 0 ? a : b, texts[i]);
+        for (size_t size = strlen(texts[i]); size > 1 && texts[i][size - 1] == '/'; size--) {
+            texts[i][size - 1] = '\0';
+        }
+    }
+    return strcmp(texts[0], texts[1]) == 0;
+}
+
+/* Whether `r` gives the variable a value that `stored` does not have. */
+static bool changes(const Fly__V1__BackupRepository *r, const Fly__V1__BackupRepository *stored,
+                    const char *name)
+{
+    for (size_t i = 0; i < r->n_env; i++) {
+        for (size_t k = 0; sets(r->env[i], name) && k < stored->n_env; k++) {
+            if (strcmp(r->env[i], stored->env[k]) == 0) {
+                return false;
+            }
+        }
+    }
+    return has_variable(r, name);
+}
+
+/* Whether `r` replaces this variable of `stored`, or the credential that it belongs to. */
+static bool replaces(const Fly__V1__BackupRepository *r, const Fly__V1__BackupRepository *stored,
+                     const char *variable)
+{
+    static const char *const names[] = {BACKUP_VARIABLES};
+    static const char *const ended_by[][2] = {{"AWS_SESSION_TOKEN", "AWS_ACCESS_KEY_ID"},
+                                              {"AZURE_ACCOUNT_KEY", "AZURE_ACCOUNT_SAS"},
+                                              {"AZURE_ACCOUNT_SAS", "AZURE_ACCOUNT_KEY"}};
+    bool found = false;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(names); i++) {
+        found = found || (sets(variable, names[i]) && has_variable(r, names[i]));
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(ended_by); i++) {
+        found = found || (sets(variable, ended_by[i][0]) && changes(r, stored, ended_by[i][1]));
+    }
+    return found;
+}
+
+static void inherit(char **text, char *stored)
+{
+    *text = (*text)[0] != '\0' ? *text : stored;
+}
+
+void backup_repository_inherit(Fly__V1__BackupRepository *r,
+                               const Fly__V1__BackupRepository *stored,
+                               char *env[static 2 * BACKUP_VARIABLES_MAX])
+{
+    char shown[BACKUP_LOCATION_SIZE];
+    size_t count = 0;
+
+    backup_location_text(stored->location, shown);
+    if (r->location[0] == '\0' || strcmp(r->location, shown) == 0) {
+        r->location = stored->location;
+    }
+    if (!backup_same_location(r->location, stored->location)) {
+        return;
+    }
+    inherit(&r->node, stored->node);
+    inherit(&r->password, stored->password);
+    inherit(&r->ssh_key, stored->ssh_key);
+    inherit(&r->ssh_known_hosts, stored->ssh_known_hosts);
+    inherit(&r->ca_certificate, stored->ca_certificate);
+    for (size_t i = 0; i < stored->n_env; i++) {
+        if (!replaces(r, stored, stored->env[i])) {
+            env[count++] = stored->env[i];
+        }
+    }
+    for (size_t i = 0; i < r->n_env; i++) {
+        const char *value = strchr(r->env[i], '=');
+        if (value == NULL || value[1] != '\0') {
+            env[count++] = r->env[i];
+        }
+    }
+    r->env = env;
+    r->n_env = count;
+}
+
+size_t backup_repository_stored(const Fly__V1__BackupRepository *r,
+                                const char *out[static BACKUP_STORED_MAX])
+{
+    static const char *const names[] = {BACKUP_VARIABLES};
+    const char *const fields[][2] = {{r->password, "password"},
+                                     {r->ssh_key, "ssh-key"},
+                                     {r->ssh_known_hosts, "known-hosts"},
+                                     {r->ca_certificate, "cacert"}};
+    size_t count = 0;
+
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(fields); i++) {
+        if (fields[i][0][0] != '\0') {
+            out[count++] = fields[i][1];
+        }
+    }
+    for (size_t i = 0; i < r->n_env; i++) {
+        const bool is_option =
+            begins(r->env[i], "RESTIC_") || sets(r->env[i], "AWS_DEFAULT_REGION");
+        for (size_t k = 0; k < FLY_ARRAY_COUNT(names); k++) {
+            if (sets(r->env[i], names[k])) {
+                out[count++] = is_option ? r->env[i] : names[k];
+            }
+        }
+    }
+    return count;
 }

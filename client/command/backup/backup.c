@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/apps/app_calls.h"
 #include "client/backup/manage.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
@@ -33,6 +34,11 @@
 static struct command command;
 static struct backup_input input;
 
+static void take_repository(void)
+{
+    backup_input_repository(&input, command.word_count > 0 ? command.words[0] : NULL);
+}
+
 static void begin(struct command_spec spec, Fly__V1__BackupAction action, int argc, char **argv)
 {
     backup_input_init(&input, action);
@@ -43,8 +49,8 @@ static void begin(struct command_spec spec, Fly__V1__BackupAction action, int ar
         spec.words_max = 1;
     }
     command_begin(&command, &spec, argc, argv);
-    if (spec.words_max > 0) {
-        backup_input_repository(&input, command.word_count > 0 ? command.words[0] : NULL);
+    if (spec.words_max > 0 && action != ACTION(SETUP) && !input.abandon) {
+        take_repository();
     }
 }
 
@@ -75,6 +81,23 @@ static int run(backup_print *print)
     return finish(code, result, print);
 }
 
+/* Without the stored settings, a setup would replace them with the defaults. */
+static int inherit_settings(void)
+{
+    const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;
+    const struct session_limits limits = command.session.limits;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    if (command_call(&command, &rpc_backups_status, &request.base, false, &reply, &code) ==
+        FLY_OK) {
+        backup_input_inherit(&input, ((const Fly__V1__BackupStatus *)reply.message)->settings);
+    }
+    rpc_reply_fini(&reply);
+    command.session.limits = limits; /* the job may take longer than a call */
+    return code;
+}
+
 static int setup(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -94,10 +117,17 @@ static int setup(int argc, char **argv)
                    "directory on a node, sftp:USER@HOST:/PATH, s3:HOST/BUCKET, b2:, azure: or "
                    "rest:. The cluster stores the password (RESTIC_PASSWORD, "
                    "RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND) and credentials such as "
-                   "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Replaces all earlier settings. "
+                   "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Run it again to change a "
+                   "setting: what you do not mention stays, and the defaults apply only the first "
+                   "time. Another REPOSITORY needs its own password and credentials. "
                    "Needs a token with scope admin.",
             .options = options},
         ACTION(SETUP), argc, argv);
+    const int code = inherit_settings();
+    if (code != EXIT_DONE) {
+        return command_end(&command, code);
+    }
+    take_repository();
     return run(backup_print_setup);
 }
 
@@ -162,6 +192,37 @@ static bool confirms_overwrite(const json_t *result)
     return fgets(answer, sizeof answer, stdin) != NULL && strcmp(answer, "yes\n") == 0;
 }
 
+/* Needs no repository, because that may be what was lost. */
+static int abandon(void)
+{
+    const Fly__V1__StartBackupRequest *q = &input.request;
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct app_view view = {0};
+    struct rpc_reply reply = {0};
+    json_t *result = NULL;
+
+    if (q->app[0] == '\0' || q->volume[0] != '\0' || q->from[0] != '\0' || q->skip_existing ||
+        q->dry_run || input.describes_repository || command.word_count > 0) {
+        command_usage("--abandon needs --app, and can be combined only with --owner");
+    }
+    int code = app_get(&command, q->owner, q->app, &view);
+    if (code == EXIT_DONE && view.app->restoring == NULL) {
+        code = command_fail_text(&command, "the app has no unfinished restore; for another user's "
+                                           "app, add --owner");
+    } else if (code == EXIT_DONE) {
+        request.name = view.app->name;
+        request.owner = view.app->owner;
+        request.change = FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE;
+        request.revision = view.app->revision;
+        request.restore_stops = true;
+        code = app_change(&command, &request, &reply);
+        result = code == EXIT_DONE ? shape_backup_abandoned(view.app) : NULL;
+    }
+    rpc_reply_fini(&reply);
+    app_view_fini(&view);
+    return finish(code, result, backup_print_abandon);
+}
+
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -172,6 +233,8 @@ static int restore(int argc, char **argv)
         OPTION("yes", YES, NULL, "Overwrite apps and volumes that exist, without asking"),
         OPTION("skip-existing", SKIP_EXISTING, NULL, "Restore only what the cluster lacks"),
         OPTION("dry-run", DRY_RUN, NULL, "Only show what would be restored"),
+        OPTION("abandon", ABANDON, NULL,
+               "End the unfinished restore of --app, and keep its volumes as they are"),
         REPOSITORY_OPTIONS,
         {0}};
     json_t *result = NULL;
@@ -180,10 +243,16 @@ static int restore(int argc, char **argv)
         (struct command_spec){
             .name = "flyrpc backup restore",
             .doc = "Restores the whole cluster, one app or one volume from a backup.\v"
-                   "Verifies the data first, and asks before it overwrites anything. To continue "
-                   "an interrupted restore, repeat it with --skip-existing. " REPOSITORY_DOC,
+                   "Verifies the data first, and asks before it overwrites anything. An app that "
+                   "exists keeps its collaborators, followed branch, stopped services and volume "
+                   "sizes. A partly restored app cannot start. To continue "
+                   "an interrupted restore, repeat it with --skip-existing, which also finishes "
+                   "such apps, or with --yes, which writes everything again. " REPOSITORY_DOC,
             .options = options},
         ACTION(RESTORE), argc, argv);
+    if (input.abandon) {
+        return abandon();
+    }
     const int code = backup_run(&command, &input.request, &result);
     if (code == EXIT_DONE || !confirms_overwrite(result)) {
         return finish(code, result, backup_print_restore);
@@ -228,7 +297,8 @@ static int status(int argc, char **argv)
 {
     const struct command_spec spec = {
         .name = "flyrpc backup status",
-        .doc = "Shows the backup schedule, the last backup, and the last copy of each volume.\v"
+        .doc = "Shows the backup settings, the last backup, what it skipped, and the last copy of "
+               "each volume.\v"
                "Needs a token with scope read. Only admins see the repository and other users' "
                "volumes."};
     const Fly__V1__BackupStatusRequest request = FLY__V1__BACKUP_STATUS_REQUEST__INIT;

@@ -101,6 +101,11 @@ static void check_schedule(struct findings *f)
         (void)snprintf(text, sizeof text, "the last backup is complete, and %s old", age);
         f->report(f->user, s->last != NULL ? text : "the first backup is scheduled", NULL, NULL);
     }
+    if (s->n_skipped > 0) {
+        (void)snprintf(text, sizeof text, "backups skip %.400s%s", s->skipped[0]->text,
+                       s->n_skipped > 1 ? ", and more: see flyrpc backup status" : "");
+        f->report(f->user, text, NULL, NULL);
+    }
 }
 
 void backup_findings(struct command *command, backup_finding *report, void *user)

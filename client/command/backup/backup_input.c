@@ -77,6 +77,7 @@ static void take_setting(struct backup_input *in, int key, const char *value)
                                 &in->retention.monthly};
     int64_t interval_ms = 0;
 
+    in->mentioned |= 1U << (key - BACKUP_OPTION_EVERY);
     if (key != BACKUP_OPTION_EVERY) {
         *counts[key - BACKUP_OPTION_KEEP_LAST] = take_count(value);
     } else if (fly_duration_parse(value, &interval_ms) &&
@@ -122,6 +123,38 @@ void backup_input_take(int key, const char *value, void *user)
     q->overwrite = q->overwrite || key == BACKUP_OPTION_YES;
     q->skip_existing = q->skip_existing || key == BACKUP_OPTION_SKIP_EXISTING;
     q->dry_run = q->dry_run || key == BACKUP_OPTION_DRY_RUN;
+    in->abandon = in->abandon || key == BACKUP_OPTION_ABANDON;
+}
+
+void backup_input_inherit(struct backup_input *in, const Fly__V1__BackupSettings *stored)
+{
+    if (stored == NULL || stored->retention == NULL) {
+        return;
+    }
+    const struct {
+        uint32_t *value;
+        uint32_t stored;
+    } settings[] = {{&in->settings.interval_s, stored->interval_s},
+                    {&in->retention.last, stored->retention->last},
+                    {&in->retention.daily, stored->retention->daily},
+                    {&in->retention.weekly, stored->retention->weekly},
+                    {&in->retention.monthly, stored->retention->monthly}};
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(settings); i++) {
+        if ((in->mentioned & 1U << i) == 0) {
+            *settings[i].value = settings[i].stored;
+        }
+    }
+    if (stored->repository != NULL) {
+        (void)fly_copy_string(in->stored_location, sizeof in->stored_location,
+                              stored->repository->location);
+    }
+}
+
+/* The cluster then adds the credentials that the command does not give. */
+static bool keeps_repository(const struct backup_input *in)
+{
+    return in->stored_location[0] != '\0' &&
+           backup_same_location(in->location, in->stored_location);
 }
 
 /* --- the password --- */
@@ -176,7 +209,7 @@ static void find_password(struct backup_input *in)
         trim(in->password);
     } else if (password != NULL) {
         take_password(in, password);
-    } else if (in->location[0] != '\0' && isatty(STDIN_FILENO) == 1) {
+    } else if (in->location[0] != '\0' && !keeps_repository(in) && isatty(STDIN_FILENO) == 1) {
         take_password(in, getpass("The repository's password: "));
         if (in->request.action == FLY__V1__BACKUP_ACTION__BACKUP_ACTION_SETUP) {
             const char *again = getpass("The same password again: ");
@@ -240,6 +273,9 @@ void backup_input_repository(struct backup_input *in, const char *location)
         location = text;
     }
     location = location != NULL ? location : variable("RESTIC_REPOSITORY");
+    if (location == NULL && in->stored_location[0] != '\0') {
+        location = in->stored_location;
+    }
     if (location != NULL) {
         take_location(in, location);
         take_variables(in);
@@ -249,7 +285,8 @@ void backup_input_repository(struct backup_input *in, const char *location)
     if (in->password[0] == '\0') {
         find_password(in);
     }
-    if (location != NULL && backup_settings_check(&in->settings, &error) != FLY_OK) {
+    if (location != NULL && (keeps_repository(in) ? backup_schedule_check : backup_settings_check)(
+                                &in->settings, &error) != FLY_OK) {
         command_usage("%s", error.text);
     }
     in->request.settings = &in->settings;

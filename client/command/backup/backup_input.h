@@ -25,6 +25,7 @@ enum {
     BACKUP_OPTION_OWNER,
     BACKUP_OPTION_SKIP_EXISTING,
     BACKUP_OPTION_DRY_RUN,
+    BACKUP_OPTION_ABANDON,
     BACKUP_OPTION_YES = 'y',
 };
 
@@ -35,6 +36,9 @@ struct backup_input {
     Fly__V1__BackupRetention retention;
     Fly__V1__BackupRepository repository;
     bool describes_repository; /* an option needs a location */
+    unsigned mentioned;        /* a bit for each option from BACKUP_OPTION_EVERY on */
+    bool abandon;
+    char stored_location[BACKUP_LOCATION_SIZE]; /* setup: the cluster's, as its status shows it */
     char *env[BACKUP_VARIABLES_MAX];
     char location[BACKUP_LOCATION_SIZE];
     char password[BACKUP_SECRET_MAX];
@@ -46,6 +50,8 @@ struct backup_input {
 void backup_input_init(struct backup_input *in, Fly__V1__BackupAction action);
 /* For command_spec.take. */
 void backup_input_take(int key, const char *value, void *user);
+/* For a setup: takes from the cluster's settings what the options do not mention. */
+void backup_input_inherit(struct backup_input *in, const Fly__V1__BackupSettings *stored);
 /* Adds the repository to the request. `location` NULL: RESTIC_REPOSITORY, or else the cluster's. */
 void backup_input_repository(struct backup_input *in, const char *location);
 

@@ -74,6 +74,14 @@ static void put_settings(const json_t *settings)
     command_put_line("storage", line);
     command_age_text((uint64_t)number_at(settings, "interval_s") * 1000, every);
     command_put_line("every", every);
+    const json_t *keep = json_object_get(settings, "keep");
+    if (keep != NULL) {
+        (void)snprintf(line, sizeof line, "last %lld, daily %lld, weekly %lld, monthly %lld",
+                       number_at(keep, "last"), number_at(keep, "daily"), number_at(keep, "weekly"),
+                       number_at(keep, "monthly"));
+        command_put_line("keep", line);
+    }
+    put_each("stored", json_object_get(settings, "stored"));
 }
 
 void backup_print_setup(const json_t *result)
@@ -91,24 +99,28 @@ void backup_print_now(const json_t *result)
     command_put_line("volumes", number_cell(result, "volumes").text);
     command_put_line("queues", number_cell(result, "queues").text);
     command_put_line("pruned", number_cell(result, "pruned").text);
+    put_each("skipped", json_object_get(result, "skipped"));
 }
 
 static void print_contents(const json_t *result)
 {
-    static const struct table_column columns[] = {
-        {"KIND", false}, {"NAME", false}, {"OWNER", false}, {"COPIED", false}, {"SIZE", true}};
+    static const struct table_column columns[] = {{"KIND", false},  {"NAME", false},
+                                                  {"OWNER", false}, {"COPIED", false},
+                                                  {"SIZE", true},   {"RESTIC ID", false}};
     const json_t *list = json_object_get(result, "contents");
     struct table *table = table_create(columns, FLY_ARRAY_COUNT(columns));
 
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *e = json_array_get(list, i);
+        const char *snapshot = backup_text_at(e, "snapshot");
         FLY_CHECK(table_add(
             table, (const char *const[]){backup_text_at(e, "kind"), backup_text_at(e, "name"),
                                          backup_text_at(e, "owner"), time_cell(e, "time").text,
-                                         size_cell(e).text}));
+                                         size_cell(e).text, snapshot[0] != '\0' ? snapshot : "-"}));
     }
     table_finish(table, stdout);
     put_each("problem", json_object_get(result, "problems"));
+    put_each("skipped", json_object_get(result, "skipped"));
 }
 
 void backup_print_list(const json_t *result)
@@ -158,6 +170,15 @@ void backup_print_restore(const json_t *result)
     }
 }
 
+void backup_print_abandon(const json_t *result)
+{
+    command_put_line("backup", backup_text_at(result, "backup"));
+    put_each("written", json_object_get(result, "written"));
+    put_each("pending", json_object_get(result, "pending"));
+    (void)puts("The restore is abandoned, and the volumes stay as they are: the written ones are "
+               "from the backup.\nYou can now start or deploy the app.");
+}
+
 void backup_print_off(const json_t *result)
 {
     (void)result;
@@ -194,6 +215,7 @@ void backup_print_status(const json_t *result)
     if (backup_text_at(result, "running_on")[0] != '\0') {
         command_put_line("busy", backup_text_at(result, "running_on"));
     }
+    put_each("skipped", json_object_get(result, "skipped"));
     if (json_array_size(volumes) == 0) {
         return;
     }

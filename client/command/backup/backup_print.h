@@ -10,7 +10,8 @@
 typedef void backup_print(const json_t *result);
 
 backup_print backup_print_setup, backup_print_now, backup_print_list, backup_print_check,
-    backup_print_restore, backup_print_off, backup_print_keys, backup_print_status;
+    backup_print_restore, backup_print_abandon, backup_print_off, backup_print_keys,
+    backup_print_status;
 
 /* "" if the object has no such text. */
 const char *backup_text_at(const json_t *object, const char *key);

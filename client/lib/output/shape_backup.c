@@ -1,7 +1,6 @@
 #include "client/lib/output/shape_backup.h"
 
 #include "client/lib/output/shape.h"
-#include "fly/v1/backups.pb-c.h"
 #include "proto/base/time.h"
 
 static json_t *time_or_null(int64_t time_ms)
@@ -17,16 +16,48 @@ static json_t *text_or_null(const char *text)
     return text[0] != '\0' ? shape_text(text) : json_null();
 }
 
-static json_t *shape_settings(const Fly__V1__BackupSettings *s)
+static json_t *texts_of(const char *const *texts, size_t count)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(array, shape_text(texts[i]));
+    }
+    return array;
+}
+
+json_t *shape_backup_abandoned(const Fly__V1__App *app)
+{
+    const Fly__V1__AppRestore *restore = app->restoring;
+
+    return json_pack("{s:o,s:o,s:o,s:o,s:o}", "app", shape_text(app->name), "owner",
+                     shape_text(app->owner), "backup", shape_text(restore->backup), "written",
+                     texts_of((const char *const *)restore->written, restore->n_written), "pending",
+                     texts_of((const char *const *)restore->pending, restore->n_pending));
+}
+
+json_t *shape_backup_settings(const Fly__V1__BackupSettings *s, const char *const *stored,
+                              size_t count)
 {
     if (s == NULL || s->repository == NULL || s->retention == NULL) {
         return json_null();
     }
-    return json_pack(
-        "{s:o,s:o,s:I,s:{s:I,s:I,s:I,s:I}}", "repository", shape_text(s->repository->location),
-        "node", text_or_null(s->repository->node), "interval_s", (json_int_t)s->interval_s, "keep",
-        "last", (json_int_t)s->retention->last, "daily", (json_int_t)s->retention->daily, "weekly",
-        (json_int_t)s->retention->weekly, "monthly", (json_int_t)s->retention->monthly);
+    return json_pack("{s:o,s:o,s:I,s:{s:I,s:I,s:I,s:I},s:o}", "repository",
+                     shape_text(s->repository->location), "node", text_or_null(s->repository->node),
+                     "interval_s", (json_int_t)s->interval_s, "keep", "last",
+                     (json_int_t)s->retention->last, "daily", (json_int_t)s->retention->daily,
+                     "weekly", (json_int_t)s->retention->weekly, "monthly",
+                     (json_int_t)s->retention->monthly, "stored", texts_of(stored, count));
+}
+
+json_t *shape_backup_skipped(Fly__V1__BackupOmission *const *skipped, size_t count)
+{
+    json_t *texts = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(texts, shape_text(skipped[i]->text));
+    }
+    return texts;
 }
 
 static json_t *shape_run(const Fly__V1__BackupRun *run)
@@ -53,10 +84,12 @@ json_t *shape_backup_status(const ProtobufCMessage *reply)
                                shape_text(v->owner), "state", shape_text(v->state), "time",
                                time_or_null(v->time_ms), "error", text_or_null(v->error)));
     }
-    return json_pack("{s:b,s:o,s:o,s:o,s:o,s:o,s:o}", "enabled", s->enabled, "settings",
-                     shape_settings(s->settings), "last", shape_run(s->last), "running_on",
-                     text_or_null(s->running_on), "next_at", time_or_null(s->next_ms), "volumes",
-                     volumes, "now", time_or_null(s->now_ms));
+    return json_pack(
+        "{s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "enabled", s->enabled, "settings",
+        shape_backup_settings(s->settings, (const char *const *)s->stored, s->n_stored), "last",
+        shape_run(s->last), "running_on", text_or_null(s->running_on), "next_at",
+        time_or_null(s->next_ms), "volumes", volumes, "skipped",
+        shape_backup_skipped(s->skipped, s->n_skipped), "now", time_or_null(s->now_ms));
 }
 
 json_t *shape_backup_job(const ProtobufCMessage *reply)

@@ -278,9 +278,15 @@ import_tar() {
         "$0" volume receive-tar mount/data && umount -n mount' "$tool" "$options" || exit 1
 }
 
+# import_image - into `new`. A replaced volume keeps its size, unless the image is larger.
 import_image() {
     "$tool" volume receive-image new || exit 1
     kind=$(label new) || fail "the image does not contain an ext4 file system"
+    # the size of a thin volume is the host's, which an image of fixed size would reserve
+    if [ -e disk ] && { [ "$kind" = fly-thin ] || [ "$(label disk)" != fly-thin ]; }; then
+        read_sizes
+        [ "$(stat -c %s new)" -ge "$wanted" ] || { enlarge_new "$wanted" && return; }
+    fi
     need_space_for "$(stat -c %s new)" "$kind"
     allocate new "$(stat -c %s new)" "$kind"
 }

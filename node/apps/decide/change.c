@@ -151,6 +151,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY] = {change_standby, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)
@@ -245,7 +246,8 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
     if (app_is_unmanaged(&d->app) && !unmanages) {
         adopt_now(d, v);
     }
-    if (!is_ready_for(&c, rule) || !change_spares_standbys(&c) || !rule->apply(&c)) {
+    if (!is_ready_for(&c, rule) || !change_spares_restore(&c) || !change_spares_standbys(&c) ||
+        !rule->apply(&c)) {
         return false;
     }
     if (is_follow_progress(q)) {

@@ -10,13 +10,18 @@
 #include "node/apps/slots.h"
 #include "node/apps/standby/groups.h"
 
-static void take_settings(const struct change *c)
+/* An app that exists keeps its collaborators and its followed branch. */
+static void take_settings(const struct change *c, bool existed)
 {
     const Fly__V1__App *saved = c->q->restore;
     struct app_draft *d = c->d;
 
     d->app.stopped = saved->stopped;
     d->app.port = d->app.port != 0 ? d->app.port : saved->port;
+    d->app.restoring = NULL;
+    if (existed) {
+        return;
+    }
     for (size_t i = 0; i < saved->n_collaborators; i++) {
         d->collaborators[i] = saved->collaborators[i];
     }
@@ -35,7 +40,7 @@ bool change_host_is_given_up(const struct change *c, uint32_t slice)
     return host->forgotten || host->departed;
 }
 
-static bool may_restore(const struct change *c)
+bool change_may_restore(const struct change *c)
 {
     return (c->caller->admin && c->caller->region[0] == '\0') ||
            app_refuse(c->refusal, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
@@ -64,7 +69,7 @@ bool change_restore(const struct change *c)
     struct app_draft *d = c->d;
     struct app_refusal lack;
 
-    if (!may_restore(c)) {
+    if (!change_may_restore(c)) {
         return false;
     }
     if (saved->n_collaborators > APP_COLLABORATORS_MAX || saved->port > UINT16_MAX ||
@@ -88,8 +93,9 @@ bool change_restore(const struct change *c)
     if (c->q->dry_run) { /* the ports of a rollout are checked, unlike those of a current release */
         return true;
     }
+    const bool existed = d->app.current != NULL;
     rollout_succeed(d, c->v);
-    take_settings(c);
+    take_settings(c, existed);
     for (size_t i = 0; i < d->current.pb.n_processes; i++) {
         services_hold(d, &d->current.processes[i]);
     }
@@ -138,7 +144,7 @@ bool change_rehome(const struct change *c)
 {
     const Fly__V1__ChangeAppRequest *q = c->q;
     const struct app_host *host = view_host(c->v, q->slice);
-    bool ok = may_restore(c) &&
+    bool ok = change_may_restore(c) &&
               (host->up != NULL ||
                app_refuse(c->refusal, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
                           NULL, "host %s is unreachable", host->name));

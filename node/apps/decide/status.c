@@ -309,6 +309,10 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
                        stopped     ? "stopped by a user"
                        : completed ? "its services have completed"
                                    : "scaled to 0");
+        if (app->restoring != NULL) {
+            (void)snprintf(cause, CAUSE_SIZE, "its restore from backup %.64s has not finished",
+                           app->restoring->backup);
+        }
     } else if (pb->healthy > 0 && pb->healthy < pb->desired) {
         state = "degraded";
     } else if (pb->sleeping > 0 && pb->sleeping == pb->desired) {

@@ -14,6 +14,7 @@
 #include "proto/base/id.h"
 #include "proto/base/log.h"
 #include "proto/model/backup_repository.h"
+#include "proto/model/software.h"
 
 enum {
     JOBS_MAX = 32,
@@ -98,6 +99,8 @@ static void store_report(struct backups *b, const struct backup_job *job,
     report.repository_id = job->request->settings->repository_id;
     report.volumes = stored ? outcome->volumes : before != NULL ? before->volumes : NULL;
     report.n_volumes = stored ? outcome->n_volumes : before != NULL ? before->n_volumes : 0;
+    report.skipped = stored ? outcome->skipped : before != NULL ? before->skipped : NULL;
+    report.n_skipped = stored ? outcome->n_skipped : before != NULL ? before->n_skipped : 0;
     backup_record_merge(b, NULL, &report);
 }
 
@@ -198,6 +201,7 @@ static enum fly_status write_order(struct backups *b, const struct backup_job *j
     order.cluster = pool_text(&pool, identity->record.id);
     order.own_series = pool_text(&pool, b->settings != NULL ? b->settings->series : "");
     order.state_directory = directory;
+    order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
     out->size = fly__v1__backup_order__get_packed_size(&order);
     out->text = malloc(out->size);
     FLY_CHECK(out->text != NULL);

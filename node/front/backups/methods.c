@@ -115,6 +115,7 @@ struct completed {
     Fly__V1__StartBackupRequest q;
     Fly__V1__BackupSettings settings;
     Fly__V1__BackupRepository repository;
+    char *env[2 * BACKUP_VARIABLES_MAX];
 };
 
 static enum fly_status check_selection(const Fly__V1__StartBackupRequest *q,
@@ -145,12 +146,27 @@ static enum fly_status check_selection(const Fly__V1__StartBackupRequest *q,
     return wrong != NULL ? fly_error_set(error, FLY_INVALID_ARGUMENT, "%s", wrong) : FLY_OK;
 }
 
+/* What a SETUP does not mention stays. The schedule also outlasts `backup off`. */
+static void inherit_settings(const Fly__V1__BackupSettings *stored, struct completed *c)
+{
+    if (c->settings.interval_s == 0) {
+        c->settings.interval_s = stored->interval_s;
+    }
+    if (c->settings.retention == NULL) {
+        c->settings.retention = stored->retention;
+    }
+    if (stored->repository != NULL && c->repository.n_env <= BACKUP_VARIABLES_MAX) {
+        backup_repository_inherit(&c->repository, stored->repository, c->env);
+    }
+}
+
 static enum fly_status complete(const struct backups *b, const Fly__V1__StartBackupRequest *q,
                                 struct completed *c, struct fly_error *error)
 {
     const Fly__V1__BackupRepository *own = b->settings != NULL ? b->settings->repository : NULL;
     const Fly__V1__BackupRepository *given = q->settings != NULL ? q->settings->repository : NULL;
     const bool other = given != NULL && given->location[0] != '\0';
+    const bool as_given = other || (q->action == ACTION(SETUP) && q->settings != NULL);
 
     c->q = *q;
     if (q->action == ACTION(OFF)) {
@@ -161,14 +177,17 @@ static enum fly_status complete(const struct backups *b, const Fly__V1__StartBac
                              "backups are not set up: name a repository, or run `flyrpc backup "
                              "setup REPOSITORY`");
     }
-    c->settings = other || q->action == ACTION(SETUP) ? *(given != NULL ? q->settings : b->settings)
-                                                      : *b->settings;
-    c->repository = other ? *given : *own;
-    if (!other && given != NULL && given->password[0] != '\0') {
+    c->settings = as_given ? *q->settings : *b->settings;
+    c->repository = as_given && given != NULL ? *given : *own;
+    if (given != NULL && given->password[0] != '\0') {
         c->repository.password = given->password;
     }
-    if (other && given->node[0] == '\0' && backup_is_directory(given->location)) {
-        const bool same = own != NULL && strcmp(own->location, given->location) == 0;
+    if (q->action == ACTION(SETUP) && b->settings != NULL) {
+        inherit_settings(b->settings, c);
+    }
+    if (c->repository.node[0] == '\0' && backup_is_directory(c->repository.location)) {
+        const bool same =
+            own != NULL && backup_same_location(own->location, c->repository.location);
         c->repository.node = same ? own->node : (char *)(uintptr_t)b->f->config.node_name;
     } else if (strcmp(c->repository.node, "any") == 0) {
         c->repository.node = (char *)(uintptr_t) "";

@@ -80,11 +80,37 @@ static Fly__V1__BackupSettings *without_secrets(const Fly__V1__BackupSettings *s
     Fly__V1__BackupSettings *copy = pool_take(pool, 1, sizeof *copy);
 
     *copy = *settings;
+    if (settings->repository == NULL) {
+        return copy;
+    }
     copy->repository = pool_message(pool, &fly__v1__backup_repository__descriptor);
     copy->repository->node = settings->repository->node;
     copy->repository->location = pool_take(pool, 1, BACKUP_LOCATION_SIZE);
     backup_location_text(settings->repository->location, copy->repository->location);
     return copy;
+}
+
+static void list_stored(const Fly__V1__BackupRepository *repository, Fly__V1__BackupStatus *s,
+                        struct pool *pool)
+{
+    const char *names[BACKUP_STORED_MAX];
+
+    s->n_stored = backup_repository_stored(repository, names);
+    s->stored = pool_take(pool, s->n_stored + 1, sizeof(void *));
+    for (size_t i = 0; i < s->n_stored; i++) {
+        s->stored[i] = pool_text(pool, names[i]);
+    }
+}
+
+static void list_skipped(const Fly__V1__BackupReport *report, const char *subject,
+                         Fly__V1__BackupStatus *s, struct pool *pool)
+{
+    s->skipped = pool_take(pool, report->n_skipped + 1, sizeof(void *));
+    for (size_t i = 0; i < report->n_skipped; i++) {
+        if (subject == NULL || strcmp(subject, report->skipped[i]->owner) == 0) {
+            s->skipped[s->n_skipped++] = report->skipped[i];
+        }
+    }
 }
 
 Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject, int64_t wall_ms,
@@ -95,7 +121,12 @@ Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subjec
     const char *busy = backup_busy_node(b);
 
     s->enabled = b->settings != NULL && b->settings->repository != NULL;
-    s->settings = s->enabled && subject == NULL ? without_secrets(b->settings, pool) : NULL;
+    if (b->settings != NULL && subject == NULL) {
+        s->settings = without_secrets(b->settings, pool);
+    }
+    if (s->enabled && subject == NULL) {
+        list_stored(b->settings->repository, s, pool);
+    }
     s->running_on = pool_text(pool, busy != NULL ? busy : "");
     s->next_ms = backup_next_ms(b->settings, b->report);
     s->now_ms = wall_ms;
@@ -105,6 +136,7 @@ Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subjec
         if (subject != NULL && s->last->failures > 0) {
             s->last->error = pool_text(pool, "an admin can see the cause");
         }
+        list_skipped(report, subject, s, pool);
     }
     list_volumes(b, subject, s, pool);
     return s;

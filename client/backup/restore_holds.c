@@ -1,0 +1,231 @@
+/*
+ * restore_holds - keeps an app from running while its volumes are from different times.
+ *
+ * The app's record has the progress, so the hold outlasts this process. While a member is older
+ * than 0.14.0, a hold only stops the app.
+ */
+#include <string.h>
+
+#include "client/backup/restore.h"
+#include "fly/v1/apps.rpc.h"
+#include "proto/base/clock.h"
+
+#define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
+
+enum { STOP_MS = 600000, POLL_MS = 200 };
+
+struct restore_hold *restore_find_hold(const struct restoring *r, const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < r->n_holds; i++) {
+        struct restore_hold *h = r->holds[i];
+        if (strcmp(h->app->name, app->name) == 0 && strcmp(h->app->owner, app->owner) == 0) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
+bool restore_hold_awaits(const struct restore_hold *h, const Fly__V1__SavedVolume *v)
+{
+    return strcmp(h->app->owner, v->owner) == 0 &&
+           backup_names_include(h->progress.pending, h->progress.n_pending, v->name);
+}
+
+/* --- the record --- */
+
+static bool uses_record(const struct restoring *r, const struct restore_hold *h)
+{
+    return r->job->order->records_restores || h->app->restoring != NULL;
+}
+
+static bool submit(struct restoring *r, const struct restore_hold *h, Fly__V1__AppChange change,
+                   Fly__V1__ChangeAppRequest request)
+{
+    request.name = h->app->name;
+    request.owner = h->app->owner;
+    request.change = change;
+    request.any_revision = true;
+    request.id = fly_rng_next(&r->job->command->session.rng) | 1;
+    return backup_call(r->job, &rpc_apps_change, &request.base) != NULL;
+}
+
+static bool store_progress(struct restoring *r, struct restore_hold *h, bool stops)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    bool ok = true;
+
+    if (uses_record(r, h)) {
+        request.restoring = &h->progress;
+        request.restore_stops = stops;
+        ok = submit(r, h, CHANGE(RESTORE), request);
+    } else if (stops && !h->app->stopped) {
+        ok = submit(r, h, CHANGE(STOP), request);
+    }
+    if (ok || r->job->error.status != FLY_ABORTED) { /* otherwise a rollout was in the way */
+        h->recorded = true;
+        h->stopped = h->stopped || stops;
+    }
+    return ok;
+}
+
+static bool await_stop(struct backup_job *job, const Fly__V1__App *app)
+{
+    const int64_t until_ms = fly_clock_boot_ms() + STOP_MS;
+    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
+
+    request.name = app->name;
+    request.owner = app->owner;
+    do {
+        const Fly__V1__GetAppReply *got = backup_call(job, &rpc_apps_get, &request.base);
+        if (got == NULL || (got->status != NULL && strcmp(got->status->state, "stopped") == 0)) {
+            return got != NULL;
+        }
+    } while (fly_clock_boot_ms() < until_ms && session_pause(POLL_MS));
+    return backup_fail(job, FLY_UNAVAILABLE, "app %s did not stop", app->name);
+}
+
+/* A start also starts the services that a user had stopped. */
+static bool start_without_record(struct restoring *r, const struct restore_hold *h)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    if (!submit(r, h, CHANGE(START), request)) {
+        return false;
+    }
+    for (size_t i = 0; i < h->app->current->n_processes; i++) {
+        if (h->app->current->processes[i]->stopped) {
+            BACKUP_APPEND(r->job, &request, services, h->app->current->processes[i]->name);
+        }
+    }
+    return request.n_services == 0 || submit(r, h, CHANGE(STOP), request);
+}
+
+static void end(struct restoring *r, struct restore_hold *h)
+{
+    const Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    const bool starts = h->app->restoring != NULL && h->app->restoring->starts_app
+                            ? true
+                            : h->stopped && !h->app->stopped;
+    bool ok = true;
+
+    h->ended = true;
+    if (starts) {
+        command_say(r->job->command, "starting app %s", h->app->name);
+    }
+    if (h->recorded && uses_record(r, h)) {
+        ok = submit(r, h, CHANGE(RESTORE), request) ||
+             r->job->error.status == FLY_FAILED_PRECONDITION; /* the record has no restore */
+    } else if (starts) {
+        ok = start_without_record(r, h);
+    }
+    if (!ok) {
+        (void)restore_problem(r, "cannot start app", h->app->name, h->app->owner);
+    }
+}
+
+/* --- the volumes --- */
+
+static bool is_complete(const struct restore_hold *h)
+{
+    return h->progress.n_pending == 0 && !h->progress.release;
+}
+
+/* A single volume is replaced atomically, so it is of one time whatever became of its import. */
+static bool is_untouched(const struct restore_hold *h)
+{
+    const Fly__V1__AppRestore *progress = &h->progress;
+
+    return h->app->restoring == NULL && progress->n_written == 0 &&
+           (!h->doubtful || (progress->n_pending == 1 && !progress->release));
+}
+
+bool restore_hold_apps(struct restoring *r, const Fly__V1__SavedVolume *v, bool stops)
+{
+    for (size_t i = 0; i < r->n_holds; i++) {
+        const struct restore_hold *h = r->holds[i];
+        if (h->failed && h->app->current != NULL && restore_hold_awaits(h, v)) {
+            return backup_fail(r->job, FLY_CANCELLED,
+                               "it was not written, because the restore of app %s has failed",
+                               h->app->name);
+        }
+    }
+    for (size_t i = 0; i < r->n_holds; i++) {
+        struct restore_hold *h = r->holds[i];
+        if (h->ended || !restore_hold_awaits(h, v)) {
+            continue;
+        }
+        const bool must_stop =
+            stops && !h->stopped && backup_volume_user(h->app, v->owner, v->name) != NULL;
+        if (must_stop && !h->app->stopped) {
+            command_say(r->job->command, "stopping app %s", h->app->name);
+        }
+        if (!store_progress(r, h, must_stop) || (must_stop && !await_stop(r->job, h->app))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void mark_written(struct backup_job *job, Fly__V1__AppRestore *progress, char *name)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < progress->n_pending; i++) {
+        if (strcmp(progress->pending[i], name) != 0) {
+            progress->pending[kept++] = progress->pending[i];
+        }
+    }
+    progress->n_pending = kept;
+    BACKUP_APPEND(job, progress, written, name);
+}
+
+void restore_release_apps(struct restoring *r, const Fly__V1__SavedVolume *v,
+                          enum restore_outcome outcome)
+{
+    const bool interrupted = session_resume();
+
+    for (size_t i = 0; i < r->n_holds; i++) {
+        struct restore_hold *h = r->holds[i];
+        if (h->ended || !restore_hold_awaits(h, v)) {
+            continue;
+        }
+        h->failed = h->failed || outcome != RESTORE_WRITTEN;
+        h->doubtful = h->doubtful || outcome == RESTORE_DOUBTFUL;
+        if (outcome == RESTORE_WRITTEN) {
+            mark_written(r->job, &h->progress, v->name);
+        }
+        if (is_complete(h) || (h->app->current != NULL && is_untouched(h))) {
+            end(r, h);
+        } else if (outcome == RESTORE_WRITTEN) {
+            (void)store_progress(r, h, false); /* or a later restore writes the volume again */
+        }
+    }
+    if (interrupted) {
+        session_interrupt();
+    }
+}
+
+void restore_end_holds(struct restoring *r)
+{
+    const bool interrupted = session_resume();
+
+    for (size_t i = 0; i < r->n_holds; i++) {
+        struct restore_hold *h = r->holds[i];
+        if (h->ended) {
+            continue;
+        }
+        if (is_complete(h) || is_untouched(h)) {
+            end(r, h);
+            continue;
+        }
+        (void)backup_fail(r->job, FLY_ABORTED,
+                          "it is partly restored, and %s start before `flyrpc backup restore` has "
+                          "finished with --from %s %s",
+                          uses_record(r, h) ? "cannot" : "must not", r->backup->id,
+                          uses_record(r, h) ? "--skip-existing" : "--yes");
+        (void)restore_problem(r, "app", h->app->name, h->app->owner);
+    }
+    if (interrupted) {
+        session_interrupt();
+    }
+}

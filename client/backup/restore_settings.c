@@ -1,0 +1,102 @@
+/*
+ * restore_settings - a restore returns an app's release and data. Who may use the app, which branch
+ * it follows and what is stopped are today's decisions.
+ */
+#include <string.h>
+
+#include "client/backup/restore.h"
+
+/* For an app that was destroyed after the backup. A history that does not reach back to the backup
+ * cannot tell, and counts as a change. */
+static bool has_changed_access(const Fly__V1__App *saved, const Fly__V1__App *live)
+{
+    for (size_t i = 0; saved->n_history > 0 && i < live->n_history; i++) {
+        const Fly__V1__AppEvent *event = live->history[i];
+        if (event->time_ms == saved->history[0]->time_ms &&
+            strcmp(event->text, saved->history[0]->text) == 0) {
+            return false;
+        }
+        if (event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS) {
+            break;
+        }
+    }
+    return true;
+}
+
+/* The record that says who has access after the restore. */
+static const Fly__V1__App *access_of(const Fly__V1__App *saved, const Fly__V1__App *live)
+{
+    return live->current != NULL || (live->destroyed_ms != 0 && has_changed_access(saved, live))
+               ? live
+               : saved;
+}
+
+static bool was_stopped_by_user(const struct restoring *r, const Fly__V1__App *live)
+{
+    const struct restore_hold *h = restore_find_hold(r, live);
+
+    if (live->restoring != NULL) {
+        return live->stopped && !live->restoring->starts_app;
+    }
+    return h != NULL && h->stopped ? h->app->stopped : live->stopped;
+}
+
+Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *saved,
+                              const Fly__V1__App *live)
+{
+    const Fly__V1__App *access = access_of(saved, live);
+    Fly__V1__App settings = FLY__V1__APP__INIT;
+
+    settings.stopped = live->current != NULL ? was_stopped_by_user(r, live) : saved->stopped;
+    settings.port = saved->port;
+    settings.collaborators = access->collaborators;
+    settings.n_collaborators = access->n_collaborators;
+    settings.follow = access->follow;
+    for (size_t i = 0; live->current != NULL && i < live->current->n_processes; i++) {
+        const Fly__V1__AppProcess *today = live->current->processes[i];
+        for (size_t k = 0; k < saved->current->n_processes; k++) {
+            Fly__V1__AppProcess *p = saved->current->processes[k];
+            if (p->service != NULL && strcmp(p->name, today->name) == 0) {
+                p->stopped = today->stopped;
+            }
+        }
+    }
+    return settings;
+}
+
+void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const Fly__V1__App *live)
+{
+    const Fly__V1__App settings = restore_settings(r, saved, live);
+    struct backup_job *job = r->job;
+
+    for (size_t i = 0; i < saved->n_collaborators; i++) {
+        const char *user = saved->collaborators[i];
+        if (!backup_names_include(settings.collaborators, settings.n_collaborators, user)) {
+            restore_note(r, backup_text(job,
+                                        "%s was a collaborator of app %s, and does not get access "
+                                        "again: `flyrpc apps share` gives it",
+                                        user, saved->name));
+        } else if (live->current == NULL) {
+            restore_note(r, backup_text(job, "%s is a collaborator of app %s, as in the backup",
+                                        user, saved->name));
+        }
+    }
+    if (saved->follow != NULL && settings.follow == NULL) {
+        restore_note(
+            r, backup_text(job, "app %s does not follow its former branch again", saved->name));
+    } else if (settings.follow != NULL) {
+        restore_note(r, backup_text(job,
+                                    "app %s follows a branch, whose next commit replaces the "
+                                    "restored release",
+                                    saved->name));
+    }
+    if (settings.stopped) {
+        restore_note(r, backup_text(job, "app %s stays stopped", saved->name));
+    }
+    for (size_t i = 0; !settings.stopped && i < saved->current->n_processes; i++) {
+        if (saved->current->processes[i]->stopped) {
+            restore_note(r, backup_text(job, "service %s/%s stays stopped", saved->name,
+                                        saved->current->processes[i]->name));
+        }
+    }
+}
