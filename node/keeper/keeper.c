@@ -207,6 +207,7 @@ static void on_disk(struct disk *disk, const char *words)
         return;
     }
     if (sleep_prepared(&k->sleep, &k->life, fly_clock_boot_ms())) {
+        start_watch_begin(&k->start, &k->root.volumes);
         run_begin(&k->run);
     } else {
         obey(k, LIFE_WAIT);

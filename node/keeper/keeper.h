@@ -6,6 +6,7 @@
  *   lock        locked while a keeper lives, with its pid for people; free means that none does
  *   ctl         the socket for commands (ctl.h)
  *   state.json  the VM's state (state.h)
+ *   start       whether the starting program writes to its volumes (start_watch.h)
  *   log.0 log.1 what the VM printed, and what the keeper did (ring.h)
  *   disk, data/ the VM's /data, or what it wrote into its image (root.h); only this outlives its
  *               restarts (disk.h)
@@ -37,6 +38,7 @@
 #include "node/keeper/oci/run.h"
 #include "node/keeper/oci/stats.h"
 #include "node/keeper/private/links.h"
+#include "node/keeper/start_watch.h"
 #include "proto/base/status.h"
 
 enum { KEEPER_STORE_AGAIN_MS = 5000, KEEPER_LOOK_MS = 10000, KEEPER_OVER_SIZE = 80 };
@@ -59,6 +61,7 @@ struct keeper {
     struct drain drain;
     struct links links;
     struct health health;
+    struct start_watch start;
     struct ctl ctl;
     struct stats stats;
     struct lease lease;

@@ -25,6 +25,7 @@ struct survey {
     bool in_flight;
     bool connected;
     bool bound;
+    bool offered;
 };
 
 bool request_in_flight(const struct connection_activity *c, int64_t draining_ms)
@@ -82,6 +83,9 @@ static void inspect(struct survey *survey, const uint8_t *data, size_t size)
     }
     if (1 << socket.idiag_state == LISTENING) {
         survey->listens[port / 8] |= (uint8_t)(1U << port % 8);
+        survey->offered =
+            survey->offered || (socket.idiag_uid != geteuid() &&
+                                place_of(socket.idiag_family, socket.id.idiag_src) == OUTSIDE);
         return;
     }
     survey->connected = survey->connected || is_of_caller(&socket);
@@ -159,6 +163,14 @@ bool requests_in_flight(const struct inside *inside, int64_t draining_ms)
 
     take_survey(&survey, inside);
     return survey.in_flight;
+}
+
+bool requests_tcp_offered(const struct inside *inside)
+{
+    struct survey survey = {.offered = false};
+
+    take_survey(&survey, inside);
+    return survey.offered;
 }
 
 bool requests_udp_bound(const struct inside *inside)

@@ -134,4 +134,7 @@ void status_init(struct keeper *k)
     k->publish.due = on_publish;
     k->store.due = on_store;
     k->look.due = on_look;
+    k->start = (struct start_watch){
+        .loop = &k->loop, .vm = &k->vm, .life = &k->life, .inside = &k->run.inside};
+    start_watch_init(&k->start);
 }

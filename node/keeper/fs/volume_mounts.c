@@ -17,8 +17,6 @@
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
 
-#define DISK "bundle/mounts/disk-%zu"
-
 enum { PATH_SIZE = 64, TEXT_SIZE = 400 };
 
 static const char *text_of(const json_t *entry, const char *key)
@@ -29,7 +27,7 @@ static const char *text_of(const json_t *entry, const char *key)
 static void disk_path(const struct volume_mounts *m, const struct mounted_volume *v,
                       char out[static PATH_SIZE])
 {
-    (void)snprintf(out, PATH_SIZE, DISK, (size_t)(v - m->list));
+    (void)snprintf(out, PATH_SIZE, VOLUME_DISK, (size_t)(v - m->list));
 }
 
 static struct mounted_volume *find(const struct volume_mounts *m, const char *image)

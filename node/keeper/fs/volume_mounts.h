@@ -18,6 +18,8 @@
 
 /* Below `bundle`, by the entry's index. */
 #define VOLUME_MOUNT "mounts/volume-%zu"
+/* The root of an image's file system, by its index in `list`. */
+#define VOLUME_DISK "bundle/mounts/disk-%zu"
 
 struct mounted_volume {
     const char *image;
