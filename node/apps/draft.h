@@ -43,6 +43,7 @@ struct app_draft {
     Fly__V1__AppEvent events[DRAFT_EVENTS_MAX];
     char texts[DRAFT_EVENTS_MAX][APP_TEXT_SIZE];
     char warning[APP_TEXT_SIZE];
+    char failure_cause[APP_TEXT_SIZE]; /* of the rollout */
     size_t event_count;
 };
 

@@ -49,6 +49,7 @@ bool app_record_valid(const Fly__V1__App *app)
            app->n_history <= APP_HISTORY_MAX && app->n_superseded <= APP_SUPERSEDED_MAX &&
            app->n_discarded <= APP_DISCARDED_MAX && app->n_collaborators <= APP_COLLABORATORS_MAX &&
            app->n_keepers <= APP_KEEPERS && (app->current == NULL || release_valid(app->current)) &&
+           (app->ending == NULL || release_valid(app->ending)) &&
            (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release)));
 }
 
@@ -98,6 +99,16 @@ bool app_has_collaborator(const Fly__V1__App *app, const char *subject)
 const Fly__V1__AppRelease *app_target(const Fly__V1__App *app)
 {
     return app->rollout != NULL ? app->rollout->release : app->current;
+}
+
+const Fly__V1__AppRelease *app_running_release(const Fly__V1__App *app)
+{
+    return app_exists(app) ? app->current : app->ending;
+}
+
+bool app_rollout_has_failed(const Fly__V1__App *app)
+{
+    return app->rollout != NULL && app->rollout->failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE;
 }
 
 bool app_process_is(const Fly__V1__AppProcess *p, uint32_t release, const char *digest)

@@ -28,6 +28,7 @@ enum {
     APP_LABELS_SIZE = 64,
     APP_DIGEST_MAX = 24,
     APP_HEAL_MS = 15000, /* a host must be gone for this long before its replicas are replaced */
+    APP_VOLUME_HOST_MS = 600000, /* a rollout waits for the host of a volume, which may reboot */
 };
 
 /* Whether a record from a file or another node is within the limits. */
@@ -41,6 +42,10 @@ bool app_has_collaborator(const Fly__V1__App *app, const char *subject);
 
 /* The release that is rolling out, or else the current one; NULL: the app does not exist. */
 const Fly__V1__AppRelease *app_target(const Fly__V1__App *app);
+/* The current release, or that of a destroyed app whose services are stopping in order. */
+const Fly__V1__AppRelease *app_running_release(const Fly__V1__App *app);
+/* Whether the rollout has failed, and only waits for a start that writes to a volume. */
+bool app_rollout_has_failed(const Fly__V1__App *app);
 /* The process, or release command, with this workload; NULL: the record has none. */
 const Fly__V1__AppProcess *app_process_of(const Fly__V1__App *app, uint32_t release,
                                           const char *digest);

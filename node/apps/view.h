@@ -26,8 +26,9 @@ struct app_view {
     size_t replica_count;
     int64_t wall_ms;
     int64_t boot_ms;
-    int64_t age_ms;   /* of the oldest report; a silent host delays the others' reports */
-    uint64_t step_id; /* random and not 0, for the next version of the record */
+    int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */
+    uint64_t step_id;   /* random and not 0, for the next version of the record */
+    bool has_old_nodes; /* a member predates SOFTWARE_DATA_SAFETY */
 };
 
 /* In the order in which they describe a process. */

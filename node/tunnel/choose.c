@@ -48,7 +48,7 @@ static const Fly__V1__AppRelease *release_at(const Fly__V1__App *app, int i)
     if (app == NULL) {
         return NULL;
     }
-    return i == 1 ? app->current : app->rollout != NULL ? app->rollout->release : NULL;
+    return i == 1 ? app_running_release(app) : app->rollout != NULL ? app->rollout->release : NULL;
 }
 
 const Fly__V1__AppProcess *tunnel_process(const Fly__V1__App *app, uint32_t key, bool *is_main)

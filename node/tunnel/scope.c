@@ -28,13 +28,13 @@ const Fly__V1__AppProcess *scope_find(const Fly__V1__App *app, const Fly__V1__Se
                                       const char *name)
 {
     const Fly__V1__AppRelease *releases[] = {app != NULL ? app_target(app) : NULL,
-                                             app != NULL ? app->current : NULL};
+                                             app != NULL ? app_running_release(app) : NULL};
 
     for (size_t i = 0; i < 2; i++) {
         for (size_t k = 0; releases[i] != NULL && k < releases[i]->n_processes; k++) {
             const Fly__V1__AppProcess *p = releases[i]->processes[k];
             if (scope_means(asker, name, p)) {
-                return app_process_of(app, p->release, p->digest);
+                return app_exists(app) ? app_process_of(app, p->release, p->digest) : p;
             }
         }
     }

@@ -71,8 +71,25 @@ static void adopt(struct world *w, const Fly__V1__App *base, const struct app_vi
     }
 }
 
-static void apply_request(struct world *w, const struct user *u, const struct app_view *v,
-                          struct intent *intent)
+/* The first cancellation spares a migration, unless the user has been told of it. */
+static bool defers_cancel(const Fly__V1__App *base, const struct app_view *v)
+{
+    const Fly__V1__AppRollout *rollout = base->rollout;
+
+    for (size_t i = 0; rollout != NULL && i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (app_process_of(base, r->release, r->digest) != NULL &&
+            r->release == rollout->release->number && r->start != NULL && r->start->wrote &&
+            view_host(v, r->slice)->up != NULL && r->vm->want == FLY__V1__VM_WANT__VM_WANT_RUN) {
+            return rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START && !rollout->extended &&
+                   !app_rollout_has_failed(base);
+        }
+    }
+    return false;
+}
+
+static void apply_request(struct world *w, const struct user *u, const Fly__V1__App *base,
+                          const struct app_view *v, struct intent *intent)
 {
     const Fly__V1__AppChange change = u->request.change;
 
@@ -81,11 +98,14 @@ static void apply_request(struct world *w, const struct user *u, const struct ap
     if (change == CHANGE(DEPLOY)) {
         intent->next = u->build;
         intent->next->generation = intent->generation;
-        intent->unmanaged = intent->uneven = false;
+        intent->unmanaged = intent->uneven = intent->cancelled = false;
         intent->comparable =
             intent->current != NULL && intent->current->flaw == FLAW_NONE && !intent->stopped &&
             intent->counts[0] > 0 &&
             view_healthy(v, &intent->current->processes[0], 0) >= intent->counts[0];
+    } else if (change == CHANGE(CANCEL) && defers_cancel(base, v)) {
+        intent->cancelled = true;
+        cover(COVER_CANCEL_DEFERRED);
     } else if (change == CHANGE(CANCEL) || change == CHANGE(UNMANAGE)) {
         cover_if(intent->next != NULL, COVER_CANCELLED);
         intent->next = NULL;
@@ -166,7 +186,10 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
 
 static void end_rollout(struct world *w, int app, const Fly__V1__App *made, struct intent *intent)
 {
-    if (build_in(w, made->current) == intent->next) {
+    if (intent->cancelled) {
+        REQUIRE(w, w->faults != 0 || !intent->next->migrates,
+                "the cancellation of %s cuts its migration short", made->name);
+    } else if (build_in(w, made->current) == intent->next) {
         check_deployed(w, app, made, intent);
         intent->current = intent->next;
         intent->stopped = false;
@@ -307,7 +330,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
         }
         REQUIRE(w, user->request.any_revision || user->request.revision == old->revision,
                 "a change was applied to another revision than it names");
-        apply_request(w, user, v, intent);
+        apply_request(w, user, old, v, intent);
     } else if (intent->next != NULL) {
         intent->uneven = intent->uneven || count_absent(v) > 0;
         if (made->rollout == NULL) {

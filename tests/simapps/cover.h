@@ -33,6 +33,8 @@
     X(DOWNTIME, "last replicas that stopped with permission")                                      \
     X(DOWNTIME_REFUSED, "deploys refused because they need downtime")                              \
     X(CANCELLED, "cancelled rollouts")                                                             \
+    X(MIGRATED, "migrations that outlasted the timeout")                                           \
+    X(CANCEL_DEFERRED, "cancellations that waited for a migration")                                \
     X(ADOPTED, "adoptions")                                                                        \
     X(ADOPTED_UNTOUCHED, "adopted apps that ended with their first replicas")                      \
     X(DESTROYED_STALE, "destructions that a host with a running replica missed")                   \

@@ -13,6 +13,7 @@
 
 enum {
     HEALTHY_AFTER_MS = 400, /* for a program with a health check */
+    MIGRATION_MS = 20000,
     CRASH_AFTER_MS = 300,
     CACHE_WAIT_MS = 5000, /* until a host without a log starts what it last ran */
 };
@@ -60,9 +61,15 @@ bool vm_is_alive(const struct sim_vm *vm)
     return vm->program == PROGRAM_RUNS || vm->program == PROGRAM_STOPS;
 }
 
+bool vm_migrates(const struct sim_vm *vm)
+{
+    return vm->program == PROGRAM_RUNS && vm->build->migrates && vm->process != COMMAND &&
+           vm->build->processes[vm->process].n_volumes > 0;
+}
+
 bool vm_is_healthy(const struct world *w, const struct sim_vm *vm)
 {
-    return vm->program == PROGRAM_RUNS &&
+    return vm->program == PROGRAM_RUNS && !vm_migrates(vm) &&
            (!vm->build->processes[vm->process].checked ||
             (vm->build->flaw != FLAW_HANG && w->now_ms - vm->started_ms >= HEALTHY_AFTER_MS));
 }
@@ -221,6 +228,10 @@ static void run_program(struct world *w, struct sim_vm *vm)
     const bool leased = unproved_ms > 0 && failover_seconds(vm->labels) != 0;
     const bool killed = leased && vm_is_alive(vm) && unproved_ms >= failover_lease_ms(FAILOVER_S);
 
+    if (vm_migrates(vm) && w->now_ms - vm->started_ms >= MIGRATION_MS) {
+        vm->build->migrates = false;
+        cover(COVER_MIGRATED);
+    }
     if (!killed && vm->next_ms > w->now_ms) {
         return;
     }

@@ -55,6 +55,7 @@ struct sim_vm *vm_create(struct world *w, int host, struct build *b, int process
                          const char *labels);
 void vm_want(struct sim_vm *vm, bool run);
 bool vm_is_alive(const struct sim_vm *vm);
+bool vm_migrates(const struct sim_vm *vm);
 bool vm_is_healthy(const struct world *w, const struct sim_vm *vm);
 void vm_crash(struct world *w, struct sim_vm *vm);
 uint32_t machine_free_cores(const struct world *w, int host);

@@ -21,6 +21,15 @@ static void report_replicas(const struct world *w, int host, int app, struct ans
         out->replicas[at].release = vm->build->release.number;
         out->replicas[at].digest = vm->build->digests[vm->process];
         out->replicas[at].slice = slice_of(host);
+        if (vm_is_alive(vm) && vm->build->processes[vm->process].n_volumes > 0) {
+            Fly__V1__AppStart *start = out->replicas[at].start = &out->starts[at];
+            fly__v1__app_start__init(start);
+            start->running = true;
+            start->finished = vm_is_healthy(w, vm);
+            start->wrote = vm_migrates(vm);
+            start->age_ms = (uint32_t)(w->now_ms - vm->started_ms);
+            start->quiet_ms = start->wrote ? 0 : start->age_ms;
+        }
         if (vms != NULL) {
             vms[at] = vm;
         }

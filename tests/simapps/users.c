@@ -47,6 +47,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
 
     build_shape(w, b, chance(w, 800) ? current : NULL);
     b->flaw = chance(w, 350) ? (enum flaw)between(w, FLAW_CRASH, FLAWS - 1) : FLAW_NONE;
+    b->migrates = b->flaw == FLAW_NONE && w->seed % 3 == 0 && w->build_count % 2 == 0;
     b->rollout.allow_downtime = w->host_cores < HOST_CORES && chance(w, 400);
     b->processes[0].checked = b->processes[0].checked || b->flaw == FLAW_HANG;
     b->rollout.command = b->flaw == FLAW_COMMAND || chance(w, 200) ? &b->processes[COMMAND] : NULL;

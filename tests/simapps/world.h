@@ -44,6 +44,7 @@ struct build {
     int app;
     uint64_t generation;
     enum flaw flaw;
+    bool migrates;   /* its process with a volume has yet to write for longer than the timeout */
     bool legacy;     /* a client older than 0.13.0 started it */
     unsigned stored; /* a bit for each host that has it */
     unsigned command_runs;
@@ -66,6 +67,7 @@ struct intent {
     bool stopped;
     bool unmanaged;
     bool comparable; /* the current release answered GET / well when the rollout began */
+    bool cancelled;  /* the rollout was, but waits for a migration */
     bool uneven;     /* something may have kept the replicas from spreading */
 };
 
@@ -149,6 +151,7 @@ struct answer {
     Fly__V1__AppRelease *unmanaged[HOST_VMS_MAX];
     Fly__V1__AppReplica replicas[HOST_VMS_MAX];
     Fly__V1__Vm vms[HOST_VMS_MAX];
+    Fly__V1__AppStart starts[HOST_VMS_MAX];
     size_t replica_count;
 };
 

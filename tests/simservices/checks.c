@@ -32,7 +32,7 @@ static void check_order(struct world *w, const Fly__V1__App *record, const struc
         const bool renewed = (w->episode.renewed >> b->service & 1) != 0 && !restores;
         REQUIRE(w,
                 is_met(w, on, b, renewed) || (w->stopped >> b->service & 1) != 0 ||
-                    (on->optional && b->flaw != FLAW_NONE),
+                    (on->optional && (b->flaw != FLAW_NONE || b->writes_ms != 0)),
                 "%s of %s begins before %s meets its condition", vm->id, s->name, on->process);
     }
 }
@@ -67,6 +67,39 @@ void check_begin(struct world *w, int host, const struct sim_vm *vm)
     /* A replica that was running when its service began to wait is not checked again. */
     if (!vm->resumed && !(w->episode.disturbed && vm->turn > 1)) {
         check_order(w, w->hosts[host].record, vm);
+    }
+}
+
+/* A bit for each service that depends on this one, even indirectly. */
+static unsigned dependents_of(const struct world *w, int service)
+{
+    unsigned set = 1U << service;
+
+    for (int i = service + 1; i < SERVICES; i++) {
+        const Fly__V1__Service *s = &w->services[i].pb;
+        for (size_t k = 0; k < s->n_depends_on; k++) {
+            set |= (set >> (s->depends_on[k]->process[1] - '0') & 1) << i;
+        }
+    }
+    return set & ~(1U << service);
+}
+
+void check_stop(struct world *w, const struct sim_vm *vm)
+{
+    const char *name = w->services[vm->build->service].name;
+    const unsigned first = dependents_of(w, vm->build->service) & w->stopped;
+
+    if (w->episode.disturbed) {
+        return;
+    }
+    REQUIRE(w, vm->written_ms <= w->now_ms, "%s of %s is stopped while its start writes", vm->id,
+            name);
+    for (int host = 0; host < w->host_count; host++) {
+        for (size_t i = 0; i < w->hosts[host].vm_count; i++) {
+            const struct sim_vm *other = w->hosts[host].vms[i];
+            REQUIRE(w, !other->runs || (first >> other->build->service & 1) == 0,
+                    "%s stops before s%d, which depends on it", name, other->build->service);
+        }
     }
 }
 

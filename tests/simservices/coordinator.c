@@ -67,7 +67,7 @@ static bool has_activity(const struct world *w)
         const struct host *h = &w->hosts[host];
         for (size_t i = 0; i < h->vm_count; i++) {
             const struct sim_vm *vm = h->vms[i];
-            if ((vm->runs && vm->next_ms != INT64_MAX) ||
+            if ((vm->runs && (vm->next_ms != INT64_MAX || vm->written_ms > w->now_ms)) ||
                 (!vm->runs && !app_vm_exited(&vm->logged)) ||
                 (vm->runs && vm->ready_ms > w->now_ms && vm->ready_ms != INT64_MAX)) {
                 return true;

@@ -8,7 +8,7 @@
 #define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name
 #define REASON(name) FLY__V1__VM_REASON__VM_REASON_##name
 
-enum { OVERDUE_MS = 5000 };
+enum { OVERDUE_MS = 5000, WRITE_EVERY_MS = 4000 };
 
 bool host_is_up(const struct world *w, int host)
 {
@@ -50,9 +50,12 @@ static void begin(struct world *w, int host, struct sim_vm *vm)
     check_begin(w, host, vm);
     vm->runs = true;
     vm->began_ms = vm->build->began_ms = w->now_ms;
-    vm->ready_ms = !s->checked         ? w->now_ms
-                   : flaw != FLAW_NONE ? INT64_MAX
-                                       : w->now_ms + between(w, 100, 3000);
+    vm->written_ms =
+        vm->build->writes_ms != 0 && !vm->build->written ? w->now_ms + vm->build->writes_ms : 0;
+    vm->ready_ms = !s->checked           ? w->now_ms
+                   : flaw != FLAW_NONE   ? INT64_MAX
+                   : vm->written_ms != 0 ? vm->written_ms
+                                         : w->now_ms + between(w, 100, 3000);
     vm->next_ms = flaw == FLAW_EXITS ? w->now_ms + 200
                   : s->job           ? w->now_ms + between(w, 100, chance(w, 50) ? 70000 : 2000)
                                      : INT64_MAX;
@@ -79,6 +82,7 @@ static void report_running(struct world *w, struct sim_vm *vm)
     const bool healthy = vm->ready_ms <= w->now_ms;
 
     b->ran_ms = w->now_ms;
+    b->written = b->written || (vm->written_ms != 0 && vm->written_ms <= w->now_ms);
     b->healthy_ms = healthy ? w->now_ms : b->healthy_ms;
     b->healthy_run_ms =
         healthy && vm->began_ms > b->healthy_run_ms ? vm->began_ms : b->healthy_run_ms;
@@ -95,6 +99,9 @@ static void run(struct world *w, int host, struct sim_vm *vm)
         vm->turn = vm->logged.turn;
         vm->lost = vm->resumed = false;
         vm->stopping = vm->runs;
+        if (vm->runs && vm->logged.want == FLY__V1__VM_WANT__VM_WANT_STOP) {
+            check_stop(w, vm);
+        }
         vm->next_ms = w->now_ms + between(w, 0, 1500);
     }
     if (vm->lost && vm->logged.want == FLY__V1__VM_WANT__VM_WANT_RUN) {
@@ -214,6 +221,22 @@ void host_tick(struct world *w, int host)
     }
 }
 
+/* A writer pauses for several seconds between its writes. */
+static Fly__V1__AppReplica *report_replica(const struct world *w, struct sim_vm *vm)
+{
+    const uint32_t age_ms = (uint32_t)(w->now_ms - vm->began_ms);
+
+    fly__v1__app_start__init(&vm->start);
+    vm->start.running = vm->runs;
+    vm->start.finished = vm->ready_ms <= w->now_ms && vm->written_ms <= w->now_ms;
+    vm->start.wrote = vm->written_ms != 0 && age_ms >= WRITE_EVERY_MS;
+    vm->start.age_ms = age_ms;
+    vm->start.quiet_ms = vm->start.wrote ? age_ms % WRITE_EVERY_MS : age_ms;
+    vm->replica.start =
+        w->services[vm->build->service].volumes != 0 && vm->began_ms != 0 ? &vm->start : NULL;
+    return &vm->replica;
+}
+
 const struct app_view *hosts_view(struct world *w)
 {
     static struct app_view view;
@@ -251,7 +274,7 @@ const struct app_view *hosts_view(struct world *w)
             reports[i].stored = app_exists(h->record) ? app_target(h->record)->number : 0;
         }
         for (size_t k = 0; k < h->vm_count; k++) {
-            replicas[view.replica_count++] = &h->vms[k]->replica;
+            replicas[view.replica_count++] = report_replica(w, h->vms[k]);
         }
     }
     return &view;

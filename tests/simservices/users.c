@@ -144,6 +144,10 @@ static void describe(struct world *w, struct deploy *d, int index)
         b->flaw = !chance(w, 80)                 ? FLAW_NONE
                   : s->checked && chance(w, 500) ? FLAW_HANGS
                                                  : FLAW_EXITS;
+        if (s->volumes != 0 && !s->job && b->flaw == FLAW_NONE && chance(w, 300)) {
+            const bool outlasts = (s->checked || old == NULL) && chance(w, 200); /* the timeout */
+            b->writes_ms = outlasts ? between(w, 65000, 90000) : between(w, 1000, 15000);
+        }
         d->changed |= 1U << index;
         d->flawed |= (unsigned)(b->flaw != FLAW_NONE) << index;
     }
@@ -254,6 +258,16 @@ static void stop_and_start(struct world *w, int service)
     end_episode(w, ALL & ~renewed, NULL);
 }
 
+static void destroy(struct world *w)
+{
+    w->stopped = ALL;
+    begin_episode(w, "destroy", 0, true);
+    change(w, CHANGE(DESTROY), -1);
+    end_episode(w, 0, NULL);
+    REQUIRE(w, w->record->ending == NULL, "the destroyed app keeps its release");
+    w->stopped = 0;
+}
+
 static void restart(struct world *w, int service)
 {
     const unsigned renewed = service >= 0 ? closure(w, 1U << service, false) : ALL;
@@ -274,6 +288,8 @@ void users_play_episode(struct world *w)
         stop_and_start(w, service);
     } else if (kind == 4) {
         restart(w, service);
+    } else if (chance(w, 250)) {
+        destroy(w);
     } else {
         cut_power(w);
     }

@@ -41,6 +41,8 @@ struct build {
     int service;
     enum flaw flaw;
     char digest[8];
+    int64_t writes_ms; /* its first start writes to its volume for this long before it listens */
+    bool written;      /* that has finished */
     int64_t began_ms;
     int64_t ran_ms;
     int64_t healthy_ms;
@@ -51,6 +53,7 @@ struct build {
 struct sim_vm {
     Fly__V1__Vm logged;
     Fly__V1__AppReplica replica;
+    Fly__V1__AppStart start;
     char id[12];
     struct build *build;
     uint32_t turn; /* that the host acts on */
@@ -61,6 +64,7 @@ struct sim_vm {
     int64_t began_ms;
     int64_t next_ms; /* of its start, or of its end */
     int64_t ready_ms;
+    int64_t written_ms; /* when its writes end; 0: it makes none */
 };
 
 struct host {
@@ -117,6 +121,8 @@ struct build *build_of(struct world *w, const char *digest);
 
 /* The VM's program is about to begin. */
 void check_begin(struct world *w, int host, const struct sim_vm *vm);
+/* The VM's program gets its stop signal. */
+void check_stop(struct world *w, const struct sim_vm *vm);
 /* The cluster has come to rest. */
 void check_rest(struct world *w, const Fly__V1__AppStatus *status);
 

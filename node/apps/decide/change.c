@@ -7,6 +7,7 @@
 #include "node/apps/decide/change_parts.h"
 #include "node/apps/decide/change_standby.h"
 #include "node/apps/decide/rollout.h"
+#include "node/apps/services/stop_order.h"
 #include "node/apps/standby/standbys.h"
 
 static Fly__V1__AppEvent *note(const struct change *c, Fly__V1__AppEventKind kind, const char *text)
@@ -31,8 +32,12 @@ static bool destroy(const struct change *c)
 {
     Fly__V1__App *app = &c->d->app;
 
+    if (app_exists(app)) {
+        app->ending = app->current != NULL ? app->current : app->rollout->release;
+    }
     draft_set_current(c->d, NULL);
     draft_set_rollout(c->d, NULL);
+    stop_order_begin(c->d, c->v);
     standbys_end(c->d);
     app->generation++;
     app->destroyed_ms = c->v->wall_ms > app->destroyed_ms ? c->v->wall_ms : app->destroyed_ms + 1;
@@ -124,8 +129,8 @@ static bool follow(const struct change *c)
 static bool unmanage(const struct change *c)
 {
     if (c->d->app.rollout != NULL) {
-        rollout_fail(c->d, c->v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
-                     "a client older than 0.13.0 changed the app");
+        rollout_abort(c->d, c->v, FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED, "",
+                      "a client older than 0.13.0 changed the app");
     }
     c->d->app.unmanaged = true;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_UNMANAGED,

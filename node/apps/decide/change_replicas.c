@@ -191,6 +191,9 @@ static void take_rollout(const struct change *c)
     draft_set_rollout(d, c->q->rollout);
     d->rollout.stops_first = d->rollout.in_place = d->rollout.compares = d->next.pb.adopted = false;
     d->rollout.baseline = 0;
+    d->rollout.extended = false;
+    d->rollout.failure = FLY__V1__APP_FAILURE__APP_FAILURE_NONE;
+    d->rollout.writer = d->rollout.failed_vm = d->rollout.failure_cause = (char *)(uintptr_t) "";
     d->rollout.by = (char *)(uintptr_t)c->caller->subject;
     d->command.count = 1;
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {

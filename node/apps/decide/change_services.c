@@ -5,6 +5,7 @@
 #include "node/apps/decide/change_parts.h"
 #include "node/apps/services/depends.h"
 #include "node/apps/services/services.h"
+#include "node/apps/services/stop_order.h"
 
 bool change_select(const struct change *c, const Fly__V1__AppRelease *release,
                    bool selected[static APP_PROCESSES_MAX])
@@ -67,6 +68,7 @@ bool change_stop(const struct change *c)
     for (size_t i = 0; i < d->current.pb.n_processes && c->q->n_services > 0; i++) {
         d->current.processes[i].stopped = d->current.processes[i].stopped || selected[i];
     }
+    stop_order_begin(d, c->v);
     change_note_services(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED, "stopped");
     return true;
 }

@@ -1,6 +1,7 @@
 #include "node/apps/decide/host.h"
 
 #include "node/apps/adopt.h"
+#include "node/apps/services/stop_order.h"
 #include "node/apps/standby/groups.h"
 #include "proto/model/failover.h"
 
@@ -120,7 +121,7 @@ static void retire(const struct app_share *s, const Fly__V1__AppReplica *r, bool
         }
     } else if (app_vm_exited(r->vm)) {
         (void)add(out, APP_DESTROY, NULL, r);
-    } else if (r->vm->want != FLY__V1__VM_WANT__VM_WANT_STOP) {
+    } else if (r->vm->want != FLY__V1__VM_WANT__VM_WANT_STOP && !stop_order_holds(s->app, r)) {
         (void)add(out, APP_STOP, NULL, r);
     }
 }
@@ -153,7 +154,7 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
     } else if (s->standby || app_is_command(s->app, p)) {
         return;
     } else if (app_is_stopped(s->app, p)) {
-        if (!wants_stop) {
+        if (!wants_stop && !stop_order_holds(s->app, r)) {
             (void)add(out, APP_STOP, p, r);
         }
         out->busy = out->busy || !app_vm_exited(r->vm);
@@ -186,7 +187,9 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     if (stock == APP_STOCK_UNKNOWN) {
         (void)add(out, APP_FETCH, p, NULL);
     }
-    if (present >= slots || p->waiting || p->completed) {
+    const bool failed =
+        app_rollout_has_failed(s->app) && app_release_of(s->app, p) != s->app->current;
+    if (present >= slots || p->waiting || p->completed || failed) {
         return;
     }
     out->attention = out->attention || stock == APP_STOCK_REFUSED;

@@ -3,6 +3,7 @@
 #include "node/apps/adopt.h"
 #include "node/apps/decide/rollout.h"
 #include "node/apps/services/services.h"
+#include "node/apps/services/stop_order.h"
 #include "node/apps/slots.h"
 #include "node/apps/standby/standbys.h"
 
@@ -44,7 +45,7 @@ static bool keepers_are_steady(const Fly__V1__App *app, const struct app_view *v
 bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     if (!app_exists(app)) {
-        return true;
+        return app->stop_depth == 0;
     }
     if (app->rollout != NULL || app->unmanaged || services_wait(app) ||
         !standbys_are_steady(app, v)) {
@@ -69,6 +70,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
     Fly__V1__App *app = &d->app;
 
     standbys_plan(d, v);
+    stop_order_step(d, v);
     if (app_is_unmanaged(app)) {
         adopt_when_stable(d, v, timers);
     } else if (app_exists(app)) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/decide/verdict.h"
+#include "node/apps/decide/writers.h"
 #include "node/apps/in_place.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/verdict_services.h"
@@ -17,7 +18,6 @@ enum {
     MOVE_MS = 5000,          /* a new replica's host may be gone for this long */
     BLOCKED_MS = 15000,      /* a replica may wait for capacity for this long */
     COMMAND_HOST_MS = 60000, /* the release command's host may be gone for this long */
-    VOLUME_HOST_MS = 600000, /* and the host of a volume, which may be rebooting */
     COMMAND_MS = 3600000,    /* default limit of the release command */
     START_MS = 60000,        /* default time for the new replicas to become healthy */
     BASELINE_MS = 5000,      /* for the previous release to answer GET / */
@@ -26,8 +26,8 @@ enum {
 
 /* --- the end --- */
 
-void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
-                  const char *vm, const char *cause)
+void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
+                   const char *vm, const char *cause)
 {
     Fly__V1__App *app = &d->app;
     const uint32_t number = d->next.pb.number;
@@ -37,6 +37,8 @@ void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFai
     event->release = number;
     event->failure = failure;
     event->vm = (char *)(uintptr_t)vm;
+    writers_warn(&d->app, v, d->warning);
+    event->warning = d->warning;
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
     if (app->current == NULL && number == 1) { /* the next attempt is release 1 again */
@@ -53,6 +55,16 @@ void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFai
             services_hold(d, p);
         }
         (void)slots_repair(d, v, p, INT64_MAX);
+    }
+}
+
+void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
+                  const char *vm, const char *cause)
+{
+    if (app_rollout_has_failed(&d->app)) {
+        rollout_abort(d, v, d->rollout.failure, d->rollout.failed_vm, d->rollout.failure_cause);
+    } else if (!writers_defer_failure(d, v, failure, vm, cause)) {
+        rollout_abort(d, v, failure, vm, cause);
     }
 }
 
@@ -176,7 +188,7 @@ static void enter_start(struct app_draft *d, const struct app_view *v)
     }
     turn_in_place(d, &refusal);
     if (refusal.status != FLY_UNAVAILABLE && !d->rollout.in_place) {
-        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
+        rollout_abort(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_PLACEMENT, "", refusal.text);
     }
 }
 
@@ -274,7 +286,7 @@ static struct delay await_all(struct app_draft *d, const struct app_view *v,
 
     for (size_t i = 0; i < count && !delay.failed; i++) {
         const Fly__V1__AppProcess *p = &processes[i];
-        const int64_t limit_ms = p->slice != 0 ? VOLUME_HOST_MS : COMMAND_HOST_MS;
+        const int64_t limit_ms = p->slice != 0 ? APP_VOLUME_HOST_MS : COMMAND_HOST_MS;
         if (app_is_kept(&d->app, p)) {
             continue;
         }
@@ -412,8 +424,7 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
     if (delay.failed) {
         return delay;
     }
-    verdict_judge(d, v, timers->waited_ms >= start_limit_ms(d, v) ? timers->waited_ms : 0, timers,
-                  &verdict);
+    verdict_judge(d, v, writers_overdue_ms(d, v, timers, start_limit_ms(d, v)), timers, &verdict);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
     } else if (verdict.deployed && d->rollout.in_place && in_place_next(d) != NULL) {
@@ -424,6 +435,15 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
     }
     delay.paused = delay.paused || (verdict.lacks_replicas && awaits_old_replica(d, v));
     return delay;
+}
+
+static struct delay step_failed(struct app_draft *d, const struct app_view *v,
+                                const struct app_timers *timers)
+{
+    if (!writers_are_awaited(d, v, timers, start_limit_ms(d, v))) {
+        rollout_abort(d, v, d->rollout.failure, d->rollout.failed_vm, d->rollout.failure_cause);
+    }
+    return (struct delay){.failed = true};
 }
 
 void rollout_step(struct app_draft *d, const struct app_view *v, struct app_timers *timers)
@@ -439,11 +459,15 @@ void rollout_step(struct app_draft *d, const struct app_view *v, struct app_time
         *timers = fresh;
     }
     const int64_t gap_ms = v->boot_ms - timers->looked_ms;
-    const struct delay delay = fresh.phase == PREPARE   ? step_prepare(d, v, timers)
-                               : fresh.phase == COMMAND ? step_command(d, v, timers)
-                                                        : step_start(d, v, timers);
+    const int64_t passed_ms = gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS;
+    const struct delay delay = app_rollout_has_failed(&d->app) ? step_failed(d, v, timers)
+                               : fresh.phase == PREPARE        ? step_prepare(d, v, timers)
+                               : fresh.phase == COMMAND        ? step_command(d, v, timers)
+                                                               : step_start(d, v, timers);
     timers->looked_ms = v->boot_ms;
     if (!delay.paused) {
-        timers->waited_ms += gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS;
+        timers->waited_ms += passed_ms;
+        timers->extended_ms += d->rollout.extended ? passed_ms : 0;
+        timers->failing_ms += app_rollout_has_failed(&d->app) ? passed_ms : 0;
     }
 }

@@ -14,7 +14,10 @@ bool rollout_place(struct app_draft *d, const struct app_view *v, struct app_ref
 /* Enters the first phase that a new rollout needs. rollout_place must have succeeded once. */
 void rollout_begin(struct app_draft *d, const struct app_view *v);
 void rollout_step(struct app_draft *d, const struct app_view *v, struct app_timers *timers);
-/* Ends the rollout and returns to the previous release. `vm` may be empty. */
+/* Ends the rollout at once, and returns to the previous release. `vm` may be empty. */
+void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
+                   const char *vm, const char *cause);
+/* The same, but the rollout first waits for the starts that write to volumes (writers.h). */
 void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
                   const char *vm, const char *cause);
 /* Makes the rollout's release the current one. */

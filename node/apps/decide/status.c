@@ -120,6 +120,18 @@ static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, c
     const bool starts = rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
     char why[CAUSE_SIZE] = "";
 
+    if (app_rollout_has_failed(app)) {
+        (void)snprintf(
+            cause, CAUSE_SIZE,
+            "release %u failed, but %.63s must first finish its start on its volume: %.400s",
+            rollout->release->number, rollout->writer, rollout->failure_cause);
+        return;
+    }
+    if (rollout->writer[0] != '\0') {
+        (void)snprintf(cause, CAUSE_SIZE, "release %u: %.63s is still writing to its volume",
+                       rollout->release->number, rollout->writer);
+        return;
+    }
     for (size_t i = 0; i < rollout->release->n_processes; i++) {
         const Fly__V1__AppProcess *p = rollout->release->processes[i];
         char its[CAUSE_SIZE];

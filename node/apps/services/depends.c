@@ -107,6 +107,26 @@ void depends_add_restarted(const Fly__V1__AppRelease *release,
     spread(release, marked, true);
 }
 
+void depends_depths(const Fly__V1__AppRelease *release, uint32_t depths[static APP_PROCESSES_MAX])
+{
+    bool progress = true;
+
+    memset(depths, 0, APP_PROCESSES_MAX * sizeof depths[0]);
+    for (size_t round = 0; progress && round < release->n_processes; round++) {
+        progress = false;
+        for (size_t i = 0; i < release->n_processes; i++) {
+            const Fly__V1__AppProcess *p = release->processes[i];
+            for (size_t k = 0; k < count_of(p); k++) {
+                const size_t on = index_of(release, p->service->depends_on[k]);
+                if (on != APP_PROCESSES_MAX && depths[on] <= depths[i]) {
+                    depths[on] = depths[i] + 1;
+                    progress = true;
+                }
+            }
+        }
+    }
+}
+
 struct dependents {
     uint32_t all;
     uint32_t optional;
@@ -130,6 +150,11 @@ static struct dependents dependents_of(const Fly__V1__AppRelease *release,
         }
     }
     return found;
+}
+
+bool depends_has_dependents(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)
+{
+    return dependents_of(release, p).all > 0;
 }
 
 bool depends_is_optional(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)

@@ -15,6 +15,10 @@ void depends_add_required(const Fly__V1__AppRelease *release,
 /* Adds the services that restart with the marked ones, even indirectly. */
 void depends_add_restarted(const Fly__V1__AppRelease *release,
                            bool marked[static APP_PROCESSES_MAX]);
+/* Sets the length of each service's longest chain of dependents. */
+void depends_depths(const Fly__V1__AppRelease *release, uint32_t depths[static APP_PROCESSES_MAX]);
+/* Whether another service depends on this one. */
+bool depends_has_dependents(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
 /* Whether others depend on the service, and each of them also starts without it. */
 bool depends_is_optional(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
 /* Whether another service waits for this one to complete. */

@@ -182,8 +182,9 @@ static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
 static Fly__V1__AppProcess *service_at(struct app_draft *d, size_t index)
 {
     const size_t current = d->app.current != NULL ? d->current.pb.n_processes : 0;
-    const bool starts =
-        d->app.rollout != NULL && d->rollout.phase == FLY__V1__APP_PHASE__APP_PHASE_START;
+    const bool starts = d->app.rollout != NULL &&
+                        d->rollout.phase == FLY__V1__APP_PHASE__APP_PHASE_START &&
+                        !app_rollout_has_failed(&d->app);
 
     if (index < current) {
         Fly__V1__AppProcess *p = &d->current.processes[index];
@@ -244,5 +245,5 @@ bool services_wait(const Fly__V1__App *app)
             return true;
         }
     }
-    return app->n_restarts > 0;
+    return app->n_restarts > 0 || app->stop_depth != 0;
 }

@@ -29,7 +29,7 @@ void services_start(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
 
 /* Records completions, restarts the replicas that a host's restart has ended, and ends waits. */
 void services_step(struct app_draft *d, const struct app_view *v, struct app_timers *timers);
-/* Whether a service of the current release waits, or a replica awaits its restart. */
+/* Whether a service of the current release waits, or a replica awaits its restart or stop. */
 bool services_wait(const Fly__V1__App *app);
 
 #endif

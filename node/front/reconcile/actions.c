@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
+#include "node/agent/usage/usage.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/front/reconcile/progress.h"
 #include "proto/base/check.h"
@@ -18,6 +19,7 @@ enum {
     FLIGHTS_MAX = 256,
     KEEPER_FETCHES_MAX = 4, /* fetches for a slot do not wait for these */
     RETRY_MS = 500,
+    STARTS_MS = 250, /* between two questions about the starts of a rollout */
 };
 
 struct flight {
@@ -29,6 +31,7 @@ struct flight {
     char digest[FLY_LABELS_SIZE];
     uint64_t version; /* a sweep: of the entry when it began */
     size_t drops;     /* a sweep: how many requests it has made */
+    size_t starts;    /* how many starts the agent was asked about */
 };
 
 static struct flight *begin(struct reconciler *r, struct app_entry *entry,
@@ -248,6 +251,71 @@ void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_an
         return;
     }
     end_call(r, flight, done || (answer != NULL && answer->code == OWNER_NOT_FOUND));
+}
+
+/* --- starts that may write to volumes --- */
+
+static void on_starts(void *user, uint64_t id, const struct agent_told *told)
+{
+    const struct front *f = user;
+    struct flight *flight = f->reconciler != NULL ? find(f->reconciler, id) : NULL;
+    struct fly_reader in = fly_reader_over(told->bytes.data, told->bytes.size);
+
+    if (flight == NULL) {
+        return;
+    }
+    struct app_progress *progress = progress_of(flight->entry);
+    if (told->error.status == FLY_OK && told->bytes.size == flight->starts * USAGE_START_SIZE) {
+        free(progress->starts);
+        progress->starts = calloc(flight->starts + 1, sizeof progress->starts[0]);
+        FLY_CHECK(progress->starts != NULL);
+        progress->start_count = flight->starts;
+        progress->starts_ms = fly_clock_boot_ms();
+        for (size_t i = 0; i < flight->starts; i++) {
+            progress->starts[i].vm = fly_get_u64(&in);
+            progress->starts[i].state.began_ms = (int64_t)fly_get_u64(&in);
+            progress->starts[i].state.written_ms = (int64_t)fly_get_u64(&in);
+            progress->starts[i].state.flags = fly_get_u64(&in);
+        }
+    }
+    progress->asks_starts = false;
+    end(f->reconciler, flight);
+}
+
+int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
+                             const struct app_share *share, int64_t now_ms)
+{
+    const struct app_action action = {.kind = APP_FETCH};
+    uint8_t bytes[8 * USAGE_STARTS_MAX + 1];
+    struct fly_writer ids = fly_writer_over(bytes, sizeof bytes);
+
+    for (size_t i = 0; entry->app->rollout != NULL && i < share->replica_count; i++) {
+        const Fly__V1__AppReplica *replica = share->replicas[i];
+        const Fly__V1__AppProcess *p =
+            app_process_of(entry->app, replica->release, replica->digest);
+        uint64_t vm = 0;
+        if (p != NULL && p->n_volumes > 0 && app_release_of(entry->app, p) != entry->app->current &&
+            ids.size / 8 < USAGE_STARTS_MAX && vmid_parse(replica->vm->id, &vm)) {
+            fly_put_u64(&ids, vm);
+        }
+    }
+    if (ids.size == 0 || progress_of(entry)->asks_starts) {
+        return INT64_MAX;
+    }
+    struct app_progress *progress = progress_of(entry);
+    if (now_ms >= progress->starts_due_ms) {
+        fly_put_u8(&ids, 0); /* selects the starts */
+        const struct agent_upload about = {.bytes = {bytes, ids.size}};
+        struct flight *flight = begin(r, entry, &action);
+        flight->starts = ids.size / 8;
+        progress->starts_due_ms = now_ms + STARTS_MS;
+        progress->asks_starts =
+            fetch_ask(r->f->config.fetch, AGENT_USAGE, &about, on_starts, r->f, flight->id);
+        if (!progress->asks_starts) {
+            end(r, flight);
+        }
+    }
+    return progress->starts_due_ms;
 }
 
 /* --- obsolete releases --- */

@@ -14,6 +14,9 @@ bool actions_run(struct reconciler *r, struct app_entry *entry, const struct app
 void actions_sweep(struct reconciler *r, struct app_entry *entry);
 /* `answer` NULL: the call was lost. */
 void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_answer *answer);
+/* Keeps `starts` of the app's progress up to date during a rollout. Returns when to call again. */
+int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
+                             const struct app_share *share, int64_t now_ms);
 void actions_close(struct reconciler *r);
 
 #endif

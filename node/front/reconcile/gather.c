@@ -8,6 +8,7 @@
 #include "node/front/reconcile/report.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum {
     ANSWER_MS = 3000, /* a live node that is silent for this long is left out */
@@ -249,7 +250,8 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     struct app_view v = {.wall_ms = front_wall_ms(r->f, now),
                          .boot_ms = now.boot_ms,
                          .age_ms = now.boot_ms - g->began_ms,
-                         .step_id = fly_rng_next(&r->f->rng) | 1};
+                         .step_id = fly_rng_next(&r->f->rng) | 1,
+                         .has_old_nodes = front_older_than(r->f, SOFTWARE_DATA_SAFETY) != NULL};
 
     for (size_t i = 0; i < g->target_count; i++) { /* membership may not know a new host yet */
         if (g->targets[i].reply != NULL && g->targets[i].reply->host != NULL &&

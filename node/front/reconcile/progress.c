@@ -24,6 +24,7 @@ void progress_free(struct app_entry *entry)
         probe_reset(&entry->progress->probes[0]);
         probe_reset(&entry->progress->probes[1]);
         free(entry->progress->stocks);
+        free(entry->progress->starts);
         free(entry->progress);
         entry->progress = NULL;
     }

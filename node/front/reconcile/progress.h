@@ -8,6 +8,7 @@
 #include "node/apps/decide/host.h"
 #include "node/front/apps/probe.h"
 #include "node/front/reconcile/parts.h"
+#include "node/keeper/base/start_state.h"
 
 struct stock {
     uint32_t release;
@@ -20,6 +21,11 @@ struct stock {
     char cause[APP_TEXT_SIZE];
 };
 
+struct start_sample {
+    uint64_t vm;
+    struct start_state state;
+};
+
 struct app_progress {
     struct stock *stocks;
     size_t stock_count;
@@ -29,7 +35,12 @@ struct app_progress {
     uint64_t reviving; /* the entry's version for which those calls complete `revives`; 0: none */
     uint64_t revived;  /* the version for which refusals were last forgotten */
     bool attention;
-    struct probe probes[2]; /* of the previous release and the new one */
+    struct probe probes[2];      /* of the previous release and the new one */
+    struct start_sample *starts; /* of a rollout's replicas with volumes */
+    size_t start_count;
+    int64_t starts_ms; /* when the agent reported them */
+    int64_t starts_due_ms;
+    bool asks_starts;
 };
 
 /* Creates it on first use. */

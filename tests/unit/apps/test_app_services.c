@@ -155,12 +155,34 @@ static void test_no_restart_during_a_shutdown(void **state)
     assert_int_equal(x.app->n_restarts, 1);
 }
 
+static void test_stop_order_needs_reachable_and_new_nodes(void **state)
+{
+    (void)state;
+    for (int old = 0; old < 2; old++) {
+        reset();
+        prepare_services();
+        assert_true(submit() && plan());
+        for (int i = 0; i < 3; i++, x.view.boot_ms += APP_OBSERVE_MS) {
+            (void)plan();
+        }
+        assert_null(x.app->rollout);
+        prepare(CHANGE(STOP));
+        x.view.has_old_nodes = old;
+        assert_true(submit());
+        assert_int_equal(x.app->stop_depth, !old);
+        lose_host(x.replicas[1].slice, 1); /* that of `web` */
+        (void)plan();
+        assert_int_equal(x.app->stop_depth, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_projects),
         cmocka_unit_test(test_status_names_the_dependency),
         cmocka_unit_test(test_host_access),
+        cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
         cmocka_unit_test(test_no_restart_during_a_shutdown),
         cmocka_unit_test(test_group_goes_where_all_of_it_fits),
         cmocka_unit_test(test_services_stay_together_but_leave_room),
