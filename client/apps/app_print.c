@@ -252,6 +252,10 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         command_put_line("address", "none: the app is private");
     }
     app_put_addresses(command, status, address);
+    if (app->n_history > 0 && app->history[0]->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED &&
+        app->history[0]->warning[0] != '\0') {
+        command_put_line("warning", app->history[0]->warning);
+    }
     for (size_t i = 0; status->address != NULL && i < status->address->n_warnings; i++) {
         command_put_line("warning", status->address->warnings[i]);
     }

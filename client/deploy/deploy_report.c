@@ -297,6 +297,54 @@ int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *fail
     return command_fail(t->command, &failure);
 }
 
+void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEvent *event)
+{
+    if (event->warning[0] != '\0') {
+        command_say(t->command, "warning: %s", event->warning);
+    }
+}
+
+void deploy_report_awaited(const struct deploy_target *t, const Fly__V1__AppRollout *rollout)
+{
+    command_say(
+        t->command,
+        "release %u will not go live, but the cluster first lets %s finish its start, which "
+        "may be writing to its volume; `flyrpc rollback %s` stops it at once",
+        rollout->release->number, rollout->writer, t->name);
+}
+
+int deploy_report_extended(struct deploy_target *t, const Fly__V1__AppRollout *rollout)
+{
+    struct failure failure = {.status = FLY_UNAVAILABLE, .connected = true};
+    Fly__V1__AppEvent failed = FLY__V1__APP_EVENT__INIT;
+    char text[2 * RPC_TEXT_SIZE];
+
+    if (rollout->failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
+        (void)snprintf(text, sizeof text, "release %u failed: %s", rollout->release->number,
+                       rollout->failure_cause);
+        failed.text = text;
+        failed.release = rollout->release->number;
+        failed.failure = rollout->failure;
+        failed.vm = rollout->failed_vm;
+        const int code = deploy_report_failure(t, &failed, false);
+        command_say(
+            t->command,
+            "%s is still writing to its volume, so the cluster gives it up to an hour before "
+            "it removes the release: see `flyrpc apps show %s`",
+            rollout->writer, t->name);
+        return code;
+    }
+    (void)snprintf(failure.message, sizeof failure.message,
+                   "release %u is not live yet: %s is still writing to its volume, as in a "
+                   "migration, so the cluster gives it up to an hour and continues the rollout",
+                   rollout->release->number, rollout->writer);
+    (void)snprintf(failure.hint, sizeof failure.hint,
+                   "`flyrpc apps show %s` shows the outcome; `flyrpc rollback %s` cancels the "
+                   "rollout, which may damage the data",
+                   t->name, t->name);
+    return command_fail_as(t->command, &failure, EXIT_TRY_AGAIN);
+}
+
 int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *now)
 {
     struct failure failure = {.status = FLY_INTERNAL, .connected = true};

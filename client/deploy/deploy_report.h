@@ -19,6 +19,11 @@ void deploy_report_detached(const struct deploy_target *t, uint32_t number);
 int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
                           bool command_output_shown);
 int deploy_report_shortfall(struct deploy_target *t, const Fly__V1__AppStatus *now);
+/* The rollout has outlasted its timeout, because a start is writing. Returns the exit code. */
+int deploy_report_extended(struct deploy_target *t, const Fly__V1__AppRollout *rollout);
+/* The rollout has failed, and waits for a start. */
+void deploy_report_awaited(const struct deploy_target *t, const Fly__V1__AppRollout *rollout);
+void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEvent *event);
 /* Says what runs after a failed rollout. */
 void deploy_report_state(const struct deploy_target *t, const Fly__V1__AppStatus *now);
 

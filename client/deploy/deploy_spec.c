@@ -260,6 +260,24 @@ static void describe_volumes(Fly__V1__AppProcess *out, const Fly__V1__Workload *
     }
 }
 
+static char *describe_image(const Fly__V1__Image *image)
+{
+    uint8_t hash[crypto_generichash_BYTES_MIN];
+    char *out = deploy_allocate(2 * sizeof hash + 1);
+    crypto_generichash_state state;
+
+    if (image != NULL) {
+        (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
+        for (size_t i = 0; i < image->n_layers; i++) {
+            const ProtobufCBinaryData digest = image->layers[i]->digest;
+            (void)crypto_generichash_update(&state, digest.data, digest.len);
+        }
+        (void)crypto_generichash_final(&state, hash, sizeof hash);
+        fly_hex_encode(hash, sizeof hash, out);
+    }
+    return out;
+}
+
 static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct deploy_process *p)
 {
     const Fly__V1__Workload *w = &p->program->workload;
@@ -275,6 +293,7 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->memory_bytes = p->memory_bytes;
     RESERVATION_SET(out, VM_SIZE_RESERVATION(p));
     out->arch = text(p->files->arch);
+    out->image = describe_image(w->image);
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
     out->slice = p->slice;
@@ -415,6 +434,7 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
     out->what = t->what;
     out->allow_downtime = t->allow_downtime;
+    out->guesses_port = t->worker_after_ms != 0;
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
         out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +

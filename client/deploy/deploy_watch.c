@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include "client/cli/print.h"
 #include "client/deploy/deploy_report.h"
 #include "client/lib/logs.h"
+#include "client/remote/branch.h"
 #include "proto/base/clock.h"
 
 enum {
@@ -36,6 +38,8 @@ struct watch {
     bool command_ended;
     bool said_stops_first;
     bool said_in_place;
+    bool said_writer;
+    bool leaves_writer; /* the command ends when the rollout is extended for a writing start */
 
     uint32_t healthy;   /* how many healthy replicas to wait for after the change … */
     int64_t timeout_ms; /* … and for how long */
@@ -206,6 +210,13 @@ static bool was_superseded(const Fly__V1__App *app, uint64_t id)
     return false;
 }
 
+static bool goes_on(const struct watch *w, const Fly__V1__App *app)
+{
+    return app->rollout != NULL && app->rollout->release != NULL &&
+           app->rollout->release->number == w->number && app->generation == w->generation &&
+           find_outcome(w, app) == NULL;
+}
+
 static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
 {
     struct watch *w = user;
@@ -214,9 +225,7 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
     if (is_stale(w, status->app)) {
         return false;
     }
-    const bool ended =
-        rollout == NULL || rollout->release == NULL || rollout->release->number != w->number ||
-        status->app->generation != w->generation || find_outcome(w, status->app) != NULL;
+    const bool ended = !goes_on(w, status->app);
     if (!ended && rollout->in_place && !w->said_in_place) {
         command_say(
             w->t->command,
@@ -231,10 +240,15 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
     const bool starts = !ended && rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
     w->command_ended = w->command_ended || starts;
     follow_command(w, status, ended || starts);
-    if (!ended) {
-        show_progress(w, status->cause);
+    if (ended || (w->leaves_writer && rollout->extended && rollout->writer[0] != '\0')) {
+        return true;
     }
-    return ended;
+    if (rollout->failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE && !w->said_writer) {
+        deploy_report_awaited(w->t, rollout);
+        w->said_writer = true;
+    }
+    show_progress(w, status->cause);
+    return false;
 }
 
 static int wait_for_end(struct watch *w)
@@ -252,6 +266,7 @@ static int cancel(struct watch *w)
     struct failure failure = {0};
     int code = EXIT_DONE;
 
+    w->leaves_writer = false;
     request.name = (char *)(uintptr_t)w->t->name;
     request.owner = w->t->owner;
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL;
@@ -327,9 +342,7 @@ static int finish_deployed(struct watch *w, const Fly__V1__AppEvent *event)
 {
     struct deploy_target *t = w->t;
 
-    if (event->warning[0] != '\0') {
-        command_say(t->command, "warning: %s", event->warning);
-    }
+    deploy_report_warning(t, event);
     const bool json = t->command->json;
     t->command->json = false; /* the release is live, whatever happens to this wait */
     const int code = settle(w, 0, SETTLE_MS);
@@ -357,6 +370,7 @@ static int finish_failed(struct watch *w, const Fly__V1__AppEvent *event, bool i
     } else {
         code = t->is_worker ? EXIT_ERROR : deploy_report_failure(t, event, w->log_offset > 0);
     }
+    deploy_report_warning(t, event);
     if (w->command_vm[0] != '\0' && !w->command_ended &&
         (event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_HOST ||
          event->failure == FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED)) {
@@ -372,6 +386,9 @@ static int finish(struct watch *w, uint64_t id, bool interrupted)
     const Fly__V1__AppEvent *event =
         was_superseded(w->view.app, id) ? NULL : find_outcome(w, w->view.app);
 
+    if (event == NULL && !was_superseded(w->view.app, id) && goes_on(w, w->view.app)) {
+        return deploy_report_extended(w->t, w->view.app->rollout);
+    }
     if (event == NULL && !app_exists(w->view.app)) {
         return command_fail_text(t->command, "the app was destroyed during the rollout");
     }
@@ -397,13 +414,15 @@ int deploy_watch_rollout(struct deploy_target *t, uint64_t id)
     const bool json = t->command->json;
 
     w.revision++; /* by this change */
+    w.leaves_writer = getenv(BRANCH_DEPLOY_VARIABLE) == NULL;
     deliver_signals();
     if (t->detaches && t->worker_after_ms == 0 && caught == 0) {
         deploy_report_detached(t, w.number);
         return EXIT_DONE;
     }
     int code = wait_for_end(&w);
-    const bool cancels = code == EXIT_INTERRUPTED && caught == SIGINT;
+    /* To cancel a rollout that has already failed would only stop the start that it waits for. */
+    const bool cancels = code == EXIT_INTERRUPTED && caught == SIGINT && !w.said_writer;
     if (cancels) {
         (void)session_resume();
         command_say(t->command, "interrupted: cancelling the rollout; interrupt again to quit now");
@@ -460,6 +479,7 @@ int deploy_watch_cancel(struct deploy_target *t, bool reports, bool *cancelled)
     *cancelled = event != NULL && event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED;
     if (*cancelled) {
         command_say(t->command, "the rollout of release %u was cancelled", w.number);
+        deploy_report_warning(t, event);
     }
     if (*cancelled && reports && t->detaches) {
         deploy_report_detached(t, t->live != NULL ? t->live->number : 0);

@@ -93,6 +93,7 @@ static bool read_error(int fd, bool print, char error[static RPC_TEXT_SIZE])
 struct branch_outcome branch_deploy(const struct command *command, const struct branch *branch,
                                     const char *const *argv, bool json)
 {
+    FLY_CHECK(setenv(BRANCH_DEPLOY_VARIABLE, "1", 1) == 0);
     const int output = json ? memfd_create("result", MFD_CLOEXEC) : -1;
     const pid_t child = command_again(command, argv, output);
     struct branch_outcome outcome = {.exit_code = child > 0 ? wait_for(child) : EXIT_TRY_AGAIN};

@@ -6,6 +6,10 @@
 
 #include "client/cli/command.h"
 
+/* Is set for a follower's deploy, which waits for the end even of an extended rollout. After exit
+ * code 75, the follower would deploy a failing migration again and again. */
+#define BRANCH_DEPLOY_VARIABLE "FLYRPC_BRANCH_DEPLOY"
+
 enum { BRANCH_COMMIT_SIZE = 65, BRANCH_SHORT_COMMIT = 8 };
 
 struct branch {
