@@ -179,6 +179,23 @@ static void say_changed_services(const struct deploy_target *t)
     command_say(t->command, "new or changed services: %s", names[0] != '\0' ? names : "none");
 }
 
+/* A request for no particular service would run every completed one again. */
+static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
+{
+    char **names = (char **)deploy_allocate(t->process_count * sizeof(char *));
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (!t->processes[i].rests) {
+            names[count++] = t->processes[i].name;
+        }
+    }
+    if (count < t->process_count) {
+        request->services = names;
+        request->n_services = count;
+    }
+}
+
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
@@ -188,6 +205,7 @@ static int deploy(struct deploy_target *t)
     if (code == EXIT_DONE) {
         request.rollout = deploy_spec_rollout(t);
         request.recreate = t->recreates;
+        leave_out_resting(t, &request);
         if (app_service_is_project(request.rollout->release) && t->live != NULL) {
             say_changed_services(t);
         }
@@ -246,11 +264,16 @@ static bool is_live(struct deploy_target *t)
         same = live != NULL && strcmp(live->digest, p->digest) == 0 &&
                same_dependencies(live->service, p->program->workload.service);
     }
-    return same && !t->recreates && !t->record_changes && !deploy_volumes_lack_host(t);
+    return same && !t->recreates && !t->record_changes && !deploy_volumes_need_release(t);
 }
 
 int deploy_rollout_run(struct deploy_target *t)
 {
+    const int fitted = deploy_volumes_fit(t);
+
+    if (fitted != EXIT_DONE) {
+        return fitted;
+    }
     refuse_volume_conflicts(t);
     t->command->session.patient = true; /* an edge that is gone may be restarting */
     if (t->live != NULL && t->view.app->stopped) {

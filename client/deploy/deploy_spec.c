@@ -11,6 +11,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/model/app_cron.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/container/host_access.h"
 
 enum {
@@ -37,12 +38,13 @@ static int by_name(const void *a, const void *b)
     return strcmp((*(Fly__V1__Variable *const *)a)->name, (*(Fly__V1__Variable *const *)b)->name);
 }
 
-/* The record is left out: `made_of` has the part of it that requires a new release. */
+/* Records are left out: `made_of` and `record_changes` say when they require a new release. */
 static void add_variables(crypto_generichash_state *state, struct variables sorted)
 {
     qsort((void *)sorted.list, sorted.count, sizeof(Fly__V1__Variable *), by_name);
     for (size_t i = 0; i < sorted.count; i++) {
-        if (strcmp(sorted.list[i]->name, RECORD_VARIABLE) != 0) {
+        if (strcmp(sorted.list[i]->name, RECORD_VARIABLE) != 0 &&
+            !env_is_withheld(sorted.list[i]->name)) {
             add_text(state, sorted.list[i]->name);
             add_text(state, sorted.list[i]->secret ? "secret" : "");
             add_text(state, sorted.list[i]->value);
@@ -99,6 +101,12 @@ void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p)
         add_service(&state, p);
     } else {
         (void)crypto_generichash_update(&state, t->of.made_of, sizeof t->of.made_of);
+    }
+    for (size_t i = 0; i < p->program->workload.n_volumes; i++) { /* `made_of` omits these */
+        const Fly__V1__Volume *volume = p->program->workload.volumes[i];
+        if (image_volume_is(&p->program->workload, volume)) {
+            add_text(&state, volume->name);
+        }
     }
     add_variables(&state, p->program->variables);
     (void)crypto_generichash_final(&state, hash, sizeof hash);
@@ -252,6 +260,24 @@ static void describe_volumes(Fly__V1__AppProcess *out, const Fly__V1__Workload *
     }
 }
 
+static char *describe_image(const Fly__V1__Image *image)
+{
+    uint8_t hash[crypto_generichash_BYTES_MIN];
+    char *out = deploy_allocate(2 * sizeof hash + 1);
+    crypto_generichash_state state;
+
+    if (image != NULL) {
+        (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
+        for (size_t i = 0; i < image->n_layers; i++) {
+            const ProtobufCBinaryData digest = image->layers[i]->digest;
+            (void)crypto_generichash_update(&state, digest.data, digest.len);
+        }
+        (void)crypto_generichash_final(&state, hash, sizeof hash);
+        fly_hex_encode(hash, sizeof hash, out);
+    }
+    return out;
+}
+
 static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct deploy_process *p)
 {
     const Fly__V1__Workload *w = &p->program->workload;
@@ -267,12 +293,19 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->memory_bytes = p->memory_bytes;
     RESERVATION_SET(out, VM_SIZE_RESERVATION(p));
     out->arch = text(p->files->arch);
+    out->image = describe_image(w->image);
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
     out->slice = p->slice;
     out->refused_by = p->refused_by;
     out->n_refused_by = p->refusal_count;
     describe_volumes(out, w);
+    if (p->image_paths != NULL) {
+        out->image_paths = p->image_paths->list;
+        out->n_image_paths = p->image_paths->count;
+        out->detached_paths = p->detached_paths->list;
+        out->n_detached_paths = p->detached_paths->count;
+    }
     out->links = (char **)deploy_allocate(w->n_links * sizeof(char *));
     for (size_t i = 0; i < w->n_links; i++) {
         out->links[out->n_links++] = w->links[i]->name;
@@ -308,6 +341,47 @@ static Fly__V1__AppProcess *describe_release_command(struct deploy_target *t)
 
 /* --- the release --- */
 
+/* Whether the Compose file that is being deployed says anything about the volume. */
+static bool is_declared(const struct deploy_target *t, const char *name)
+{
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; p->external != NULL && k < p->program->workload.n_volumes; k++) {
+            if (strcmp(p->program->workload.volumes[k]->name, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A volume stays external after it is unmounted, so that a rollback may mount it again. */
+char **deploy_spec_external(const struct deploy_target *t, size_t *count)
+{
+    const size_t before = t->live != NULL ? t->live->n_external_volumes : 0;
+    size_t room = before;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        room += t->processes[i].external_count;
+    }
+    char **names = (char **)deploy_allocate(room * sizeof(char *));
+    *count = 0;
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        for (size_t k = 0; k < p->external_count; k++) {
+            if (!deploy_has_name(names, *count, p->external[k])) {
+                names[(*count)++] = p->external[k];
+            }
+        }
+    }
+    for (size_t i = 0; i < before; i++) {
+        if (!is_declared(t, t->live->external_volumes[i])) {
+            names[(*count)++] = t->live->external_volumes[i];
+        }
+    }
+    return names;
+}
+
 static void describe_schedules(Fly__V1__AppRelease *out, const struct variables *v)
 {
     const size_t prefix = strlen(APP_CRON_VARIABLE);
@@ -341,6 +415,7 @@ static Fly__V1__AppRelease *describe_release(struct deploy_target *t)
     for (size_t i = 0; i < t->process_count; i++) {
         out->processes[out->n_processes++] = describe_process(t, &t->processes[i]);
     }
+    out->external_volumes = deploy_spec_external(t, &out->n_external_volumes);
     describe_schedules(out, &t->processes[0].program->variables);
     return out;
 }
@@ -359,6 +434,7 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
     out->what = t->what;
     out->allow_downtime = t->allow_downtime;
+    out->guesses_port = t->worker_after_ms != 0;
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {
         out->timeout_ms = (uint32_t)(t->installs ? INSTALL_MS : t->worker_after_ms) +

@@ -9,6 +9,8 @@
 #include "client/apps/app_service.h"
 #include "client/deploy/deploy_calls.h"
 #include "client/deploy/deploy_releases.h"
+#include "client/redeploy/image_volumes.h"
+#include "client/redeploy/service_secrets.h"
 
 enum {
     DEPLOY_START_MS = 60000, /* until a replica must be healthy, without --timeout */
@@ -31,8 +33,13 @@ struct deploy_process {
     char digest[DEPLOY_DIGEST_SIZE];
     uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
     bool volumes_held; /* a replica has one of them mounted */
+    bool rests;        /* a completed service that does not run again unless it has changed */
     uint32_t refused_by[DEPLOY_REFUSALS_MAX]; /* slices whose hosts deny it the access it needs */
     size_t refusal_count;
+    char **external; /* the volumes that its Compose file marks so; NULL: it is a stored process */
+    size_t external_count;
+    struct image_paths *image_paths; /* as in AppProcess; deploy_volumes_fit sets these two */
+    struct image_paths *detached_paths;
 };
 
 struct deploy_target {
@@ -49,7 +56,8 @@ struct deploy_target {
     struct app_view view;            /* all zero if the edge is too old for app records */
     const Fly__V1__AppRelease *live; /* NULL: the record has no live release */
     char owner[TOKEN_SUBJECT_SIZE];
-    char namesake[VMID_TEXT_SIZE]; /* the owner's VM with the name of a new app; "": none */
+    char namesake[VMID_TEXT_SIZE];     /* the owner's VM with the name of a new app; "": none */
+    char unlisted_host[FLY_NAME_SIZE]; /* its volumes were unknown when names were chosen */
     struct deploy_releases releases;
     const struct deploy_release *current; /* the release to replace; NULL: no host stores one */
     struct program *previous;             /* its main process; empty without `current` */
@@ -120,6 +128,10 @@ int deploy_target_load_process(struct deploy_target *t, struct deploy_process *p
 /* The same for a process of the live release. */
 int deploy_target_load_live(struct deploy_target *t, struct deploy_process *process,
                             const Fly__V1__AppProcess *live);
+/* Reads who has which secrets, after deploy_target_read_previous. `live` receives the main process,
+ * or all services of a project in the record's order. After a failure, `secrets` is empty. */
+int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *secrets,
+                               struct secrets_process live[static DEPLOY_PROCESSES_MAX]);
 /* A process of the live release; NULL: it has none of this name. */
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
 

@@ -26,6 +26,7 @@ struct app_draft {
     Fly__V1__AppRollout rollout;
     Fly__V1__AppProcess command;
     Fly__V1__AppFollow follow;
+    Fly__V1__AppRestore restoring;
     Fly__V1__AppSlot slots[APP_SLOTS_MAX];
     Fly__V1__AppSlot *slot_pointers[APP_SLOTS_MAX];
     Fly__V1__AppRestart restarts[APP_RESTARTS_MAX];
@@ -42,6 +43,7 @@ struct app_draft {
     Fly__V1__AppEvent events[DRAFT_EVENTS_MAX];
     char texts[DRAFT_EVENTS_MAX][APP_TEXT_SIZE];
     char warning[APP_TEXT_SIZE];
+    char failure_cause[APP_TEXT_SIZE]; /* of the rollout */
     size_t event_count;
 };
 

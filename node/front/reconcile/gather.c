@@ -8,6 +8,7 @@
 #include "node/front/reconcile/report.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum {
     ANSWER_MS = 3000, /* a live node that is silent for this long is left out */
@@ -166,7 +167,7 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         /* edges store records too, but have nothing to report */
-        const bool edges = g->pushed != NULL || g->port_count > 0;
+        const bool edges = g->with_edges || g->pushed != NULL || g->port_count > 0;
         if (!m->self && members_stores(m, NODE_ROLE_PEER | (edges ? NODE_ROLE_EDGE : 0))) {
             g->targets[g->target_count++] =
                 (struct gather_target){.id = m->credential.id,
@@ -176,6 +177,20 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     }
     fly_list_append(&r->gathers, &g->link);
     front_timer_set(r->f, &g->timer, 0, step);
+}
+
+enum backup_use gather_backups(const struct gather *g)
+{
+    enum backup_use use = BACKUPS_UNKNOWN;
+
+    for (size_t i = 0; i < g->target_count; i++) {
+        const Fly__V1__AppExchangeReply *reply = g->targets[i].reply;
+        if (reply != NULL && reply->backups_on) {
+            return BACKUPS_ON;
+        }
+        use = reply != NULL && reply->knows_backups ? BACKUPS_OFF : use;
+    }
+    return use;
 }
 
 bool gather_is_contested(const struct gather *g)
@@ -235,7 +250,8 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     struct app_view v = {.wall_ms = front_wall_ms(r->f, now),
                          .boot_ms = now.boot_ms,
                          .age_ms = now.boot_ms - g->began_ms,
-                         .step_id = fly_rng_next(&r->f->rng) | 1};
+                         .step_id = fly_rng_next(&r->f->rng) | 1,
+                         .has_old_nodes = front_older_than(r->f, SOFTWARE_DATA_SAFETY) != NULL};
 
     for (size_t i = 0; i < g->target_count; i++) { /* membership may not know a new host yet */
         if (g->targets[i].reply != NULL && g->targets[i].reply->host != NULL &&
