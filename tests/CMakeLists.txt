@@ -41,6 +41,7 @@ foreach(source ${unit_tests})
     set_tests_properties(unit.${name} PROPERTIES LABELS unit ENVIRONMENT CMOCKA_TEST_ABORT=1)
 endforeach()
 set_tests_properties(unit.test_journal unit.test_journal_disk unit.test_segment PROPERTIES COST 50)
+set_tests_properties(unit.test_segment PROPERTIES LABELS "unit;slow") # flips every bit of a log
 foreach(name admin cli hostile image_run program rpc vm_word)
     add_dependencies(test_client_${name} flyrpc)
 endforeach()

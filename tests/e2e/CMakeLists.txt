@@ -38,44 +38,50 @@ foreach(preload fly_slow_disk fly_killer fly_clock)
     set_target_properties(${preload} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 endforeach()
 
+# e2e_test(NAME SCRIPT [VARIABLE=VALUE]...)
+function(e2e_test name script)
+    fly_test(NAME e2e.${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/${script} NEEDS ${product})
+    set_property(TEST e2e.${name} PROPERTY LABELS e2e)
+    set_property(TEST e2e.${name} PROPERTY ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin ${ARGN})
+endfunction()
+
+# e2e_set(PROPERTY VALUE NAME...)
+function(e2e_set property value)
+    list(TRANSFORM ARGN PREPEND e2e.)
+    set_property(TEST ${ARGN} PROPERTY ${property} "${value}")
+endfunction()
+
 if(TARGET flynode AND TARGET flyrpc)
-    file(GLOB scripts CONFIGURE_DEPENDS [a-z]_*.sh)
+    file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS [a-z]_*.sh)
     foreach(script ${scripts})
         get_filename_component(name ${script} NAME_WE)
-        fly_test(NAME e2e.${name} COMMAND bash ${script} NEEDS ${product})
-        set_tests_properties(e2e.${name} PROPERTIES LABELS e2e
-            ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin")
+        e2e_test(${name} ${script})
     endforeach()
-    fly_test(NAME e2e.d_chaos_members_60 COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/d_chaos_members.sh NEEDS ${product})
-    set_tests_properties(e2e.d_chaos_members_60 PROPERTIES LABELS "e2e;slow" COST 200
-        ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;CHAOS_FAULTS=60")
-    set_tests_properties(e2e.d_app_builds PROPERTIES LABELS "e2e;slow" COST 50)
-    set_tests_properties(e2e.d_app_neighbours PROPERTIES LABELS "e2e;slow" COST 50)
-    set_tests_properties(e2e.d_etcd_size e2e.d_lone_host_agent PROPERTIES LABELS "e2e;slow" COST 150)
-    set_tests_properties(e2e.d_domains e2e.d_domain_renewal PROPERTIES LABELS "e2e;slow" COST 90)
-    set_tests_properties(e2e.d_backup_restore PROPERTIES LABELS "e2e;slow" COST 90)
-    set_tests_properties(e2e.d_founder_lost PROPERTIES LABELS "e2e;slow" COST 90)
-    set_tests_properties(e2e.d_host_access PROPERTIES LABELS "e2e;slow" COST 40)
-    fly_test(NAME e2e.b_container_runc COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/b_container.sh NEEDS ${product})
-    set_tests_properties(e2e.b_container_runc PROPERTIES LABELS "e2e;slow"
-        ENVIRONMENT "FLY_BIN=${CMAKE_BINARY_DIR}/bin;RUNTIME=runc")
-    set_tests_properties(e2e.d_dockerfile PROPERTIES LABELS "e2e;slow" COST 40)
-    set_tests_properties(e2e.d_app_metrics PROPERTIES LABELS "e2e;slow" COST 60)
-    set_tests_properties(e2e.d_compose_project e2e.d_compose_shop PROPERTIES LABELS "e2e;slow" COST 70)
-    set_tests_properties(e2e.d_compose_volumes e2e.d_volume_transfer PROPERTIES LABELS "e2e;slow" COST 50)
-    set_tests_properties(e2e.d_ports PROPERTIES LABELS "e2e;slow" COST 100)
-    set_tests_properties(e2e.d_private_network PROPERTIES LABELS "e2e;slow" COST 100)
-    set_tests_properties(e2e.d_volume_promote e2e.d_volume_standby PROPERTIES LABELS "e2e;slow" COST 100)
-    set_tests_properties(e2e.d_sleep_links PROPERTIES LABELS "e2e;slow" COST 60)
-    set_tests_properties(e2e.d_services PROPERTIES LABELS "e2e;slow" COST 100)
-    set_tests_properties(e2e.e_web_compose PROPERTIES LABELS "e2e;slow")
-    # the longest first: they would be waited for at the end
-    foreach(name b_keeper c_halfclosed c_image_full d_alerts d_app_changes d_app_failover d_app_heals d_app_kills d_chaos
-            d_chaos_members d_forget d_garbage d_kills d_limits d_lone_host
-            d_members d_real_software d_replicas d_rescue d_revoke d_silent d_watch)
-        set_tests_properties(e2e.${name} PROPERTIES COST 50)
-    endforeach()
-    foreach(name e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work)
-        set_tests_properties(e2e.${name} PROPERTIES COST 60 RESOURCE_LOCK browser)
-    endforeach()
+    e2e_test(d_chaos_members_60 d_chaos_members.sh CHAOS_FAULTS=60)
+    e2e_test(b_container_runc b_container.sh RUNTIME=runc)
+
+    # The default run has the cheap scripts, and one for each thing that users do. The others are for --ci.
+    e2e_set(LABELS "e2e;slow"
+        a_manifests b_app_cron_hangs b_container_runc b_demo b_image_same b_install b_lasting c_chaos c_eio c_faults
+        c_garbage c_halfclosed c_image_full d_alerts d_app_builds d_app_changes d_app_cron d_app_cron_outage
+        d_app_full_host d_app_heals d_app_kills d_app_metrics d_app_neighbours d_app_refused d_app_shares d_app_shutdown
+        d_app_watch d_backup_restore d_chaos d_chaos_etcd d_chaos_members d_chaos_members_60 d_clocks d_compose_secrets
+        d_compose_shop d_compose_volumes d_database_starts d_deploys d_dockerfile d_domain_renewal d_etcd d_etcd_size
+        d_floating d_follow d_forget d_founder_lost d_garbage d_health d_history_files d_host_access d_image_volumes
+        d_image_wire d_keys d_kills d_limits d_links d_lone_host d_lone_host_agent d_members d_names_held d_netns
+        d_ports d_private_network d_quarantine d_real_software d_replicas d_rescue d_revoke d_rolling d_services
+        d_silent d_sleep_links d_traffic d_volume_guards d_volume_standby d_volume_transfer d_watch d_wire d_work
+        d_work_kills e_clients e_web e_web_apps e_web_compose e_web_live e_web_run e_web_work)
+
+    # The longest start first, because the run would otherwise wait for them at its end.
+    e2e_set(COST 200
+        b_keeper d_app d_app_failover d_app_keeps d_app_sleep d_backup_restore d_backup_resume d_chaos_members
+        d_chaos_members_60 d_compose_project d_compose_shop d_domains d_etcd_size d_getting_started d_real_software
+        d_volume_promote d_volume_standby e_web)
+    e2e_set(COST 100
+        b_install c_image_full d_alerts d_app_builds d_app_changes d_app_heals d_app_kills d_app_metrics
+        d_compose_volumes d_database_starts d_domain_renewal d_founder_lost d_kills d_limits d_lone_host
+        d_lone_host_agent d_members d_ports d_private_network d_replicas d_rescue d_services d_volume_transfer
+        e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work)
+    e2e_set(RESOURCE_LOCK browser e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work)
 endif()

@@ -3,7 +3,7 @@
 # sizes, and a restore that breaks off between two volumes never lets the app run on both.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
-command -v restic >/dev/null || { echo "$script: skipped: needs restic"; exit 77; }
+needs restic
 
 call_s=$((5 * call_s))
 repository=$tmp/repository

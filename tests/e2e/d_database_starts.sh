@@ -6,9 +6,7 @@
 . "$root/tests/e2e/database_images.sh"
 . "$root/tests/unpacked.sh"
 
-for program in skopeo umoci; do
-    command -v "$program" >/dev/null || { echo "$script: skipped: needs $program"; exit 77; }
-done
+needs skopeo umoci
 call_s=$((3 * call_s))
 shop=$tmp/shop
 timeout=$((15 * ${FLY_SLOW:-1}))s

@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/database_images.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/dash.sh"
-command -v umoci >/dev/null || { echo "$script: skipped: needs umoci"; exit 77; }
+needs umoci
 
 call_s=$((10 * call_s))
 image=$tmp/store.tar

@@ -3,7 +3,7 @@
 # drain names the volumes that stay.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$(dirname "${BASH_SOURCE[0]}")/run.sh"
-command -v restic >/dev/null || { echo "$script: skipped: needs restic"; exit 77; }
+needs restic
 
 call_s=$((10 * call_s))
 export RESTIC_PASSWORD=battery-staple

@@ -12,8 +12,9 @@ if(NOT FLY_SANITIZE AND NOT FLY_FUZZ)
     endforeach()
     fly_test(NAME lint.selftest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest ${CMAKE_BINARY_DIR}
         NEEDS ${product})
-    set_tests_properties(lint.dist_rebuild PROPERTIES COST 200)
+    set_tests_properties(lint.dist_rebuild PROPERTIES LABELS "lint;slow" COST 300)
+    set_tests_properties(lint.format PROPERTIES LABELS "lint;slow")
     set_tests_properties(lint.eslint lint.selftest lint.shell lint.tidy lint.types PROPERTIES LABELS "lint;slow"
-        COST 40 PROCESSORS 3)
+        COST 40 PROCESSORS 2)
     set_tests_properties(lint.eslint lint.selftest lint.types PROPERTIES DEPENDS lint.dist_rebuild) # makes build/web
 endif()

@@ -8,7 +8,6 @@ target_link_options(sim_gossip PRIVATE -Wl,--wrap=crypto_sign_final_verify
 
 if(FLY_SANITIZE) # a seed takes ten times as long
     fly_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 1)
-    set(all sim.gossip)
 else()
     fly_test(NAME sim.gossip COMMAND sim_gossip --seed 1 --seeds 4)
     fly_test(NAME sim.gossip_sweep COMMAND sim_gossip --seed 5 --seeds 16)
@@ -18,6 +17,6 @@ else()
         "exec $<TARGET_FILE:sim_gossip> --seed $(date -u +%Y%m%d)00 --seeds 4")
     fly_test(NAME sim.gossip_mutants # the runner builds by itself
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run ${CMAKE_CURRENT_BINARY_DIR}/mutants)
-    set(all sim.gossip sim.gossip_replay sim.gossip_today sim.gossip_mutants)
+    set_tests_properties(sim.gossip_replay sim.gossip_today sim.gossip_mutants PROPERTIES LABELS "sim;slow")
 endif()
-set_tests_properties(${all} PROPERTIES LABELS sim)
+set_tests_properties(sim.gossip PROPERTIES LABELS sim COST 10)

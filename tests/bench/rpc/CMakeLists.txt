@@ -35,5 +35,5 @@ foreach(program storm overload)
 endforeach()
 target_compile_definitions(bench_rpc_storm PRIVATE FLY_VECTORS="${CMAKE_SOURCE_DIR}/tests/vectors")
 fly_test(NAME unit.rpc_storm COMMAND bench_rpc_storm --calls 20000)
-set_tests_properties(unit.rpc_storm PROPERTIES LABELS unit TIMEOUT 240
+set_tests_properties(unit.rpc_storm PROPERTIES LABELS "unit;slow" TIMEOUT 240
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.supp")

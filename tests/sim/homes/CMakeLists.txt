@@ -19,7 +19,7 @@ function(homes_mutant name right wrong)
     target_link_libraries(sim_homes_${name} PRIVATE sim_homes_world)
     target_compile_options(sim_homes_${name} PRIVATE -w)
     fly_test(NAME sim.homes_${name} COMMAND sim_homes_${name} 50000)
-    set_tests_properties(sim.homes_${name} PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION violation)
+    set_tests_properties(sim.homes_${name} PROPERTIES LABELS "sim;slow" PASS_REGULAR_EXPRESSION violation)
 endfunction()
 
 if(NOT FLY_SANITIZE)
