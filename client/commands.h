@@ -39,6 +39,7 @@ COMMAND("exec", command_exec, "Run a program or a shell in an app or a VM",
 COMMAND("stats", command_stats, "Show the CPU, memory, process and disk usage of VMs", NULL)
 COMMAND("volume", command_volume, "Manage persistent volumes and their snapshots", NULL)
 COMMAND("backup", command_backup, "Back up and restore volumes, apps or the whole cluster", NULL)
+COMMAND("trash", command_trash, "Restore deleted volumes, apps and files", NULL)
 COMMAND("images", command_images, "List cached images, or remove unused images", NULL)
 
 HEADING("Jobs:")

@@ -26,10 +26,11 @@ target_include_directories(fly_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_D
 target_link_libraries(fly_etcd_proto PUBLIC PkgConfig::PROTOBUF_C PRIVATE fly_sanitize)
 fly_library(fly_etcd GLOB etcd/*.c LINK fly_replica fly_log fly_etcd_proto PkgConfig::NGHTTP2 PkgConfig::SSL
     PkgConfig::UV)
+fly_library(fly_trash GLOB trash/*.c LINK fly_base)
 # What flynode with root and flyagent have both.
-fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/usage/*.c agent/volume/*.c standby/files/layout.c folder/folder.c
+fly_library(fly_agent GLOB agent/*.c agent/access/*.c agent/pressure/*.c agent/service/*.c agent/trash/*.c agent/usage/*.c agent/volume/*.c standby/files/layout.c folder/folder.c
     EXCEPT agent/agent_core.c agent/agent_core_cache.c agent/main.c
-    LINK fly_agent_core fly_keeper Threads::Threads)
+    LINK fly_agent_core fly_keeper fly_trash Threads::Threads)
 fly_library(fly_node
     GLOB *.c backup/*.c notify/*.c config/*.c council/*.c folder/*.c front/*.c front/*/*.c host/*.c images/fetch.c inventory/*.c
         history/*.c join/*.c keys/*.c lan/floating_client.c lan/lan.c lan/responder_socket.c lan/responder.c
@@ -60,7 +61,7 @@ target_link_options(flyinit PRIVATE -static-pie)
 pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto)
 fly_library(fly_volume_tool GLOB images/volume/*.c images/confine/confine.c
-    LINK fly_wire PkgConfig::ARCHIVE Threads::Threads)
+    LINK fly_wire fly_log fly_trash PkgConfig::ARCHIVE Threads::Threads)
 add_executable(flylayer images/layer.c)
 target_link_libraries(flylayer PRIVATE fly_volume_tool fly_base fly_options fly_sanitize PkgConfig::ARCHIVE
     PkgConfig::CRYPTO)
@@ -70,7 +71,7 @@ pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 fly_library(fly_round_file GLOB standby/files/round_file.c LINK fly_base PkgConfig::SODIUM PkgConfig::ZSTD)
 fly_library(fly_standby_tool GLOB standby/tool/*.c standby/files/layout.c EXCEPT standby/tool/main.c
-    LINK fly_standby fly_round_file fly_keeper PkgConfig::NBD)
+    LINK fly_standby fly_round_file fly_keeper fly_trash PkgConfig::NBD)
 add_executable(flyvolume standby/tool/main.c)
 target_link_libraries(flyvolume PRIVATE fly_standby_tool fly_options fly_sanitize)
 

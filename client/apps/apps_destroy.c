@@ -2,10 +2,14 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/app_commands.h"
 #include "client/cli/arguments.h"
+#include "client/cli/confirm.h"
 #include "client/cli/print.h"
 #include "client/spec/cluster_version.h"
+#include "client/trash/deletion.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/software.h"
+
+enum { KEY_PURGE = 0x200, KEY_YES };
 
 static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
 {
@@ -48,27 +52,37 @@ static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *
     return code == EXIT_DEADLINE ? EXIT_TRY_AGAIN : code;
 }
 
-static int destroy_record(struct command *command, const Fly__V1__AppStatus *status)
+static int destroy_record(struct command *command, const Fly__V1__AppStatus *status,
+                          struct deletion *deletion)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
     struct rpc_reply reply = {0};
 
+    if (!deletion_confirm_app(command, deletion, status->app)) {
+        return EXIT_ERROR;
+    }
     request.name = status->app->name;
     request.owner = status->app->owner;
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
     request.any_revision = true;
-    const int code = app_change(command, &request, &reply);
-    rpc_reply_fini(&reply);
-    if (code != EXIT_DONE) {
-        return code;
+    request.purge = deletion->purge;
+    int code = app_change(command, &request, &reply);
+    if (code == EXIT_DONE) {
+        const Fly__V1__App *destroyed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        command_did(command, "the app %s is destroyed", status->app->name);
+        say_kept_volumes(command, status->app->current);
+        code = wait_for_replicas(command, status);
+        if (code == EXIT_DONE && destroyed != NULL) {
+            deletion_report_app(command, deletion, destroyed);
+        }
     }
-    command_did(command, "the app %s is destroyed", status->app->name);
-    say_kept_volumes(command, status->app->current);
-    return wait_for_replicas(command, status);
+    rpc_reply_fini(&reply);
+    return code;
 }
 
 /* Hosts may still store the settings and secrets of an app that lost its replicas before 0.13.0. */
-static int destroy_releases(struct command *command, const char *name)
+static int destroy_releases(struct command *command, const char *name,
+                            const struct deletion *deletion)
 {
     Fly__V1__ReleasesRequest list = FLY__V1__RELEASES_REQUEST__INIT;
     Fly__V1__DropReleasesRequest drop = FLY__V1__DROP_RELEASES_REQUEST__INIT;
@@ -84,22 +98,43 @@ static int destroy_releases(struct command *command, const char *name)
     if (!stored) {
         return app_fail_without_record(command, name);
     }
+    if (!deletion->yes && !command_confirm(command, "Destroy the app %s permanently?", name)) {
+        return EXIT_ERROR;
+    }
+    if (!deletion->purge) {
+        command_say(command, "the app has no record, so the trash cannot keep it");
+    }
     (void)command_call(command, &rpc_edge_drop_releases, &drop.base, true, &reply, &code);
     rpc_reply_fini(&reply);
     return code;
 }
 
+static void take(int key, const char *value, void *user)
+{
+    struct deletion *deletion = user;
+
+    (void)value;
+    *(key == KEY_PURGE ? &deletion->purge : &deletion->yes) = true;
+}
+
 int apps_destroy_main(int argc, char **argv)
 {
+    static const struct argp_option options[] = {
+        DELETION_PURGE_OPTION(KEY_PURGE), CONFIRM_OPTION(KEY_YES), {0}};
+    struct deletion deletion = {.purge = false};
     const struct command_spec spec = {
         .name = "flyrpc apps destroy",
         .example = "shop",
         .args_doc = "NAME",
         .doc = "Destroys an app with its releases, secrets and schedules. Volumes are kept.\v"
+               "For 7 days, 'flyrpc trash restore' brings back the last release with its secrets. "
                "The replicas stop gracefully, and the command waits for them. An unreachable host "
                "stops its replicas when it returns.",
         .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = take,
+        .user = &deletion,
     };
     struct command command;
     struct app_view view = {0};
@@ -108,14 +143,14 @@ int apps_destroy_main(int argc, char **argv)
     const char *name = command_plain(command.words[0]);
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && app_exists(view.app)) {
-        code = destroy_record(&command, view.status);
+        code = destroy_record(&command, view.status, &deletion);
     } else if (code == EXIT_DONE) {
-        code = view.app->revision == 0 ? destroy_releases(&command, name)
+        code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)
                                        : app_fail_missing(&command, name);
     }
     if (code == EXIT_DONE && command.json) {
-        command_put_json(
-            json_pack("{s:s,s:i}", "name", name, "destroyed", (int)view.status->n_replicas));
+        command_put_json(deletion_shape(&deletion, json_pack("{s:s,s:i}", "name", name, "destroyed",
+                                                             (int)view.status->n_replicas)));
     } else if (code == EXIT_DONE) {
         command_put_line("destroyed", name);
     }

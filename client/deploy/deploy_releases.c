@@ -55,7 +55,7 @@ static bool is_valid(const Fly__V1__App *record, const Fly__V1__Release *of)
            (record->rollout == NULL || !contradicts(record->rollout->release, of));
 }
 
-static struct deploy_release describe(const Fly__V1__Release *of)
+struct deploy_release deploy_release_describe(const Fly__V1__Release *of)
 {
     struct deploy_release one = {.number = of->number,
                                  .time_ms = of->time_ms,
@@ -94,9 +94,9 @@ static void insert(struct deploy_release *list, size_t *count, size_t max,
         }
         *count -= *count == max; /* the oldest one makes way */
         memmove(one + 1, one, ((*count)++ - at) * sizeof *one);
-        *one = describe(of);
+        *one = deploy_release_describe(of);
     } else if (strcmp(one->digest, of->digest) != 0 && of->time_ms > one->time_ms) {
-        *one = describe(of);
+        *one = deploy_release_describe(of);
     }
     one->vms += strcmp(one->digest, of->digest) == 0 ? host->vms : 0;
 }
@@ -177,11 +177,6 @@ void deploy_release_mix(struct deploy_release *release, const void *data, size_t
 
 /* --- all of one --- */
 
-struct keys {
-    uint8_t own[crypto_box_PUBLICKEYBYTES];
-    uint8_t secret[crypto_box_SECRETKEYBYTES];
-};
-
 /* What a program was read from: it is used until the process ends. */
 struct read {
     Fly__V1__Workload *workload;
@@ -189,7 +184,7 @@ struct read {
     uint8_t arena[ENV_ARENA_SIZE] __attribute__((aligned(16)));
 };
 
-static bool read_variables(struct variables *out, struct read *now, const struct keys *keys,
+static bool read_variables(struct variables *out, struct read *now, const struct deploy_keys *keys,
                            ProtobufCBinaryData box)
 {
     struct fly_arena arena = fly_arena_over(now->arena, sizeof now->arena);
@@ -208,15 +203,15 @@ static bool read_variables(struct variables *out, struct read *now, const struct
     return true;
 }
 
-static bool read_one(struct program *program, const struct keys *keys,
-                     const Fly__V1__HostRelease *host)
+bool deploy_release_open(struct program *program, const struct deploy_keys *keys,
+                         ProtobufCBinaryData workload, ProtobufCBinaryData env)
 {
     struct read *now = deploy_allocate(sizeof *now);
 
-    now->workload = fly__v1__workload__unpack(NULL, host->workload.len, host->workload.data);
+    now->workload = fly__v1__workload__unpack(NULL, workload.len, workload.data);
     const Fly__V1__Workload *w = now->workload;
-    if (w == NULL || host->workload.len == 0 ||
-        (w->env_commitment.len > 0 && !read_variables(&program->variables, now, keys, host->env))) {
+    if (w == NULL || workload.len == 0 ||
+        (w->env_commitment.len > 0 && !read_variables(&program->variables, now, keys, env))) {
         return false;
     }
     program->workload = *w;
@@ -231,7 +226,7 @@ int deploy_release_read(struct program *program, struct command *command, const 
 {
     Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
     struct rpc_reply reply = {0};
-    struct keys keys;
+    struct deploy_keys keys;
     bool found = false;
     int code = EXIT_DONE;
 
@@ -245,7 +240,8 @@ int deploy_release_read(struct program *program, struct command *command, const 
     if (command_call(command, &rpc_edge_releases, &request.base, false, &reply, &code) == FLY_OK) {
         const Fly__V1__ReleasesReply *told = (const Fly__V1__ReleasesReply *)reply.message;
         for (size_t i = 0; i < told->n_releases && !found; i++) {
-            found = read_one(program, &keys, told->releases[i]);
+            found = deploy_release_open(program, &keys, told->releases[i]->workload,
+                                        told->releases[i]->env);
         }
         if (!found) {
             command_say(command, "release %u of %s cannot be read: %s%s", number, app,

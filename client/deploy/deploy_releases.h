@@ -5,6 +5,8 @@
 #ifndef FLY_CLIENT_DEPLOY_RELEASES_H
 #define FLY_CLIENT_DEPLOY_RELEASES_H
 
+#include <sodium.h>
+
 #include "client/cli/command.h"
 #include "client/spec/launch_options.h"
 #include "client/spec/vm_size.h"
@@ -60,6 +62,15 @@ void deploy_release_mix(struct deploy_release *release, const void *data, size_t
  * a host that may have it does not answer. */
 int deploy_release_read(struct program *program, struct command *command, const char *owner,
                         const char *app, uint32_t number, const char *digest);
+/* What a host seals the variables of a stored process for. */
+struct deploy_keys {
+    uint8_t own[crypto_box_PUBLICKEYBYTES];
+    uint8_t secret[crypto_box_SECRETKEYBYTES];
+};
+/* Fills an empty `program` from a host's answer. False: the answer is damaged. */
+bool deploy_release_open(struct program *program, const struct deploy_keys *keys,
+                         ProtobufCBinaryData workload, ProtobufCBinaryData env);
+struct deploy_release deploy_release_describe(const Fly__V1__Release *of);
 /* Asks the hosts to drop one stored process. Failures are ignored. */
 void deploy_releases_drop(struct command *command, const char *owner, const char *app,
                           uint32_t number, const char *digest);

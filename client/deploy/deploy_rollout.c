@@ -8,6 +8,7 @@
 #include "client/deploy/deploy_stage.h"
 #include "client/deploy/deploy_volumes.h"
 #include "client/deploy/deploy_watch.h"
+#include "client/trash/merges.h"
 
 enum { CONFLICT_PAUSE_MS = 100 };
 
@@ -196,9 +197,27 @@ static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest
     }
 }
 
+static struct merges_target describe_merges(const struct deploy_target *t)
+{
+    struct merges_process *processes = deploy_allocate(t->process_count * sizeof *processes);
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        const struct deploy_process *p = &t->processes[i];
+        processes[i] = (struct merges_process){p->name, &p->program->workload, p->slice};
+    }
+    return (struct merges_target){.command = t->command,
+                                  .name = t->name,
+                                  .owner = t->owner,
+                                  .processes = processes,
+                                  .process_count = t->process_count,
+                                  .is_new = t->live == NULL};
+}
+
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
+    struct merges_target merges = {.process_count = 0};
+    json_t *reports = NULL;
     int code = deploy_volumes_locate(t);
 
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
@@ -209,9 +228,15 @@ static int deploy(struct deploy_target *t)
         if (app_service_is_project(request.rollout->release) && t->live != NULL) {
             say_changed_services(t);
         }
+        merges = describe_merges(t);
+        reports = merges_before(&merges);
         code = start(t, &request);
     }
-    code = code == EXIT_DONE ? deploy_watch_rollout(t, request.id) : code;
+    if (code == EXIT_DONE) {
+        code = deploy_watch_rollout(t, request.id);
+        merges_report(&merges, reports, t->detaches);
+    }
+    json_decref(reports);
     return code;
 }
 

@@ -249,6 +249,9 @@ bool deploy_volumes_need_release(const struct deploy_target *t)
 static const Fly__V1__AppProcess *live_of(const struct deploy_target *t,
                                           const struct deploy_process *p)
 {
+    if (p->destroyed != NULL) {
+        return p->destroyed;
+    }
     return p == &t->processes[0] && t->live != NULL ? t->live->processes[0]
                                                     : deploy_target_live(t, p->name);
 }
@@ -324,7 +327,8 @@ static void find_owned(const struct deploy_target *t, const struct deploy_proces
     const bool is_new = t->live == NULL && t->current == NULL && p->count <= 1 &&
                         t->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
     /* A deploy or a rollback carries over only the main process's volumes by itself. */
-    const bool inherits = live != NULL && p != &t->processes[0] && t->of.number != t->live->number;
+    const bool inherits =
+        t->live != NULL && p != &t->processes[0] && t->of.number != t->live->number;
 
     for (size_t i = 0; i < w->n_volumes; i++) {
         if (image_volume_is(w, w->volumes[i])) {

@@ -109,6 +109,8 @@ static void answer(struct agent *a, const struct job *job)
         releases_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_STANDBY) {
         standbys_answer(a, job->upload.bytes, job->ticket);
+    } else if (job->question == AGENT_TRASH) {
+        trash_answer(a, &job->upload, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {
@@ -183,9 +185,11 @@ static void *run(void *user)
     struct agent *a = user;
 
     volumes_begin(a);
+    trash_start(a);
     local_scan(a);
     loop_set(&a->loop, &a->sweep, AGENT_UNUSED_S * 1000);
     loop_run(&a->loop);
+    trash_stop(a);
     return NULL;
 }
 
@@ -197,30 +201,6 @@ static char *copy_text(const char *text)
 
     FLY_CHECK(copy != NULL || text == NULL);
     return copy;
-}
-
-static enum fly_status find_programs(struct agent *a, const struct agent_config *given,
-                                     struct fly_error *error)
-{
-    const char *missing = agent_missing(given->runtime);
-    char useless[PATH_MAX];
-
-    if (missing != NULL) {
-        return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", missing);
-    }
-    if (given->useless == NULL && agent_find_program("flyuseless", useless)) {
-        a->config.useless = copy_text(useless);
-    }
-    if (given->keeper != NULL) {
-        return fly_copy_string(a->keeper, sizeof a->keeper, given->keeper)
-                   ? FLY_OK
-                   : fly_error_set(error, FLY_INVALID_ARGUMENT,
-                                   "the path to flykeeper is too long");
-    }
-    return agent_find_program("flykeeper", a->keeper)
-               ? FLY_OK
-               : fly_error_set(error, FLY_FAILED_PRECONDITION,
-                               "flykeeper, which runs VMs, is missing: install it beside flynode");
 }
 
 static enum fly_status open_folders(struct agent *a, const char *dir, struct fly_error *error)
@@ -326,7 +306,7 @@ static enum fly_status create_here(struct agent **out, const struct agent_config
     volumes_init(a);
     retained_logs_init(&a->logs);
     state_read_boot_id(a->boot_id);
-    enum fly_status status = find_programs(a, config, error);
+    enum fly_status status = programs_find(a, config, error);
     status = status == FLY_OK ? open_folders(a, config->dir, error) : status;
     if (status == FLY_OK && !(open_loop(a) && start_thread(a))) {
         status = fly_error_set(error, FLY_RESOURCE_EXHAUSTED, "agent: %s", strerror(errno));

@@ -15,6 +15,7 @@
  *   folders/HEX/    what workloads name as their folder, and who may (folders.c)
  *   images/         layers of images (layers.c)
  *   volumes/        disks that outlive VMs (volume/volume.h)
+ *   volumes/.trash/ deleted data (node/trash/store.h)
  *   links           the socket at which keepers ask the node for a link
  * (node/keeper/private/links.h)
  *
@@ -79,9 +80,10 @@ enum agent_question {
      */
     AGENT_USAGE,
     AGENT_STANDBY, /* `bytes`: a packed fly.v1.StandbyOrder */
+    AGENT_TRASH,   /* `bytes`: a packed fly.v1.TrashQuestion; answers in pages, as AGENT_VOLUMES */
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_STANDBY,
+    AGENT_QUESTION_LAST = AGENT_TRASH,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

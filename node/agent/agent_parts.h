@@ -26,6 +26,9 @@
 
 /* Beside this program, or where it is installed. */
 bool agent_find_program(const char *name, char out[static PATH_MAX]);
+/* Sets a->keeper, and a->config.useless unless it is given. */
+enum fly_status programs_find(struct agent *a, const struct agent_config *given,
+                              struct fly_error *error);
 /* Whether the host has the program that a description begins with, as far as that can be told
  * without running it. UNIMPLEMENTED: it lacks the one that `error` names. */
 enum fly_status programs_check(struct agent *a, struct fly_bytes description,
@@ -157,6 +160,7 @@ struct agent {
     struct retained_logs logs;
     struct standbys *standbys; /* NULL until they are first needed */
     struct pressure *pressure;
+    struct agent_trash *trash; /* while the thread runs */
     struct loop loop;
     struct loop_watch wake;
     struct loop_watch links; /* keepers come there */
@@ -257,7 +261,8 @@ enum fly_status folders_grant(struct agent *a, const char *subject,
                               const struct fly_workload *digest, struct fly_error *error);
 /* Removes what no description names, and what was left unfinished. */
 void folders_sweep(struct agent *a);
-/* Whether the disk has room for `what`, which is so large. RESOURCE_EXHAUSTED: it has not. */
+/* Whether the disk has room for `what`, which is so large, if need be by evicting entries of the
+ * trash. RESOURCE_EXHAUSTED: it has not. */
 enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *what,
                                    struct fly_error *error);
 /* The space that must be free for a VM's thin disk: a stated size, or a part of the default. */
@@ -303,16 +308,24 @@ void images_sweep(struct agent *a);
 
 /* --- releases.c: what stays of apps --- */
 
+struct workload_pins {
+    struct fly_workload *digests;
+    size_t count;
+};
 struct release;
 struct releases {
     struct release *list;
     size_t count;
+    struct workload_pins pins; /* of the trash; only if all apps were asked for */
 };
 /* The stored releases of all apps with this name, or with "" of all apps. False: some may be
  * missing. releases_free in every case. */
 bool releases_find(struct agent *a, const char *app, struct releases *out);
 void releases_free(struct releases *of);
-/* Whether the description is one of the last of its app, and stays though no VM has it. */
+/* `info` is that of a description's file. */
+bool releases_is_dropped(const struct stat *info);
+/* Whether the description is one of the last of its app or in the trash, and so stays though no VM
+ * has it. */
 bool releases_keep(const struct releases *of, const struct fly_workload *workload);
 /* Whether a stored release of the app uses the directory. */
 bool releases_use_folder(struct agent *a, const char *owner, const char *app,
@@ -365,6 +378,17 @@ void volumes_close(struct agent *a);
 /* AGENT_VOLUMES and AGENT_TRANSFER */
 void volumes_answer(struct agent *a, enum agent_question question, const struct agent_upload *about,
                     uint64_t ticket);
+
+/* --- trash/: deleted data --- */
+
+void trash_start(struct agent *a);
+/* Restores that are in progress go on. */
+void trash_stop(struct agent *a);
+/* AGENT_TRASH. The first `about->offset` is 0; an answer with `comes` has the next in `have`. */
+void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ticket);
+/* Appends the workloads that entries keep. False: some may be missing. */
+bool pins_read_all(const struct agent *a, struct workload_pins *out);
+bool pins_include(const struct workload_pins *pins, const struct fly_workload *digest);
 
 /* --- link_socket.c: where keepers ask for links --- */
 

@@ -23,6 +23,7 @@
 #include "node/agent/agent_parts.h"
 #include "node/agent/unpack.h"
 #include "node/keeper/fs/host_space.h"
+#include "node/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -72,6 +73,16 @@ bool folders_sent(struct agent *a, const char *subject, const struct fly_workloa
     return sent && utimensat(a->folders.dir.fd, name, NULL, 0) == 0;
 }
 
+/* Whether the trash has given back what the disk lacks for `size`. */
+static bool takes_from_trash(const struct agent *a, const struct host_space *host, uint64_t size)
+{
+    const uint64_t overdrawn =
+        host->free_bytes < host->reserve_bytes ? host->reserve_bytes - host->free_bytes : 0;
+
+    return trash_make_room_at(a->volumes.dir.fd, TRASH_DIRECTORY,
+                              size - host->spare_bytes + overdrawn);
+}
+
 /* For the rest of a folder, or a VM's disk: others come in at the same time. */
 enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *what,
                                    struct fly_error *error)
@@ -79,7 +90,7 @@ enum fly_status folders_check_disk(struct agent *a, uint64_t size, const char *w
     struct host_space host;
 
     if (!host_space_read(a->folders.dir.dir, &host) ||
-        (host.spare_bytes >= size && !host.lacks_inodes)) {
+        (!host.lacks_inodes && (host.spare_bytes >= size || takes_from_trash(a, &host, size)))) {
         return FLY_OK;
     }
     if (host.spare_bytes >= size) {

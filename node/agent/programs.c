@@ -168,3 +168,28 @@ enum fly_status programs_check(struct agent *a, struct fly_bytes description,
     const char *program = read_interpreter(a, w, interpreter) ? interpreter : w->command[0];
     return is_there(program) ? FLY_OK : fly_error_set(error, FLY_UNIMPLEMENTED, "%s", program);
 }
+
+enum fly_status programs_find(struct agent *a, const struct agent_config *given,
+                              struct fly_error *error)
+{
+    const char *missing = agent_missing(given->runtime);
+    char useless[PATH_MAX];
+
+    if (missing != NULL) {
+        return fly_error_set(error, FLY_FAILED_PRECONDITION, "%s", missing);
+    }
+    if (given->useless == NULL && agent_find_program("flyuseless", useless)) {
+        a->config.useless = strdup(useless);
+        FLY_CHECK(a->config.useless != NULL);
+    }
+    if (given->keeper != NULL) {
+        return fly_copy_string(a->keeper, sizeof a->keeper, given->keeper)
+                   ? FLY_OK
+                   : fly_error_set(error, FLY_INVALID_ARGUMENT,
+                                   "the path to flykeeper is too long");
+    }
+    return agent_find_program("flykeeper", a->keeper)
+               ? FLY_OK
+               : fly_error_set(error, FLY_FAILED_PRECONDITION,
+                               "flykeeper, which runs VMs, is missing: install it beside flynode");
+}

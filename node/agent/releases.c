@@ -58,6 +58,11 @@ struct release {
     bool live; /* a VM uses a process of its release */
 };
 
+bool releases_is_dropped(const struct stat *info)
+{
+    return info->st_mtim.tv_sec == DROPPED_S;
+}
+
 static void add(void *user, const struct fly_workload *digest, const Fly__V1__Workload *w,
                 const struct stat *info)
 {
@@ -77,7 +82,7 @@ static void add(void *user, const struct fly_workload *digest, const Fly__V1__Wo
                           .reservation = RESERVATION_OF(of),
                           .time_ms = of->time_ms,
                           .service = w->service != NULL,
-                          .dropped = info->st_mtim.tv_sec == DROPPED_S};
+                          .dropped = releases_is_dropped(info)};
     (void)fly_copy_string(r->owner, sizeof r->owner, w->owner);
     (void)fly_copy_string(r->app, sizeof r->app, of->app);
     (void)fly_copy_string(r->digest, sizeof r->digest, of->digest);
@@ -141,7 +146,8 @@ bool releases_find(struct agent *a, const char *app, struct releases *out)
     struct retention retention = {0};
 
     *out = (struct releases){.count = 0};
-    const bool all = store_each_of_app(a, app, add, out);
+    const bool all =
+        store_each_of_app(a, app, add, out) && (app[0] != '\0' || pins_read_all(a, &out->pins));
     for (size_t i = 0; i < out->count; i++) {
         out->list[i].used = store_uses(a, &out->list[i].workload) > 0;
     }
@@ -163,6 +169,7 @@ bool releases_find(struct agent *a, const char *app, struct releases *out)
 void releases_free(struct releases *of)
 {
     free(of->list);
+    free(of->pins.digests);
 }
 
 bool releases_keep(const struct releases *of, const struct fly_workload *workload)
@@ -173,7 +180,7 @@ bool releases_keep(const struct releases *of, const struct fly_workload *workloa
             return true;
         }
     }
-    return false;
+    return pins_include(&of->pins, workload);
 }
 
 bool releases_use_folder(struct agent *a, const char *owner, const char *app,

@@ -8,7 +8,7 @@ extern const struct front_method backup_methods[], backup_worker_methods[];
 extern const struct front_method domain_methods[];
 extern const struct front_method sign_in_code_methods[], notify_methods[];
 extern const struct front_method usage_methods[];
-extern const struct front_method key_methods[];
+extern const struct front_method key_methods[], trash_methods[];
 extern const struct front_method app_change_methods[], app_read_methods[], builtin_methods[],
     cluster_methods[], cordon_methods[], deploy_methods[], exec_methods[], history_methods[],
     image_methods[], keeper_methods[], launch_methods[], lifecycle_methods[], log_methods[],
@@ -32,6 +32,7 @@ static const struct front_method *const tables[] = {
     token_methods,      trace_methods,         tunnel_methods,         upload_methods,
     volume_methods,     watch_methods,         domain_methods,         usage_methods,
     key_methods,        standby_methods,       standby_copies_methods, standby_receiver_methods,
+    trash_methods,
 };
 
 enum { SLOTS = 512 };

@@ -273,6 +273,8 @@ bool node_agent_host(void *user, struct host_facts *out)
     }
     facts_read(&n->facts, out);
     facts_read_disk(geteuid() == 0 ? n->config->state : AGENT_STATE, out);
+    const uint64_t free_bytes = out->disk_free_bytes + trash_gauge_read(&n->agent.trash, n->fetch);
+    out->disk_free_bytes = free_bytes < out->disk_bytes ? free_bytes : out->disk_bytes;
     out->slice = n->tag;
     (void)fly_copy_string(out->machine, sizeof out->machine, n->reconcile.host_name);
     return true;
@@ -432,6 +434,7 @@ void node_agent_fini(struct node *n)
     node_cache_close(n);
     node_launch_fini(n);
     fetch_destroy(n->fetch);
+    n->fetch = NULL;
     log_pages_destroy(a->logs);
     facts_close(&n->facts);
     execs_destroy(n->execs);

@@ -25,6 +25,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
+#include "fly/v1/trash.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "node/front/core/method.h"
@@ -82,6 +83,8 @@ enum fly_status node_builtin_make(struct node *n, struct fly_error *error)
     describe(b, rpc_checks_serve(NULL, NULL));
     describe(b, rpc_notifications_serve(NULL, NULL));
     describe(b, rpc_sign_in_codes_serve(NULL, NULL));
+    describe(b, rpc_trash_serve(NULL, NULL));
+    describe(b, rpc_trash_nodes_serve(NULL, NULL));
     describe(b, rpc_builtin_health(b->board));
     describe(b, rpc_builtin_metrics());
     set_all(b, false);

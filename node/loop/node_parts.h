@@ -22,6 +22,7 @@
 #include "node/folder/identity.h"
 #include "node/folder/peers_file.h"
 #include "node/front/front.h"
+#include "node/front/trash/gauge.h"
 #include "node/host/accept_loss.h"
 #include "node/host/descriptor_shares.h"
 #include "node/host/facts.h"
@@ -107,6 +108,7 @@ struct node_agent {
     enum { RECORDS_NONE, RECORDS_CACHE, RECORDS_LOG } source; /* of the records that it has */
 
     uint8_t env_key[ENV_KEY_SIZE]; /* as it was asked for last */
+    struct trash_gauge trash;
 };
 
 /* The VMs that the agent knows of. Times are of the boot clock. */

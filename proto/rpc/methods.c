@@ -25,6 +25,7 @@
 #include "fly/v1/slice.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "fly/v1/standby_nodes.rpc.h"
+#include "fly/v1/trash.rpc.h"
 #include "fly/v1/volume_transfers.rpc.h"
 #include "fly/v1/work.rpc.h"
 #include "proto/base/check.h"
@@ -43,6 +44,7 @@ const struct rpc_method *const rpc_methods[] = {
     RPC_SIGN_IN_CODES_METHODS, RPC_CHECKS_METHODS,
     RPC_NOTIFICATIONS_METHODS, RPC_VOLUME_TRANSFERS_METHODS,
     RPC_STANDBY_METHODS,       RPC_STANDBY_NODES_METHODS,
+    RPC_TRASH_METHODS,         RPC_TRASH_NODES_METHODS,
 };
 const size_t rpc_method_count = FLY_ARRAY_COUNT(rpc_methods);
 
@@ -72,6 +74,8 @@ static const struct rpc_method *const known[] = {
     RPC_VOLUME_TRANSFERS_METHODS,
     RPC_STANDBY_METHODS,
     RPC_STANDBY_NODES_METHODS,
+    RPC_TRASH_METHODS,
+    RPC_TRASH_NODES_METHODS,
 };
 
 const struct rpc_method *const *rpc_methods_known(size_t *count)

@@ -51,6 +51,29 @@ survives "" "$tmp/old" fill ""
 survives "" "$tmp/old" seed 0 0
 survives "$tmp/old" "$tmp/new" seed 0 0
 
+step "files that a merge removes are in the trash first, also if it is killed, and their recovery replaces nothing"
+image=$tmp/host/ann/site/disk
+mkdir -p "${image%/*}"
+recover() { (cd "${image%/*}" && flylayer volume recover "$tmp/volume/data" <"$archive"); }
+for turn in 1 2 3 4; do
+    new_volume
+    rm -rf "$tmp/host/.trash"
+    expect_exit 0 in_volume "$tmp/old" flylayer volume seed 0 0 "$image"
+    chown 33:34 "$tmp/volume/data/gone"{,/file}
+    killed_at '?rename,?renameat,renameat2' "$turn" "$tmp/new" seed 0 0 "$image" || fail "it was not killed"
+    expect_exit 0 in_volume "$tmp/new" flylayer volume seed 0 0 "$image"
+    same_as "$tmp/new"
+    archive=$(find "$tmp/host/.trash" -name data | head -n 1)
+    expect_equal "$(tar -tf "$archive" | sort | xargs)" "gone/ gone/file swap/file text" "the archive"
+done
+expect_exit 1 recover
+expect_text "$err" "other files now have 2 of the paths"
+expect_equal "$(cat "$tmp/volume/data"/{gone/file,swap,text/file} | xargs)" "one two two" "the files"
+expect_equal "$(stat -c %u:%g "$tmp/volume/data/gone"{,/file} | xargs)" "33:34 33:34" "the owners"
+rm -r "$tmp/volume/data"/{swap,text}
+expect_exit 0 recover
+expect_equal "$(cat "$tmp/volume/data"/{swap/file,text} | xargs)" "one one" "the remaining files"
+
 step "only a first copy takes the project's attributes, also if it is killed, and links lead them nowhere"
 cp -a "$tmp/new" "$tmp/owned"
 printf '%s\0' "33 34 $((8#750)) 1000 " "35 36 $((8#4600)) 2000 swap" "7 7 0 1 link" "7 7 0 1 ../data/added" \

@@ -112,6 +112,11 @@ echo two | tee "$box"/{data/{updated,both,added},data/pg/{base/table,postgresql.
 rm "$box/data/removed"
 sql data/store "insert into t values (1)"
 stack_deploy "$box"
+expect_text "$err" "removed 1 file from volume"
+expect_text "$err" "  /data/removed"
+expect_text "$err" "the project's version of /data/both"
+expect_text "$err" "the project's version of /data/store"
+trash_id=$(sed -n 's/.*flyrpc trash restore //p' "$err")
 says reader 'cd /data; cat updated added created edited both both.flylight-new' $'two\ntwo\nservice\nservice\nservice\ntwo'
 says writer 'cat /app/a /etc/single.ini; test ! -e /data/removed && echo service >/etc/single.ini' $'two\ntwo'
 says writer 'cksum /data/store; cat /data/pg/base/table /data/pg/postgresql.conf' "$store"$'\none\ntwo'
@@ -120,11 +125,22 @@ expect_exit 0 fly logs box
 expect_text "$out" "both was changed by both the service and the project"
 expect_text "$out" "store belongs to a database"
 
+step "the trash returns the removed file to the mounted volume"
+expect_exit 0 fly trash restore "$trash_id"
+says writer 'cat /data/removed; stat -c %u /data/removed; rm /data/removed' $'one\n1000'
+
 step "a rollback returns to the old files, and a link in the volume leads no file elsewhere"
 says writer 'mv /data/pg /data/moved && ln -s moved /data/pg' ""
 expect_exit 0 fly rollback box
 says writer 'cd /data; cat updated removed created /etc/single.ini moved/postgresql.conf' $'one\none\nservice\nservice\ntwo'
 says reader 'cat /elsewhere/assets/new' new
+
+step "removed files can also become a volume of their own"
+expect_exit 0 fly trash list --json
+expect_json 'map([.kind, .detail]) == [["files", "added"]]'
+expect_exit 0 fly trash restore "$(json_get '.[0].id')" --name rescued
+expect_exit 0 fly volume export rescued "$tmp/rescued.tar"
+expect_equal "$(tar -xOf "$tmp/rescued.tar" ./added)" two "the rescued file"
 
 step "a volume has one app, unless a file marks it as external"
 mkdir "$tmp/copy"
@@ -146,3 +162,10 @@ stack_is copy '.app.current.externalVolumes == ["box_site.files"]' || fail "the 
 describe_copy '"site:/site"' ""
 stack_deploy "$tmp/copy"
 stack_is copy '.app.current.externalVolumes == null' || fail "the volume is still external"
+
+step "a project returns from the trash with its external volume"
+describe_copy '"site:/site"' ", external: true"
+stack_deploy "$tmp/copy"
+expect_exit 0 fly apps destroy copy
+expect_exit 0 fly trash restore copy
+expect_exit 0 fly exec copy -- cat /site/assets/new

@@ -78,6 +78,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Admin/RevokeJoinToken]=admin [Keys/List]="read admin" [Keys/Change]=admin
     [Edge/Renew]="regions launch run exec read destroy watch admin" [Edge/Invite]=admin [Edge/CreateToken]="regions launch run exec read destroy watch admin"
     [Council/Replicas]=read [Council/Settle]=admin [Council/Rescue]=admin [Work/Change]=run [Work/Read]=read
+    [Trash/List]=read [Trash/Restore]=run [Trash/Read]=run [Trash/Empty]=destroy
     [VolumeTransfers/Export]=run [VolumeTransfers/Import]=run
     [Deploys/Start]=run [Deploys/Upload]=run [Deploys/Get]="read run" [Deploys/Cancel]=run
     [Edge/Tokens]=admin [Edge/RevokeToken]=admin [Edge/Cordon]=admin [Edge/Trace]=read
@@ -86,7 +87,7 @@ declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Wor
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
     [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
-    [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer
+    [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer [TrashNodes/Ask]=edge
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
     [BackupNodes/Exchange]="edge peer"
     [StandbyNodes/Exchange]=peer [StandbyNodes/Copies]=edge

@@ -19,6 +19,7 @@
 #include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
 #include "client/command/cluster/doctor_nodes.h"
+#include "client/command/cluster/doctor_trash.h"
 #include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
 #include "fly/v1/admin.rpc.h"
@@ -313,6 +314,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         look_at_runtimes(d);
         look_at_apps(d);
         look_at_volumes(d);
+        doctor_check_trash(d, now_ms);
         look_at_standbys(d);
         backup_findings(d->command, put_backup_finding, d);
     }

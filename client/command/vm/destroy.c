@@ -3,6 +3,7 @@
 
 #include "client/apps/app_lifecycle.h"
 #include "client/cli/command.h"
+#include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/cli/vm_word.h"
@@ -11,6 +12,8 @@
 
 COMMAND_MAIN(command_destroy)
 {
+    static const struct argp_option options[] = {CONFIRM_OPTION(0x200), {0}};
+    bool yes = false;
     const struct command_spec spec = {
         .name = "flyrpc destroy",
         .args_doc = "VM",
@@ -21,6 +24,9 @@ COMMAND_MAIN(command_destroy)
                "lost: run the command again.",
         .words_min = 1,
         .words_max = 1,
+        .options = options,
+        .take = command_take_flag,
+        .user = &yes,
     };
     Fly__V1__DestroyRequest request = FLY__V1__DESTROY_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -31,7 +37,11 @@ COMMAND_MAIN(command_destroy)
 
     command_begin(&command, &spec, argc, argv);
     request.vm = (char *)(uintptr_t)command_vm_word_strict(&command, 0, vm);
-    if (command_try(&command, &rpc_edge_destroy, &request.base, &reply, &failure) != FLY_OK) {
+    if (!yes &&
+        !command_confirm(&command, "Destroy VM %s with its disk permanently?", request.vm)) {
+        code = EXIT_ERROR;
+    } else if (command_try(&command, &rpc_edge_destroy, &request.base, &reply, &failure) !=
+               FLY_OK) {
         code = command_fail_vm(&command, &failure, true);
     } else {
         const Fly__V1__DestroyReply *message = (const Fly__V1__DestroyReply *)reply.message;

@@ -5,6 +5,7 @@
 
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
+#include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/command/vm/volume_transfer.h"
@@ -13,6 +14,7 @@
 #include "client/lib/output/text.h"
 #include "client/standby/commands.h"
 #include "client/standby/listing.h"
+#include "client/trash/deletion.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
@@ -20,14 +22,8 @@
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
-enum {
-    KEY_MACHINE = 0x200,
-    KEY_USER,
-    KEY_OLD,
-    LOOK_AGAIN_MS = 200,
-    LOOK_MS = 1000,
-    CELL_SIZE = 96
-};
+enum { KEY_MACHINE = 0x200, KEY_USER, KEY_OLD, KEY_PURGE, KEY_YES };
+enum { LOOK_AGAIN_MS = 200, CELL_SIZE = 96 };
 
 static int by_name(const void *x, const void *y)
 {
@@ -182,36 +178,6 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
-static bool is_attached(const Fly__V1__HostVolume *v, const char *vm)
-{
-    bool attached = strcmp(v->vm, vm) == 0;
-
-    for (size_t i = 0; i < v->n_vms; i++) {
-        attached = attached || strcmp(v->vms[i], vm) == 0;
-    }
-    return attached;
-}
-
-void command_put_volumes(struct command *command, const Fly__V1__Vm *vm)
-{
-    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    char line[160];
-
-    if (vm->workload.len > 0 && session_call(&command->session, &rpc_edge_volumes, &request.base,
-                                             LOOK_MS, &reply, NULL) == FLY_OK) {
-        const Fly__V1__VolumesReply *told = (const Fly__V1__VolumesReply *)reply.message;
-        for (size_t i = 0; i < told->n_volumes; i++) {
-            if (is_attached(told->volumes[i], vm->id)) {
-                (void)snprintf(line, sizeof line, "%.63s, so the VM stays on its machine",
-                               told->volumes[i]->name);
-                command_put_line("volume", line);
-            }
-        }
-    }
-    rpc_reply_fini(&reply);
-}
-
 /* --- changes --- */
 
 static const struct {
@@ -233,9 +199,9 @@ static const struct {
      "with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE},
     {"flyrpc volume remove", "removed", "NAME [SNAPSHOT]",
-     "Permanently removes a snapshot. Without a snapshot number, removes the volume and all its "
-     "snapshots.\v"
-     "There is no confirmation prompt. A volume that is attached to a VM cannot be removed. Needs "
+     "Moves a volume with its snapshots to the trash, or permanently removes one snapshot.\v"
+     "For 7 days, 'flyrpc trash restore' brings the volume back. A volume that is attached to a VM "
+     "cannot be removed. Needs "
      "a token with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
     {"flyrpc volume grow", "grown", "NAME SIZE",
@@ -250,6 +216,7 @@ struct target {
     const char *machine;
     const char *user;
     bool old;
+    struct deletion deletion;
 };
 
 static void take(int key, const char *value, void *user)
@@ -258,9 +225,11 @@ static void take(int key, const char *value, void *user)
 
     if (key == KEY_OLD) {
         target->old = true;
-        return;
+    } else if (key == KEY_PURGE || key == KEY_YES) {
+        *(key == KEY_PURGE ? &target->deletion.purge : &target->deletion.yes) = true;
+    } else {
+        *(key == KEY_MACHINE ? &target->machine : &target->user) = value;
     }
-    *(key == KEY_MACHINE ? &target->machine : &target->user) = value;
 }
 
 static uint32_t read_number(const struct command *command)
@@ -351,8 +320,8 @@ static const Fly__V1__HostVolume *wait_for(struct command *command,
 }
 
 /* The exit code. *v: the volume afterwards; NULL: it is gone. */
-static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, struct rpc_reply *reply,
-                  const Fly__V1__HostVolume **v)
+static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
+                  struct deletion *deletion, struct rpc_reply *reply, const Fly__V1__HostVolume **v)
 {
     const Fly__V1__VolumeChange wanted = q->change;
     const bool goes = wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
@@ -368,6 +337,9 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, stru
     (void)fly_copy_string(machine, sizeof machine, (*v)->machine);
     q->machine = machine;
     q->change = wanted;
+    if (!deletion_confirm_volume(command, deletion, *v, q)) {
+        return EXIT_ERROR;
+    }
     told = ask(command, q, reply, &code);
     *v = told != NULL ? only_one(command, q->name, told, &code) : NULL;
     if (*v != NULL && (*v)->busy != 0 && (*v)->failed[0] == '\0') {
@@ -386,19 +358,47 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q, stru
             q->name);
         return EXIT_ERROR;
     }
+    if (code == EXIT_DONE && goes && *v == NULL) {
+        deletion_report_volume(command, deletion, q->name);
+    }
     return code;
 }
 
-static int run(int argc, char **argv, size_t which)
+static int remove_old_copies(struct command *command, const struct target *target)
+{
+    const char *name = command->words[0];
+
+    if (command->word_count > 1) {
+        command_usage("--old takes no snapshot number");
+    }
+    return target->deletion.yes ||
+                   command_confirm(command, "Remove the old copies of %s permanently?", name)
+               ? standby_remove_old(command, name, target->user, target->machine)
+               : EXIT_ERROR;
+}
+
+/* A removal has all options, and a restore those from --yes on. */
+static const struct argp_option *options_of(Fly__V1__VolumeChange change)
 {
     static const struct argp_option options[] = {
         {"old", KEY_OLD, NULL, 0, "Remove only the old copies that promotions left", 0},
+        DELETION_PURGE_OPTION(KEY_PURGE),
+        CONFIRM_OPTION(KEY_YES),
         {"machine", KEY_MACHINE, "NAME", 0,
          "Host of the volume, if the name exists on several hosts", 0},
         {"subject", KEY_USER, "NAME", 0, "Owner of the volume (needs scope admin)", 0},
         {"user", KEY_USER, NULL, OPTION_ALIAS, NULL, 0},
         {0},
     };
+
+    if (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE) {
+        return options;
+    }
+    return options + (change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE ? 2 : 3);
+}
+
+static int run(int argc, char **argv, size_t which)
+{
     struct target target = {.machine = "", .user = ""};
     const bool makes = changes[which].change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT;
     const bool grows = changes[which].change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW;
@@ -408,8 +408,7 @@ static int run(int argc, char **argv, size_t which)
         .doc = changes[which].doc,
         .words_min = grows ? 2 : 1,
         .words_max = makes ? 1 : 2,
-        .options =
-            options + (changes[which].change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE),
+        .options = options_of(changes[which].change),
         .take = take,
         .user = &target,
     };
@@ -419,12 +418,8 @@ static int run(int argc, char **argv, size_t which)
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
-    if (target.old && command.word_count > 1) {
-        command_usage("--old takes no snapshot number");
-    }
     if (target.old) {
-        return command_end(
-            &command, standby_remove_old(&command, command.words[0], target.user, target.machine));
+        return command_end(&command, remove_old_copies(&command, &target));
     }
     q.name = (char *)(uintptr_t)command.words[0];
     q.machine = (char *)(uintptr_t)target.machine;
@@ -432,9 +427,11 @@ static int run(int argc, char **argv, size_t which)
     q.snapshot = grows ? 0 : read_number(&command);
     q.size_bytes = grows ? read_size(command.words[1]) : 0;
     q.change = changes[which].change;
-    int code = change(&command, &q, &reply, &v);
+    q.purge = target.deletion.purge;
+    int code = change(&command, &q, &target.deletion, &reply, &v);
     if (code == EXIT_DONE && command.json) {
-        command_put_json(v != NULL ? shape_volume(v) : json_object());
+        command_put_json(v != NULL ? shape_volume(v)
+                                   : deletion_shape(&target.deletion, json_object()));
     } else if (code == EXIT_DONE) {
         char text[32] = "";
         if (makes && v != NULL && v->n_snapshots > 0) {
@@ -483,7 +480,7 @@ COMMAND_MAIN(command_volume)
         {"move", standby_move_command, "Move a volume and its app to another host", "pg host2"},
         {"standby", standby_command, "Keep a copy of a volume on a second host", "pg"},
         {"promote", standby_promote_command, "Start an app on the standby of its volume", "pg"},
-        {"remove", remove_it, "Permanently remove a snapshot or a volume", "pg 1"},
+        {"remove", remove_it, "Remove a snapshot, or move a volume to the trash", "pg 1"},
         {"grow", grow, "Enlarge a volume", "pg 20GB"},
         {"extend", grow, NULL, NULL},
         {"export", command_volume_export, "Write a volume's files as a tar archive", "pg pg.tar"},

@@ -191,6 +191,11 @@ static void on_watched(struct edit *edit, const struct task *task)
                            status->unreachable[i]);
             say(edit, line);
         }
+        if (change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY && !edit->request->purge &&
+            (status->app->trashed == NULL ||
+             status->app->trashed->destroyed_ms != status->app->destroyed_ms)) {
+            say(edit, "the app is not in the trash: GET /v1/trash names nodes older than 0.14.0");
+        }
         end(edit, EXIT_DONE, result_of(edit, status));
     } else if (late || (settled && strcmp(status->state, "failed") == 0)) {
         give_up(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, line);

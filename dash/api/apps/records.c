@@ -42,7 +42,15 @@ void api_cancel_rollout(struct api *api, struct http_call *call, const char *res
 
 void api_destroy_app(struct api *api, struct http_call *call, const char *rest)
 {
-    change_without_body(api, call, rest, FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY);
+    static const struct input_field fields[] = {{"purge", .type = INPUT_BOOLEAN}};
+    Fly__V1__ChangeAppRequest request = request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY);
+    json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
+
+    if (body != NULL) {
+        request.purge = json_is_true(json_object_get(body, "purge"));
+        changes_edit(api, call, &request);
+    }
+    json_decref(body);
 }
 
 void api_share_app(struct api *api, struct http_call *call, const char *rest)

@@ -14,6 +14,7 @@
 struct order {
     const char *verb;
     uint64_t number; /* of a snapshot, or a size; 0: none */
+    bool trashes;    /* the volume goes to the trash */
 };
 
 /* --- checks. False: v->failed says why not. --- */
@@ -103,21 +104,24 @@ static bool may_change(struct agent *a, struct volume *v, const Fly__V1__ChangeV
         return refuse(v, "another volume operation is in progress: try again in a moment");
     }
     if (q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT) {
-        *out = (struct order){"snapshot", (uint64_t)last_snapshot(v) + 1};
+        *out = (struct order){.verb = "snapshot", .number = (uint64_t)last_snapshot(v) + 1};
         return may_snapshot(a, v);
     }
     if (q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE) {
-        *out = (struct order){"restore", q->snapshot != 0 ? q->snapshot : last_snapshot(v)};
+        *out = (struct order){.verb = "restore",
+                              .number = q->snapshot != 0 ? q->snapshot : last_snapshot(v)};
         return may_restore(a, v, (uint32_t)out->number);
     }
     if (q->change == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_GROW) {
-        *out = (struct order){"grow", q->size_bytes};
+        *out = (struct order){.verb = "grow", .number = q->size_bytes};
         return may_grow(a, v, q->size_bytes);
     }
     if (q->change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE) {
         return refuse(v, "its host does not support this operation: upgrade the host");
     }
-    *out = (struct order){"remove", q->snapshot};
+    *out = (struct order){.verb = "remove",
+                          .number = q->snapshot,
+                          .trashes = q->snapshot == 0 && !q->purge && v->pb.size_bytes != 0};
     if (q->snapshot != 0) {
         return has_snapshot(v, q->snapshot);
     }
@@ -134,6 +138,9 @@ static void on_changed(struct child_run *child, int status)
     if (status != 0) {
         volumes_begin(c->agent); /* it may have been killed */
     }
+    if (c->trash_id[0] != '\0') {
+        trash_end_volume(c->agent, c->trash_id);
+    }
     fly_list_drop(&c->link);
     c->agent->volumes.change_count--;
     free(c);
@@ -144,10 +151,13 @@ static void begin(struct agent *a, struct volume *v, struct order order)
     char directory[VOLUME_PATH_SIZE];
     char words[PATH_MAX + 2 * VOLUME_PATH_SIZE];
     char number[VOLUME_NUMBER_SIZE] = "";
-    const char *const more[] = {number, NULL};
     struct volume_change *c = calloc(1, sizeof *c);
 
     FLY_CHECK(c != NULL);
+    const char *const more[] = {number, c->trash_id, NULL};
+    if (order.trashes) {
+        trash_begin_volume(a, v, c->trash_id);
+    }
     c->agent = a;
     c->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_changed};
     memcpy(c->owner, v->owner, sizeof c->owner);

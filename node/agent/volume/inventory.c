@@ -192,9 +192,19 @@ static void append(struct page *page, struct volume *v)
 void volume_tell(struct agent *a, struct volume *v, uint64_t ticket)
 {
     struct page page = {.size = 0};
+    char path[VOLUME_PATH_SIZE];
+    char merge[PAGE_BYTES];
+    struct fly_error error;
+    ssize_t size = 0;
 
     if (v != NULL) {
+        (void)snprintf(path, sizeof path, "%s/%s/merge", v->owner, v->name);
+        if (folder_read(&a->volumes.dir, path, merge, sizeof merge, &size, &error) == FLY_OK &&
+            size > 0) {
+            v->pb.merge = (ProtobufCBinaryData){(size_t)size, (uint8_t *)merge};
+        }
         append(&page, v);
+        v->pb.merge = (ProtobufCBinaryData){0, NULL};
     }
     a->hooks.told(a->hooks.user, ticket, &(struct agent_told){.bytes = {page.bytes, page.size}});
 }

@@ -17,6 +17,8 @@
  *   OWNER/NAME/frozen       exists while writers wait for a copy
  *   OWNER/NAME/lock         held by whoever changes it
  *   OWNER/NAME/words        the error of the last change; empty: there was none
+ *   OWNER/NAME/merge        a packed fly.v1.VolumeMerge (node/images/volume/report.h)
+ *   .trash/                 removed volumes, and other deleted data (node/trash/store.h)
  *
  * The lock on `disk` is that of its loop device: it ends with the last process of its VMs.
  * volumes.sh does what takes long.
@@ -26,6 +28,7 @@
 
 #include "fly/v1/edge.pb-c.h"
 #include "node/agent/agent_parts.h"
+#include "node/trash/store.h"
 #include "proto/model/volume/mounts.h"
 
 enum {
@@ -85,6 +88,7 @@ struct volume_change {
     struct child_run child;
     char owner[FLY_SUBJECT_SIZE];
     char name[VOLUME_NAME_SIZE];
+    char trash_id[TRASH_ID_SIZE]; /* of the entry that a removal fills; "": none */
 };
 
 /* False: it does not exist, or a name is invalid. */
@@ -95,6 +99,13 @@ void volume_tell(struct agent *a, struct volume *v, uint64_t ticket);
 /* Answers with a page of the volumes of `owner`, or with "" of all users. The first `cursor` is 0;
  * an answer with `comes` has the next one in `have`. */
 void volume_tell_page(struct agent *a, const char *owner, uint64_t cursor, uint64_t ticket);
+
+/* --- ../trash/volumes.c --- */
+
+/* Creates the pending entry into which volumes.sh moves the volume. `id` stays "" on failure. */
+void trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE]);
+/* The script has ended, and may not have moved the volume. */
+void trash_end_volume(struct agent *a, const char *id);
 
 /* --- transfers.c --- */
 

@@ -42,6 +42,14 @@ remove_directory() {
     mv "$1" "$gone" && rm -rf "$gone"
 }
 
+# move_to_trash FOLDER ID - of the volume that is entered. Whoever waits for its lock finds none.
+move_to_trash() {
+    mv -T "$1" "${1%/*/*}/.trash/$2/data" 2>/dev/null || return
+    rm -f lock words new merge
+    sync .. "${1%/*}"
+    return 0
+}
+
 # discard - drops unfinished work, and the directory too if only an import has made it
 discard() {
     rm -f new sums commit-*
@@ -291,6 +299,19 @@ import_image() {
     allocate new "$(stat -c %s new)" "$kind"
 }
 
+# recover_files - whether or not VMs have the volume mounted
+recover_files() {
+    exec 8<disk
+    if flock -n 8; then
+        exec 5>>disk.users && flock -w 5 5 && mkdir -p mount || fail "the volume is busy: try again"
+        # shellcheck disable=SC2016
+        unshare -m sh -c 'mount -n -t ext4 -o "loop,$1" disk mount &&
+            "$0" volume recover mount/data && umount -n mount' "$tool" "$options"
+    else
+        mounted "$tool" volume recover mount/data
+    fi || fail "cannot mount the volume: try again"
+}
+
 what=$1
 shift
 trap 'exit 1' HUP INT TERM
@@ -358,15 +379,26 @@ import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when th
     keep disk
     rm -f grow words
     ;;
-remove) # FOLDER [NUMBER] - without one all of it
+remove) # FOLDER [NUMBER [ID]] - without a number all of it, into the pending entry ID of the trash
     enter "$1"
     if [ -n "$2" ]; then
         rm -f "snapshot-$2"
     else
         no_standby
         [ ! -e disk ] || alone 20
-        remove_directory "$1"
+        { [ -n "$3" ] && move_to_trash "$1" "$3"; } || remove_directory "$1"
     fi
+    ;;
+recover) # FOLDER - stdin is an archive from the trash, whose files return to the volume
+    enter "$1"
+    recover_files
+    ;;
+unpack) # FOLDER - the same archive becomes a new volume
+    enter "$1"
+    trap discard EXIT
+    [ ! -e disk ] || fail "the volume already exists"
+    if [ -w /sys/dev/block ]; then import_tar 0; else import_tar 1000000000; fi
+    keep disk
     ;;
 clean) # ALL - what was killed in between; what still works is left alone
     for folder in "$1"/*/*/; do

@@ -12,6 +12,7 @@
 #include "proto/model/edge_worker.h"
 #include "proto/model/env.h"
 #include "proto/model/git_source.h"
+#include "proto/model/volume/mounts.h"
 
 enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16 };
 enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
@@ -44,6 +45,8 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] = {"apps", "set",
                                                          " settings process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {"trash", "restore",
+                                                             " trash_id trash_name "},
 };
 
 static bool has_source(const Fly__V1__StartDeployRequest *q)
@@ -209,10 +212,23 @@ static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct 
                          EDGE_WORKER_ARGUMENT_BYTES_MAX * 3 / 4 >> 10);
 }
 
+static enum fly_status check_trash(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
+{
+    if (!fly_name_ok(q->trash_id) || q->trash_id[0] == '-' || q->app[0] != '\0') {
+        return INVALID("this action needs the id of an entry of the trash, and takes no app");
+    }
+    return q->trash_name[0] == '\0' || volume_name_ok(q->trash_name)
+               ? check_fields(q, error)
+               : INVALID("the name is not a valid volume name");
+}
+
 enum fly_status deploy_request_check(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
     if ((size_t)q->action >= FLY_ARRAY_COUNT(actions) || actions[q->action].command == NULL) {
         return INVALID("unknown action %d", (int)q->action);
+    }
+    if (q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH) {
+        return check_trash(q, error);
     }
     if ((q->app[0] != '\0' || !has_source(q)) && (!fly_name_ok(q->app) || q->app[0] == '-')) {
         return INVALID("the app's name must be 1 to 63 characters from a-z, 0-9 and -, and must "
@@ -384,6 +400,9 @@ struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployReque
     add_number(&a, "memory", q->memory_bytes, "B");
     if (has_source(q)) {
         add_deploy(&a, q);
+    } else if (q->trash_id[0] != '\0') {
+        add_text(&a, "name", q->trash_name);
+        deploy_arguments_add(&a, "%s", q->trash_id);
     } else {
         add_change(&a, q);
     }

@@ -11,6 +11,7 @@
 #include "node/front/domains/push.h"
 #include "node/front/domains/sync.h"
 #include "node/front/domains/view.h"
+#include "node/front/reconcile/parts.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -29,6 +30,7 @@ void domains_create(struct front *f)
 
     FLY_CHECK(d != NULL);
     f->domains = d;
+    f->reconciler->domains = &d->table.set;
     d->f = f;
     d->proxy = ingress_domains(f->config.ingress);
     d->closed = settings == NULL;

@@ -7,6 +7,7 @@
 
 #include "fly/v1/slice.pb-c.h"
 #include "node/agent/usage/usage.h"
+#include "node/front/apps/destroyed.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/front/reconcile/progress.h"
 #include "proto/base/check.h"
@@ -403,7 +404,11 @@ void actions_sweep(struct reconciler *r, struct app_entry *entry)
         struct flight *flight = begin(r, entry, &action);
         flight->version = entry->version;
         progress_of(entry)->calls++;
-        on_dropped(r->f, flight->id, &nothing);
+        if (entry->app->trashed == NULL) {
+            on_dropped(r->f, flight->id, &nothing);
+        } else if (!destroyed_keep(r->f, entry->app, on_dropped, flight->id)) {
+            end_call(r, flight, false);
+        }
     }
 }
 

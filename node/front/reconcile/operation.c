@@ -8,6 +8,7 @@
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/app_ports.h"
 #include "node/front/apps/apps.h"
+#include "node/front/apps/destroyed.h"
 #include "node/front/reconcile/decide.h"
 #include "node/front/reconcile/gather.h"
 #include "node/front/reconcile/members.h"
@@ -372,6 +373,9 @@ static void decide_change(struct operation *op)
     if (op->reply == NULL || q->dry_run) {
         finish(op, op->reply == NULL ? &refusal : NULL);
     } else if (r->draft->changed) {
+        const struct app_entry *stored = table_find(&r->table, op->name, op->owner);
+        destroyed_note(r->f, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
+                       q->purge, &op->gather.pool);
         commit(op, r->draft);
     } else {
         push(op); /* a repeated request */

@@ -77,6 +77,7 @@ struct standby_hooks {
 
 struct reconciler {
     const struct standby_hooks *standby;
+    const struct domain_set *domains; /* node/front/domains sets it */
     struct front *f;
     reconcile_dispatch *dispatch;
     struct app_table table;

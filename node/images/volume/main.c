@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/images/volume/beneath.h"
+#include "node/images/volume/clerk.h"
 #include "node/images/volume/tool.h"
 #include "proto/base/check.h"
 #include "proto/base/parent_death.h"
@@ -49,14 +50,19 @@ void volume_tool_main(int argc, char **argv)
         {"receive-image", volume_receive_image, 1, false},
         {"send-tar", volume_send_tar, 1, false},
         {"receive-tar", volume_receive_tar, 1, false},
+        {"recover", volume_recover, 1, false},
         {"fill", volume_fill, 1, true},
         {"seed", volume_seed, 2, true},
+        {"seed", volume_seed, 3, true},
     };
 
     (void)umask(022);
     tool_check(sodium_init() >= 0, "cannot initialize libsodium");
     for (size_t i = 0; i < FLY_ARRAY_COUNT(verbs); i++) {
         if (argc == verbs[i].arguments + 1 && strcmp(argv[0], verbs[i].name) == 0) {
+            if (verbs[i].run == volume_seed && argc == 4) {
+                clerk_start(argv[3]);
+            }
             if (verbs[i].in_vm) {
                 enter_volume();
             }

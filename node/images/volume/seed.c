@@ -21,6 +21,7 @@
 #include "node/images/volume/attributes.h"
 #include "node/images/volume/beneath.h"
 #include "node/images/volume/manifest.h"
+#include "node/images/volume/removed.h"
 #include "node/images/volume/tool.h"
 #include "proto/model/volume/seed_attributes.h"
 
@@ -29,6 +30,7 @@
 #define NEW "seed.new"
 #define READY "seed.ready"
 #define CONFLICT_SUFFIX ".flylight-new"
+#define CAUSE(name) FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_##name
 
 enum { PROJECT = STDIN_FILENO, NOTES_MAX = 20, STAGED_SIZE = 48, START_BYTES = 512 };
 
@@ -37,13 +39,14 @@ struct seed {
     struct manifest base;
     struct manifest project;
     struct manifest plan;
-    size_t notes;
+    struct report report;
     size_t removed;
 };
 
-static void note(struct seed *s, const char *path, const char *text)
+static void note(struct seed *s, const char *path, Fly__V1__UnusedEditCause cause, const char *text)
 {
-    if (++s->notes <= NOTES_MAX) {
+    report_unused(&s->report, path, cause);
+    if (s->report.unused_count <= NOTES_MAX) {
         (void)printf("%.200s %s\n", path, text);
     }
 }
@@ -127,9 +130,11 @@ static void plan_path(struct seed *s, const char *path)
     const struct merge_version volume = manifest_read_version(s->data, path, !in_database);
     const enum merge_action action = merge_decide(base, project, &volume, in_database);
     if (action == MERGE_PROTECTED) {
-        note(s, path, "belongs to a database, so the project's version is not used");
+        note(s, path, CAUSE(DATABASE),
+             "belongs to a database, so the project's version is not used");
     } else if (action == MERGE_CONFLICT && project->kind == MERGE_DIRECTORY) {
-        note(s, path, "is a directory in the project, but the service has a file there");
+        note(s, path, CAUSE(BLOCKED),
+             "is a directory in the project, but the service has a file there");
     } else if (action != MERGE_KEEP) {
         stage(s, path, project, action);
     }
@@ -169,6 +174,7 @@ static void plan(struct seed *s)
     }
     manifest_save(&s->plan, NEW "/plan");
     manifest_save(&s->project, NEW "/manifest");
+    removed_save(s->data, &s->plan, &s->report);
     manifest_fini(&s->plan);
     beneath_sync();
     tool_check(rename(NEW, READY) == 0, "cannot write to the volume");
@@ -220,7 +226,7 @@ static bool apply_in(struct seed *s, const struct manifest_entry *e, int directo
     if (e->action == MERGE_WRITE) {
         return put_file(directory, name, staged, e->version.kind);
     }
-    note(s, e->path,
+    note(s, e->path, CAUSE(CONFLICT),
          "was changed by both the service and the project: the service's version stays, and the "
          "project's has the suffix " CONFLICT_SUFFIX);
     (void)snprintf(beside, sizeof beside, "%s" CONFLICT_SUFFIX, name);
@@ -245,7 +251,8 @@ static void apply_entry(struct seed *s, size_t index)
                        errno == ENAMETOOLONG,
                    e->path);
         if (e->action != MERGE_REMOVE) {
-            note(s, e->path, "is not updated, because the service's files are in the way");
+            note(s, e->path, CAUSE(BLOCKED),
+                 "is not updated, because the service's files are in the way");
         }
     }
     if (directory >= 0) {
@@ -326,10 +333,16 @@ void volume_seed(char **arguments)
     if (differs(&s) || brings_first_attributes()) {
         plan(&s);
         apply(&s);
+        report_store(&s.report);
     }
     hand_over(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));
-    if (s.notes > NOTES_MAX) {
-        (void)printf("%zu more files of the project are not updated\n", s.notes - NOTES_MAX);
+    if (s.report.unused_count > NOTES_MAX) {
+        (void)printf("%u more files of the project are not updated\n",
+                     s.report.unused_count - NOTES_MAX);
+    }
+    if (s.report.trash_id[0] != '\0') {
+        (void)printf("the removed files are in the trash: flyrpc trash restore %s\n",
+                     s.report.trash_id);
     }
     manifest_fini(&s.base);
     manifest_fini(&s.project);

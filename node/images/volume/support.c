@@ -1,5 +1,6 @@
 /* support - errors, space checks and sparse I/O for the verbs of `flylayer volume`. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #include "node/images/volume/tool.h"
+#include "node/trash/store.h"
 #include "proto/base/disk_space.h"
 
 void tool_fail(const char *format, ...)
@@ -37,7 +39,12 @@ void tool_need_space(int fd, uint64_t bytes)
     tool_check(fstatvfs(fd, &fs) == 0, "cannot read the host's free space");
     const uint64_t reserve = disk_space_reserve((uint64_t)fs.f_blocks * fs.f_frsize);
     const uint64_t available = (uint64_t)fs.f_bavail * fs.f_frsize;
-    if (available < reserve || available - reserve < bytes) {
+    if (available >= reserve && available - reserve >= bytes) {
+        return;
+    }
+    /* The agent frees space ahead of a stream of small requests, whose callers are confined. */
+    if (bytes <= TOOL_SPACE_CHECK_BYTES ||
+        !trash_make_room_at(AT_FDCWD, "../../" TRASH_DIRECTORY, reserve + bytes - available)) {
         tool_fail("not enough disk space on the host: %llu MB are free, and the reserve is %llu MB",
                   (unsigned long long)available / 1000000, (unsigned long long)reserve / 1000000);
     }

@@ -27,7 +27,8 @@ _Noreturn void volume_tool_main(int argc, char **argv);
 __attribute__((format(printf, 1, 2))) _Noreturn void tool_fail(const char *format, ...);
 /* Fails with the text and errno unless `ok`. */
 void tool_check(bool ok, const char *what);
-/* Fails unless the file system of `fd` has this much space above the host's reserve. */
+/* Fails unless the file system of `fd` has this much space above the host's reserve. In a
+ * volume's directory, a large request first takes the space of the trash. */
 void tool_need_space(int fd, uint64_t bytes);
 bool tool_is_zero(const uint8_t *bytes, size_t size);
 /* Moves *start to the next block that is not zero, and returns the length of the run of such
@@ -56,10 +57,16 @@ void volume_receive_image(char **arguments);
 void volume_send_tar(char **arguments);
 void volume_receive_tar(char **arguments);
 
-/* --- fill.c: fill SUBPATH; seed.c: seed UID GID --- */
+/* --- recover.c: recover DIRECTORY --- */
+
+/* Runs in a directory on the host's disk. stdin is the archive of an entry of the trash. */
+void volume_recover(char **arguments);
+
+/* --- fill.c: fill SUBPATH; seed.c: seed UID GID [IMAGE] --- */
 
 /* Both run as the VM's root user, in the root of a nested volume that they have locked. stdin is
- * the source directory, and each line on stdout goes to the VM's log. */
+ * the source directory, and each line on stdout goes to the VM's log. With IMAGE, a merge
+ * puts the files that it removes into the trash (clerk.h). */
 void volume_fill(char **arguments);
 void volume_seed(char **arguments);
 

@@ -53,10 +53,10 @@ static void find_tool(char out[static PATH_MAX])
 
 /* Closes `source`. `step` is the verb with its arguments. */
 static enum fly_status start(struct volume_setup *s, const struct volume_place *place, int source,
-                             int ids, const char *const step[static 3], struct fly_error *error)
+                             int ids, const char *const step[static 4], struct fly_error *error)
 {
     char tool[PATH_MAX];
-    const char *const argv[] = {tool, "volume", step[0], step[1], step[2], NULL};
+    const char *const argv[] = {tool, "volume", step[0], step[1], step[2], step[3], NULL};
     const int tree = idmap_clone(place->disk, ids, 0);
     const int volume = tree >= 0 ? openat(tree, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 
@@ -108,7 +108,7 @@ static enum fly_status take_result(struct volume_setup *s, const struct volume_p
 static enum fly_status fill(struct volume_setup *s, const struct volume_place *place,
                             int image_root, int ids, struct fly_error *error)
 {
-    const char *const step[] = {"fill", text_of(place, "subpath"), NULL};
+    const char *const step[] = {"fill", text_of(place, "subpath"), NULL, NULL};
     const bool wanted = place->nested && json_is_true(json_object_get(place->entry, "fill"));
     const int source =
         wanted ? volume_open_in_image(image_root, text_of(place, "path"), O_DIRECTORY) : -1;
@@ -172,7 +172,7 @@ static enum fly_status seed(struct volume_setup *s, const struct vm *vm,
 {
     char uid[NUMBER_SIZE] = "0";
     char gid[NUMBER_SIZE] = "0";
-    const char *const step[] = {"seed", uid, gid};
+    const char *const step[] = {"seed", uid, gid, place->image};
 
     if (text_of(place, "seed")[0] == '\0' || is_seeded(s, place, false)) {
         return FLY_OK;

@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "node/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
@@ -90,7 +91,8 @@ void require_space(uint64_t bytes)
 {
     const uint64_t spare_bytes = layout_spare_bytes(AT_FDCWD);
 
-    if (spare_bytes < bytes) {
+    if (spare_bytes < bytes &&
+        !trash_make_room_at(AT_FDCWD, "../../volumes/" TRASH_DIRECTORY, bytes - spare_bytes)) {
         fail("not enough disk space: %llu MiB are needed, and %llu MiB are free above the host's "
              "reserve",
              (unsigned long long)(bytes >> 20) + 1, (unsigned long long)(spare_bytes >> 20));

@@ -1,0 +1,19 @@
+/* confirm - asks a person at a terminal before a destructive step. Scripts are never asked. */
+#ifndef FLY_CLIENT_CLI_CONFIRM_H
+#define FLY_CLIENT_CLI_CONFIRM_H
+
+#include "client/cli/command.h"
+
+#define CONFIRM_OPTION(key)                                                                        \
+    {                                                                                              \
+        "yes", key, NULL, 0, "Do not ask for confirmation on a terminal", 0                        \
+    }
+
+/* Whether command_confirm would ask: stdin and stderr are a terminal, and there is no --json. */
+bool command_asks(const struct command *command);
+/* Asks the question if command_asks. False: the user has declined, and was told that nothing has
+ * changed. */
+__attribute__((format(printf, 2, 3))) bool command_confirm(struct command *command,
+                                                           const char *format, ...);
+
+#endif

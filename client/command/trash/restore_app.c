@@ -1,0 +1,287 @@
+#include "client/command/trash/restore_app.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "client/command/trash/restore.h"
+#include "client/deploy/deploy_rollout.h"
+#include "fly/v1/edge.rpc.h"
+#include "fly/v1/trash.rpc.h"
+#include "proto/base/check.h"
+
+#define NO_REASON FLY__V1__REASON__REASON_NONE
+
+struct revival {
+    struct deploy_target target;
+    const Fly__V1__TrashEntry *entry;
+    struct rpc_reply record;
+    const Fly__V1__TrashedApp *app; /* in `record` */
+    struct deploy_release stored;   /* its main process */
+};
+
+/* --- reading --- */
+
+static int refuse_missing(const struct command *command, const Fly__V1__TrashReply *told,
+                          const char *what)
+{
+    if (told->n_unreachable > 0) {
+        return deploy_refuse(command, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE,
+                             "no reachable host has %s, and host %s does not answer", what,
+                             told->unreachable[0]);
+    }
+    return deploy_refuse(command, FLY_NOT_FOUND, NO_REASON, "no host has %s any more", what);
+}
+
+static int read_record(struct revival *r)
+{
+    Fly__V1__ReadTrashRequest request = FLY__V1__READ_TRASH_REQUEST__INIT;
+    int code = EXIT_DONE;
+
+    request.id = r->entry->id;
+    const Fly__V1__TrashReply *told =
+        trash_call(r->target.command, &rpc_trash_read, &request.base, &r->record, &code);
+    if (told == NULL) {
+        return code;
+    }
+    for (size_t i = 0; i < told->n_contents; i++) {
+        const Fly__V1__TrashedApp *app = told->contents[i]->app;
+        if (app != NULL && app->release != NULL && app->release->n_processes > 0 &&
+            app->release->n_processes <= DEPLOY_PROCESSES_MAX) {
+            r->app = app;
+            return EXIT_DONE;
+        }
+    }
+    return refuse_missing(r->target.command, told, "the app");
+}
+
+/* Reads the workload and the secrets of one process. */
+static int read_process(struct revival *r, const Fly__V1__AppProcess *was, struct deploy_process *p)
+{
+    Fly__V1__ReadTrashRequest request = FLY__V1__READ_TRASH_REQUEST__INIT;
+    struct deploy_keys keys;
+    struct rpc_reply reply = {0};
+    bool found = false;
+    int code = EXIT_DONE;
+
+    *p = (struct deploy_process){.count = was->count,
+                                 .cores = was->cores,
+                                 .memory_bytes = was->memory_bytes,
+                                 .reserved = VM_SIZE_RESERVED_OF(was),
+                                 .destroyed = was};
+    (void)fly_copy_string(p->name, sizeof p->name, was->name);
+    p->program = p->files = deploy_allocate(sizeof *p->program);
+    program_init(p->program);
+    FLY_CHECK(crypto_box_keypair(keys.own, keys.secret) == 0);
+    request.id = r->entry->id;
+    request.digest = was->digest;
+    request.key = (ProtobufCBinaryData){sizeof keys.own, keys.own};
+    const Fly__V1__TrashReply *told =
+        trash_call(r->target.command, &rpc_trash_read, &request.base, &reply, &code);
+    for (size_t i = 0; told != NULL && i < told->n_contents && !found; i++) {
+        found = deploy_release_open(p->program, &keys, told->contents[i]->workload,
+                                    told->contents[i]->env) &&
+                p->program->workload.release != NULL;
+    }
+    if (told != NULL && !found) {
+        char what[2 * DEPLOY_PROCESS_NAME_SIZE];
+        (void)snprintf(what, sizeof what, "the app's process %s", p->name);
+        code = refuse_missing(r->target.command, told, what);
+    }
+    sodium_memzero(&keys, sizeof keys);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+/* --- volumes --- */
+
+/* A volume that was removed after the app returns with it. */
+static int bring_volume(struct revival *r, char *name)
+{
+    Fly__V1__VolumesRequest volumes = FLY__V1__VOLUMES_REQUEST__INIT;
+    Fly__V1__ListTrashRequest list = FLY__V1__LIST_TRASH_REQUEST__INIT;
+    struct command *command = r->target.command;
+    struct rpc_reply reply = {0};
+    int code = EXIT_DONE;
+
+    volumes.name = name;
+    volumes.subject = list.subject = r->entry->subject;
+    const bool missing =
+        command_call(command, &rpc_edge_volumes, &volumes.base, false, &reply, &code) == FLY_OK &&
+        ((const Fly__V1__VolumesReply *)reply.message)->n_volumes == 0;
+    const Fly__V1__TrashEntry *entry =
+        missing ? trash_newest(trash_call(command, &rpc_trash_list, &list.base, &reply, &code),
+                               FLY__V1__TRASH_KIND__TRASH_KIND_VOLUME, name)
+                : NULL;
+    if (entry != NULL && entry->evicted_ms == 0 && entry->deleted_ms >= r->entry->deleted_ms) {
+        code = trash_restore_data(command, entry, "");
+        if (code == EXIT_DONE) {
+            command_say(command, "the app's volume %s is restored from the trash too", name);
+        }
+    }
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static int bring_volumes(struct revival *r)
+{
+    const Fly__V1__AppRelease *release = r->app->release;
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        for (size_t k = 0; k < release->processes[i]->n_volumes && code == EXIT_DONE; k++) {
+            code = bring_volume(r, release->processes[i]->volumes[k]);
+        }
+    }
+    return code;
+}
+
+/* --- the deploy --- */
+
+static int want_release(struct revival *r)
+{
+    struct deploy_target *t = &r->target;
+    const Fly__V1__AppRelease *release = r->app->release;
+    int code = EXIT_DONE;
+
+    t->process_count = release->n_processes;
+    for (size_t i = 0; i < release->n_processes && code == EXIT_DONE; i++) {
+        code = read_process(r, release->processes[i], &t->processes[i]);
+    }
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    r->stored = t->of = deploy_release_describe(t->processes[0].program->workload.release);
+    t->current = &r->stored; /* its volumes may have grown since it stated their sizes */
+    t->processes[0].external = release->external_volumes;
+    t->processes[0].external_count = release->n_external_volumes;
+    t->failover = release->failover;
+    t->failover_s = release->failover_s;
+    (void)snprintf(t->what, sizeof t->what, "restored from the trash");
+    return EXIT_DONE;
+}
+
+static int deploy_once(struct revival *r)
+{
+    struct deploy_target *t = &r->target;
+    char why[RPC_TEXT_SIZE];
+    int code = deploy_target_read(t, DEPLOY_TO_CHANGE);
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (deploy_target_name_taken(t, why)) {
+        return deploy_refuse(t->command, FLY_FAILED_PRECONDITION, NO_REASON, "%s", why);
+    }
+    if (app_exists(t->view.app)) {
+        return deploy_refuse(
+            t->command, FLY_FAILED_PRECONDITION, NO_REASON,
+            "an app %s exists again: destroy it first, which puts it into the trash", t->name);
+    }
+    code = want_release(r);
+    code = code == EXIT_DONE ? bring_volumes(r) : code;
+    return code == EXIT_DONE ? deploy_rollout_run(t) : code;
+}
+
+/* --- what a release does not include --- */
+
+static int change_record(const struct revival *r, Fly__V1__ChangeAppRequest request)
+{
+    struct rpc_reply reply = {0};
+
+    request.name = r->entry->name;
+    request.owner = r->entry->subject;
+    request.any_revision = true;
+    const int code = app_change(r->target.command, &request, &reply);
+    rpc_reply_fini(&reply);
+    return code;
+}
+
+static int stop_again(const struct revival *r)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    const Fly__V1__AppRelease *release = r->app->release;
+    char *services[DEPLOY_PROCESSES_MAX];
+
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_STOP;
+    request.services = services;
+    for (size_t i = 0; i < release->n_processes && !r->app->stopped; i++) {
+        if (release->processes[i]->stopped) {
+            command_say(r->target.command, "stopping the service %s, because it was stopped before",
+                        release->processes[i]->name);
+            services[request.n_services++] = release->processes[i]->name;
+        }
+    }
+    if (r->app->stopped) {
+        command_say(r->target.command, "stopping the app, because it was stopped before");
+    }
+    return r->app->stopped || request.n_services > 0 ? change_record(r, request) : EXIT_DONE;
+}
+
+static int share_again(const struct revival *r)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS;
+    request.add = r->app->collaborators;
+    request.n_add = r->app->n_collaborators;
+    const int code = request.n_add > 0 ? change_record(r, request) : EXIT_DONE;
+    for (size_t i = 0; code == EXIT_DONE && i < request.n_add; i++) {
+        command_say(r->target.command, "%s is a collaborator again", request.add[i]);
+    }
+    return code;
+}
+
+static void say_what_is_left_out(const struct revival *r)
+{
+    const struct command *command = r->target.command;
+
+    for (size_t i = 0; i < r->app->n_domains; i++) {
+        command_say(command, "to use its domain again, run: flyrpc domains add %s '%s'",
+                    r->entry->name, r->app->domains[i]);
+    }
+    if (r->app->follow != NULL) {
+        command_say(command, "the app no longer follows %s: deploy it with --follow again",
+                    r->app->follow->url);
+    }
+    if (r->app->had_standby) {
+        command_say(command, "its volumes have no standby any more: see `flyrpc volume standby`");
+    }
+}
+
+static void delete_entry(const struct revival *r)
+{
+    Fly__V1__EmptyTrashRequest request = FLY__V1__EMPTY_TRASH_REQUEST__INIT;
+    struct command *command = r->target.command;
+    struct rpc_reply reply = {0};
+    char *id = r->entry->id;
+
+    request.ids = &id;
+    request.n_ids = 1;
+    if (command_try(command, &rpc_trash_empty, &request.base, &reply, NULL) != FLY_OK) {
+        command_say(command, "the entry %s stays in the trash until it expires", id);
+    }
+    rpc_reply_fini(&reply);
+}
+
+int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
+{
+    static struct revival r;
+
+    r.entry = entry;
+    deploy_target_init(&r.target, command, entry->name);
+    (void)fly_copy_string(r.target.owner, sizeof r.target.owner, entry->subject);
+    int code = read_record(&r);
+    if (code == EXIT_DONE) {
+        do {
+            code = deploy_once(&r);
+        } while (code == DEPLOY_CONFLICT);
+    }
+    code = code == EXIT_DONE ? stop_again(&r) : code;
+    code = code == EXIT_DONE ? share_again(&r) : code;
+    if (code == EXIT_DONE) {
+        say_what_is_left_out(&r);
+        delete_entry(&r);
+    }
+    rpc_reply_fini(&r.record);
+    return code;
+}

@@ -1,0 +1,90 @@
+#include "client/lib/output/shape_trash.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/lib/output/shape.h"
+#include "proto/base/check.h"
+#include "proto/base/time.h"
+
+const char *shape_trash_kind(Fly__V1__TrashKind kind)
+{
+    static const char *const names[] = {"unknown", "volume", "app", "files"};
+
+    return names[(size_t)kind < FLY_ARRAY_COUNT(names) ? kind : 0];
+}
+
+static json_t *time_or_null(int64_t ms)
+{
+    char text[FLY_TIME_TEXT_SIZE];
+
+    fly_time_format(ms, text);
+    return ms != 0 ? json_string(text) : json_null();
+}
+
+static json_t *shape_entry(const Fly__V1__TrashEntry *e)
+{
+    return json_pack("{s:o,s:s,s:o,s:o,s:o,s:I,s:o,s:o,s:o,s:[]}", "id", shape_text(e->id), "kind",
+                     shape_trash_kind(e->kind), "name", shape_text(e->name), "user",
+                     shape_text(e->subject), "detail", shape_text(e->detail), "bytes",
+                     (json_int_t)e->bytes, "deleted_at", time_or_null(e->deleted_ms), "expires_at",
+                     time_or_null(e->expires_ms), "evicted_at", time_or_null(e->evicted_ms),
+                     "machines");
+}
+
+/* The copies of an entry are adjacent, and those that still have their data come first. */
+static int newest_first(const void *x, const void *y)
+{
+    const Fly__V1__TrashEntry *a = *(const Fly__V1__TrashEntry *const *)x;
+    const Fly__V1__TrashEntry *b = *(const Fly__V1__TrashEntry *const *)y;
+    int order = (a->deleted_ms < b->deleted_ms) - (a->deleted_ms > b->deleted_ms);
+
+    order = order != 0 ? order : strcmp(a->id, b->id);
+    order = order != 0 ? order : (a->evicted_ms != 0) - (b->evicted_ms != 0);
+    return order != 0 ? order : strcmp(a->machine, b->machine);
+}
+
+json_t *shape_trash_entries(const Fly__V1__TrashReply *reply, bool evicted)
+{
+    const Fly__V1__TrashEntry **sorted =
+        (const Fly__V1__TrashEntry **)calloc(reply->n_entries + 1, sizeof(void *));
+    json_t *list = json_array();
+    json_t *machines = NULL; /* of the current id; NULL: it is not listed */
+
+    FLY_CHECK(sorted != NULL && list != NULL);
+    for (size_t i = 0; i < reply->n_entries; i++) {
+        sorted[i] = reply->entries[i];
+    }
+    qsort((void *)sorted, reply->n_entries, sizeof(void *), newest_first);
+    for (size_t i = 0; i < reply->n_entries; i++) {
+        const Fly__V1__TrashEntry *e = sorted[i];
+        const bool wanted = (e->evicted_ms != 0) == evicted;
+        if (i == 0 || strcmp(e->id, sorted[i - 1]->id) != 0) {
+            json_t *element = wanted ? shape_entry(e) : NULL;
+            machines = json_object_get(element, "machines");
+            (void)json_array_append_new(list, element);
+        }
+        if (wanted && machines != NULL) {
+            (void)json_array_append_new(machines, shape_text(e->machine));
+        }
+    }
+    free((void *)sorted);
+    return list;
+}
+
+json_t *shape_trash(const ProtobufCMessage *message)
+{
+    const Fly__V1__TrashReply *reply = (const Fly__V1__TrashReply *)message;
+    json_t *unreachable = json_array();
+    json_t *outdated = json_array();
+
+    for (size_t i = 0; i < reply->n_unreachable; i++) {
+        (void)json_array_append_new(unreachable, shape_text(reply->unreachable[i]));
+    }
+    for (size_t i = 0; i < reply->n_outdated; i++) {
+        (void)json_array_append_new(outdated, shape_text(reply->outdated[i]->node));
+    }
+    return json_pack("{s:o,s:o,s:o,s:o}", "entries", shape_trash_entries(reply, false), "evicted",
+                     shape_trash_entries(reply, true), "unreachable", unreachable, "outdated",
+                     outdated);
+}

@@ -1,0 +1,25 @@
+/* report - what a merge has removed, and which of the project's edits it did not use. Shell. */
+#ifndef FLY_IMAGES_VOLUME_REPORT_H
+#define FLY_IMAGES_VOLUME_REPORT_H
+
+#include "fly/v1/trash.pb-c.h"
+#include "node/trash/store.h"
+
+enum { REPORT_PATHS_MAX = 20, REPORT_PATH_SIZE = 200 };
+
+/* Starts as all zero. The counts include the paths beyond REPORT_PATHS_MAX. */
+struct report {
+    uint32_t removed_count;
+    char removed[REPORT_PATHS_MAX][REPORT_PATH_SIZE];
+    char trash_id[TRASH_ID_SIZE];
+    uint32_t unused_count;
+    char unused[REPORT_PATHS_MAX][REPORT_PATH_SIZE];
+    Fly__V1__UnusedEditCause causes[REPORT_PATHS_MAX];
+};
+
+void report_removed(struct report *r, const char *path);
+void report_unused(struct report *r, const char *path, Fly__V1__UnusedEditCause cause);
+/* Stores it for the deploy to read (clerk.h). An empty one replaces an outdated one. */
+void report_store(struct report *r);
+
+#endif
