@@ -36,7 +36,7 @@ target_include_directories(fly_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(fly_options INTERFACE _GNU_SOURCE FLY_VERSION="${PROJECT_VERSION}")
 target_compile_options(fly_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
     -Wswitch-enum -Wmissing-prototypes -Wvla $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>
-    -fno-omit-frame-pointer -fno-common
+    -fno-omit-frame-pointer -fno-common -pipe
     $<$<BOOL:${FLY_WERROR}>:-Werror>)
 
 add_library(fly_sanitize INTERFACE)
