@@ -272,6 +272,7 @@ static int set_up(void **state)
     const struct place *place = *state;
     (void)snprintf(agent.dir, sizeof agent.dir, "%s", place->parent);
     parent.fd = open(agent.dir, O_RDONLY | O_DIRECTORY);
+    agent.volumes.dir.fd = -1;
     folders_init(&agent);
     assert_true(loop_init(&agent.loop));
     agent.sweep.due = on_sweep;

@@ -350,6 +350,7 @@ static int set_up(void **state)
     parent.fd = open(agent.dir, O_RDONLY | O_DIRECTORY);
     agent.core = agent_core_init(calloc(1, agent_core_size()));
     agent.settled = true;
+    agent.volumes.dir.fd = -1;
     agent.hooks.told = on_told;
     agent.sweep.due = on_sweep;
     assert_int_equal(pthread_mutex_init(&agent.lock, NULL), 0);

@@ -327,6 +327,7 @@ static int set_up(void **state)
     parent.fd = open(place->parent, O_RDONLY | O_DIRECTORY);
     (void)snprintf(parent.dir, sizeof parent.dir, "%s", place->parent);
     agent.core = agent_core_init(calloc(1, agent_core_size()));
+    agent.volumes.dir.fd = -1;
     agent.hooks.told = on_told;
     assert_int_equal(pthread_mutex_init(&agent.lock, NULL), 0);
     assert_int_equal(store_open(&agent.workloads, &parent, "workloads", &error), FLY_OK);
