@@ -133,6 +133,8 @@ expect_json 'map(select(.about == "trash") | .ok) == [false]'
 step "the sweep that follows an eviction spares the app's two workloads, and no dropped one besides"
 dropped_are() { [ "$(find "$state/workloads" -type f ! -newermt 2000-01-01 | wc -l)" = "$1" ]; }
 wait_for 30 "only the pinned workloads to remain" dropped_are 2
+no_vms() { [ -z "$(ls "$state/vms")" ]; }
+wait_for 60 "the directories of the replicas, which keep their workloads, to be removed" no_vms
 expect_exit 0 flyrpc trash empty shop
 dropped_are 0 || fail "the workloads outlive their entry"
 
