@@ -263,6 +263,7 @@ static void test_variables(void **state)
     parent.fd = open(dir, O_RDONLY | O_DIRECTORY);
     assert_int_equal(store_open(&a.workloads, &parent, "workloads", &error), FLY_OK);
     a.core = agent_core_init(calloc(1, agent_core_size()));
+    a.volumes.dir.fd = -1;
     assert_int_equal(pthread_mutex_init(&a.lock, NULL), 0);
     assert_int_equal(variables_open(&a, &parent, &error), FLY_OK);
     memcpy(key, a.env_key, sizeof key);
