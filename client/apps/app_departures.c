@@ -5,13 +5,11 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-/* A standby reports the replicas of a lost host with VM_REASON_HOST; commands explain that case. */
-static bool may_run(const Fly__V1__Vm *vm)
+static bool is_over(const Fly__V1__Vm *vm)
 {
-    return vm->state != FLY__V1__VM_STATE__VM_STATE_STOPPED &&
-           vm->state != FLY__V1__VM_STATE__VM_STATE_FAILED &&
-           vm->state != FLY__V1__VM_STATE__VM_STATE_DESTROYED &&
-           vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
+    return vm->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||
+           vm->state == FLY__V1__VM_STATE__VM_STATE_FAILED ||
+           vm->state == FLY__V1__VM_STATE__VM_STATE_DESTROYED;
 }
 
 void app_departures_fini(struct app_departures *d)
@@ -29,7 +27,8 @@ void app_departures_see_vm(struct app_departures *d, const Fly__V1__Vm *vm)
         d->running = json_object();
         FLY_CHECK(d->running != NULL);
     }
-    if (may_run(vm)) {
+    /* VM_REASON_HOST: the host is known to be away, and the commands say so themselves. */
+    if (!is_over(vm) && vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST) {
         (void)json_object_set_new(d->running, vm->id, json_string(vm->machine));
     } else {
         (void)json_object_del(d->running, vm->id);
@@ -65,7 +64,7 @@ static bool has_ended(struct command *command, const char *id)
         status == FLY_OK ? ((const Fly__V1__StatusReply *)reply.message)->vm : NULL;
     /* A token that may not read the VM would wait in vain. */
     const bool ended =
-        vm != NULL ? !may_run(vm) : status == FLY_NOT_FOUND || status == FLY_PERMISSION_DENIED;
+        vm != NULL ? is_over(vm) : status == FLY_NOT_FOUND || status == FLY_PERMISSION_DENIED;
     rpc_reply_fini(&reply);
     return ended;
 }
