@@ -1,30 +1,42 @@
-"""Lists the tests that were skipped, by reason, and those that failed, from ctest's JUnit file.
+"""Summarises ctest's JUnit files.
 
-    report.py FILE
+    report.py FILE              lists the tests that were skipped, by reason, and those that failed
+    report.py --count FILE...   prints the totals
 
 A test that passed is listed as partly skipped if it printed a line with "skipped:".
 """
 import re
 import sys
 import textwrap
-from collections import defaultdict
+from collections import Counter, defaultdict
 from xml.etree import ElementTree
 
 SKIP = re.compile(r"(?m)^(?:\S+: )?skipped: (.+)")
 FAILURE = re.compile(r"(?m)^.*(?:: FAILED: |ERROR: \w+Sanitizer|runtime error: |\[ +(?:ERROR|LINE) +\] --- ).*")
 
 
-def main():
+def outcome(case):
+    """ctest also calls a test skipped if its program is missing, which is a failure."""
+    if case.get("status") == "run":
+        return "passed"
+    return "failed" if case.find("skipped[@message='SKIP_RETURN_CODE=77']") is None else "skipped"
+
+
+def print_totals(paths):
+    count = Counter(outcome(case) for path in paths for case in ElementTree.parse(path).iter("testcase"))
+    print(f"{count['passed']} passed, {count['failed']} failed, {count['skipped']} skipped")
+
+
+def print_lists(path):
     skipped = defaultdict(list)
     failed = []
-    for case in ElementTree.parse(sys.argv[1]).iter("testcase"):
+    for case in ElementTree.parse(path).iter("testcase"):
         name, output = case.get("name"), case.findtext("system-out") or ""
         reasons = SKIP.findall(output)
-        skip = case.find("skipped")
-        if case.get("status") == "run":
+        if outcome(case) == "passed":
             for reason in dict.fromkeys(reasons):
                 skipped[f"partly skipped: {reason}"].append(name)
-        elif skip is not None and skip.get("message") == "SKIP_RETURN_CODE=77":
+        elif outcome(case) == "skipped":
             skipped["skipped: " + (reasons[-1] if reasons else "the test gave no reason")].append(name)
         else:
             cause = FAILURE.search(output)
@@ -37,4 +49,7 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    if sys.argv[1] == "--count":
+        print_totals(sys.argv[2:])
+    else:
+        print_lists(sys.argv[1])
