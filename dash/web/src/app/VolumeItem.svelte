@@ -122,7 +122,7 @@
           {:else}
             <li class="muted">{disk === null ? 'unknown' : 'none'}</li>
           {/each}
-          {#if disk?.busy}<li class="muted" role="status">Working: {disk.percent}%</li>{/if}
+          {#if disk?.busy}<li class="muted"><span role="status">Working: {disk.percent}%</span></li>{/if}
         </ul>
       </dd>
       <dd class="acts"><Act class="slim" denied={unusable} onpress={() => void run('volumes', 'snapshot')} data-take>Take a snapshot</Act></dd>
