@@ -5,6 +5,7 @@
 
 #include "client/lib/input/template.h"
 #include "client/redeploy/persistent.h"
+#include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
 
 json_t *filled_read(const struct variables *v)
@@ -100,6 +101,17 @@ void filled_clear(struct program *program)
     filled_write(v, record);
 }
 
+/* A replaced word belongs to an unpacked workload, which lives until the command ends. */
+static void hold_word(char *word)
+{
+    static char **held;
+    static size_t count;
+
+    held = (char **)reallocarray((void *)held, count + 1, sizeof *held);
+    FLY_CHECK(held != NULL);
+    held[count++] = word;
+}
+
 /* Returns whether the words contain a secret. */
 static bool fill_words(json_t *templates, char **words, size_t count, const json_t *secrets,
                        json_t *all)
@@ -112,6 +124,7 @@ static bool fill_words(json_t *templates, char **words, size_t count, const json
     {
         const unsigned long at = strtoul(index, NULL, 10);
         if (at < count) {
+            hold_word(words[at]);
             words[at] = fill(template, secrets, seen);
         }
     }
