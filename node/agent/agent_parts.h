@@ -100,6 +100,7 @@ struct folders {
     uint32_t upload_count;
     uint64_t next; /* number of a fresh folder */
     struct child_run removes;
+    bool removes_more; /* a directory was discarded after `removes` started */
 };
 
 /* store.c: which app each stored release belongs to, so that a deploy reads only its own */

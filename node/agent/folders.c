@@ -141,6 +141,7 @@ static void remove_gone(struct agent *a)
 
     (void)snprintf(path, sizeof path, "%s/folders/" GONE, a->dir);
     if (a->folders.removes.watch.fd < 0 && folder_has(&a->folders.dir, GONE)) {
+        a->folders.removes_more = false;
         (void)child_run(&a->folders.removes, argv, "/dev/null");
     }
 }
@@ -149,8 +150,8 @@ static void on_removed(struct child_run *child, int status)
 {
     struct agent *a = FLY_CONTAINER(child, struct agent, folders.removes);
 
-    if (status == 0) {
-        loop_set(&a->loop, &a->sweep, 0); /* for what could not be moved meanwhile */
+    if (status == 0 || a->folders.removes_more) { /* rm fails if its directory grows meanwhile */
+        loop_set(&a->loop, &a->sweep, 0);         /* for what could not be moved meanwhile */
     }
 }
 
@@ -163,6 +164,7 @@ static void discard(struct agent *a, const char *name)
 
     (void)snprintf(target, sizeof target, GONE "/.gone-%llu",
                    (unsigned long long)a->folders.next++);
+    a->folders.removes_more = true;
     if (renameat(dir, name, dir, target) != 0) {
         (void)renameat(dir, name, dir, GONE);
     }

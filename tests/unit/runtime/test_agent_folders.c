@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -202,14 +201,6 @@ static void on_sweep(struct loop_timer *timer)
 
 static void sweep(void)
 {
-    siginfo_t info;
-
-    /* An earlier rm fails if the sweep adds to its directory, and only the next sweep would retry.
-     */
-    if (agent.folders.removes.watch.fd >= 0) {
-        assert_int_equal(waitid(P_PID, (id_t)agent.folders.removes.pid, &info, WEXITED | WNOWAIT),
-                         0);
-    }
     agent.loop.ended = false;
     loop_set(&agent.loop, &agent.sweep, 0);
     loop_run(&agent.loop);
