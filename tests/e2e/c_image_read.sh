@@ -1,6 +1,7 @@
 #!/bin/bash
 # Images that other tools made: each form in which they write one is read alike, and so is one of a registry.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+export XDG_RUNTIME_DIR=$tmp # skopeo would look for logins in /run/containers, which may be closed to this user
 
 needs umoci skopeo python3
 export TMPDIR=$tmp
