@@ -45,7 +45,7 @@ set_tests_properties(unit.test_segment PROPERTIES LABELS "unit;slow") # flips ev
 foreach(name admin cli hostile image_run program rpc vm_word)
     add_dependencies(test_client_${name} flyrpc)
 endforeach()
-add_dependencies(test_agent flykeeper flyinit)
+add_dependencies(test_agent flykeeper flyinit flyuseless)
 add_dependencies(test_agent_layers flylayer)
 add_dependencies(test_volumes flylayer)
 target_link_libraries(test_round_file PRIVATE fly_round_file)
