@@ -8,6 +8,7 @@
 #include "client/deploy/deploy_stage.h"
 #include "client/deploy/deploy_volumes.h"
 #include "client/deploy/deploy_watch.h"
+#include "client/trash/databases.h"
 #include "client/trash/merges.h"
 
 enum { CONFLICT_PAUSE_MS = 100 };
@@ -77,6 +78,7 @@ static int scale(struct deploy_target *t)
     Fly__V1__AppCount counts[DEPLOY_PROCESSES_MAX];
     Fly__V1__AppCount *list[DEPLOY_PROCESSES_MAX];
     char *scaled[DEPLOY_PROCESSES_MAX];
+    struct rpc_reply databases = {0};
     struct rpc_reply reply = {0};
     bool refused = false;
 
@@ -102,12 +104,16 @@ static int scale(struct deploy_target *t)
                       t->view.status->n_unreachable == 0 &&
                       (strcmp(t->view.status->state, "running") == 0 ||
                        strcmp(t->view.status->state, "sleeping") == 0);
+    databases_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &databases);
     int code = submit(t, &request, &reply, &refused, NULL);
     if (code == EXIT_DONE && request.dry_run) {
         deploy_report_done(t, t->view.status, t->live->number);
     } else if (code == EXIT_DONE) {
-        code = deploy_watch_scale(t, ((const Fly__V1__ChangeAppReply *)reply.message)->app);
+        Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        databases_warn(t->command, &databases, t->live, app->current);
+        code = deploy_watch_scale(t, app);
     }
+    rpc_reply_fini(&databases);
     rpc_reply_fini(&reply);
     return code;
 }
@@ -141,6 +147,7 @@ static int place_and_stage(struct deploy_target *t, Fly__V1__ChangeAppRequest *r
 static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
 {
     struct deploy_staged staged = {.count = 0};
+    struct rpc_reply databases = {0};
     struct rpc_reply reply = {0};
     bool refused = true;
     int code = place_and_stage(t, request, &staged);
@@ -150,8 +157,15 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
         request->id = 0;
         request->staged = staged.slices;
         request->n_staged = staged.count;
+        databases_find(t->command, t->view.status, &databases);
         deploy_watch_defer_signals();
         code = submit(t, request, &reply, &refused, NULL);
+        if (code == EXIT_DONE) {
+            const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+            databases_warn(t->command, &databases, t->live,
+                           app->rollout != NULL ? app->rollout->release : app->current);
+        }
+        rpc_reply_fini(&databases);
         rpc_reply_fini(&reply);
         request->staged = NULL;
         request->n_staged = 0;

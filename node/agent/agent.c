@@ -13,6 +13,7 @@
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
 #include "node/agent/standbys.h"
+#include "node/agent/trash/databases.h"
 #include "node/agent/usage/usage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -189,6 +190,7 @@ static void *run(void *user)
     local_scan(a);
     loop_set(&a->loop, &a->sweep, AGENT_UNUSED_S * 1000);
     loop_run(&a->loop);
+    databases_close(a);
     trash_stop(a);
     return NULL;
 }

@@ -89,6 +89,7 @@ struct local {
     enum agent_action doing; /* what `child` is for: START, CLEAN, REMOVE */
     struct loop_watch ctl;   /* tells its state; -1: not connected */
     struct loop_timer again;
+    bool purged; /* its app was destroyed, and nothing of it may stay */
     size_t size;
     char line[STATE_SIZE + 1]; /* the beginning of the next state */
 };

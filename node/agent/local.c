@@ -14,6 +14,7 @@
 #include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/agent/standbys.h"
+#include "node/agent/trash/databases.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -311,24 +312,35 @@ static void command(struct local *l, const char *what, const char *name, int64_t
 
 /* What a killed keeper left elsewhere, and then the folder if it is to be removed. Not yet, if a
  * keeper has just begun there (75), or if this one was killed too. */
-static void clean(struct local *l, enum agent_action what)
+static void clean(struct local *l, enum agent_action what, const char *const *before_removal)
 {
+    enum { FIXED = 5 };
     char dir[PATH_SIZE];
-    const char *const argv[] = {
-        "sh",
-        "-c",
-        what == AGENT_REMOVE ? "\"$0\" --clean \"$1\"; code=$?\n"
+    const char *argv[FIXED + DATABASES_ARGUMENTS + 1] = {
+        "sh", "-c",
+        what == AGENT_REMOVE ? "\"$0\" --clean \"$@\"; code=$?\n"
                                "[ $code -ne 75 ] && [ $code -lt 128 ] && exec rm -rf -- \"$1\""
                              : "exec \"$0\" --clean \"$1\"",
-        l->agent->keeper,
-        dir,
-        NULL};
+        l->agent->keeper, dir};
 
+    for (size_t i = 0; before_removal != NULL && before_removal[i] != NULL; i++) {
+        argv[FIXED + i] = before_removal[i];
+    }
     (void)snprintf(dir, sizeof dir, "%s/vms/%s", l->agent->dir, l->name);
     l->doing = what;
     if (!child_run(&l->child, argv, "/dev/null")) {
         agent_failed(l->agent, l->id, strerror(errno));
     }
+}
+
+static void remove_vm(struct local *l, const struct agent_vm *vm)
+{
+    struct databases_command saver;
+
+    retained_logs_note(l->agent, vm);
+    databases_saver(l, &saver);
+    retained_logs_keep(l->agent, l->id);
+    clean(l, AGENT_REMOVE, saver.argv);
 }
 
 /* Its first line, without the program's name. */
@@ -360,6 +372,7 @@ static void on_child(struct child_run *child, int status)
 
     if (l->doing == AGENT_REMOVE && status == 0) {
         variables_remove(a, l->name);
+        databases_saved(l);
         agent_found(a, l->id, &(struct agent_folder){.there = false});
         local_free(l);
         return;
@@ -425,12 +438,10 @@ void local_obey(struct agent *a, const struct agent_step *step)
         command(l, "lease", "until_ms", step->vm.lease_ms);
         return;
     case AGENT_REMOVE:
-        retained_logs_note(a, &step->vm);
-        retained_logs_keep(a, l->id);
-        clean(l, step->action);
+        remove_vm(l, &step->vm);
         return;
     case AGENT_CLEAN:
-        clean(l, step->action);
+        clean(l, step->action, NULL);
         return;
     case AGENT_REPORT:
     case AGENT_DESTROY:

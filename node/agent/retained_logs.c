@@ -264,3 +264,10 @@ Fly__V1__RetainedLog *retained_logs_pending(const struct agent *a, uint64_t vm)
 {
     return read_note(a->vms.fd, vm);
 }
+
+Fly__V1__RetainedLog *retained_logs_describe(const struct agent *a, uint64_t vm)
+{
+    Fly__V1__RetainedLog *note = read_note(a->vms.fd, vm);
+
+    return note != NULL ? note : read_note(a->logs.dir.fd, vm);
+}

@@ -50,6 +50,8 @@ void retained_logs_note(struct agent *a, const struct agent_vm *vm);
 void retained_logs_keep(struct agent *a, uint64_t vm);
 /* Describes a replica whose log is still in its VM's directory. The caller frees the result. */
 Fly__V1__RetainedLog *retained_logs_pending(const struct agent *a, uint64_t vm);
+/* The same, also after retained_logs_keep. */
+Fly__V1__RetainedLog *retained_logs_describe(const struct agent *a, uint64_t vm);
 
 void retained_logs_expire(struct retained_logs *r);
 void retained_logs_remove(struct retained_logs *r, size_t index);

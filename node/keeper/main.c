@@ -12,18 +12,22 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "node/keeper/fs/visit.h"
 #include "node/keeper/keeper.h"
 #include "proto/base/program.h"
 
 enum { EXIT_USAGE = 64, EXIT_AGAIN = 75, LOCK_TRIES = 100, LOCK_WAIT_MS = 20 };
 
 static const char usage[] =
-    "Usage: flykeeper [--clean] DIR\n\n"
+    "Usage: flykeeper [--clean] DIR\n"
+    "       flykeeper --clean|--inspect DIR PROGRAM [ARGUMENT...]\n\n"
     "Supervises the VM described in DIR/vm.json: runs the container with an OCI\n"
     "runtime, restarts it, stores its log, and accepts commands on the socket\n"
     "DIR/ctl. flynode starts one keeper for each VM.\n\n"
     "flykeeper returns once the socket is ready. With --clean, flykeeper starts\n"
-    "nothing and removes all that a killed keeper left, except the files in DIR.\n\n"
+    "nothing and removes all that a killed keeper left, except the files in DIR.\n"
+    "PROGRAM then runs with the VM's disk at DIR/data. With --inspect, it does so\n"
+    "while the VM may be running.\n\n"
     "Exit codes: 64: invalid DIR or vm.json; 75: a keeper is already running in DIR;\n"
     "1: system error.\n";
 
@@ -124,6 +128,38 @@ static int start_keeper(struct keeper *keeper)
                                                                 : EXIT_FAILURE;
 }
 
+/* 0: no keeper holds the lock. */
+static pid_t find_keeper(void)
+{
+    struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    char text[16] = "";
+    const int fd = open("lock", O_RDWR | O_CLOEXEC);
+
+    if (fd < 0) {
+        return 0;
+    }
+    const bool held = fcntl(fd, F_OFD_GETLK, &all) == 0 && all.l_type != F_UNLCK &&
+                      read(fd, text, sizeof text - 1) > 0;
+    (void)close(fd);
+    return held ? (pid_t)strtol(text, NULL, 10) : 0;
+}
+
+static _Noreturn void visit(const struct vm *vm, pid_t keeper, char *const *argv)
+{
+    visit_disk(vm, keeper, argv);
+    give_up(errno == EAGAIN ? EXIT_AGAIN : EXIT_FAILURE, strerror(errno));
+}
+
+static _Noreturn void inspect(struct vm *vm, char *const *argv)
+{
+    struct fly_error error;
+
+    if (vm_load("vm.json", vm, &error) != FLY_OK) {
+        give_up(EXIT_USAGE, error.text);
+    }
+    visit(vm, find_keeper(), argv);
+}
+
 /* What a caller may have changed and exec(2) keeps. */
 static void forget_caller(void)
 {
@@ -139,15 +175,16 @@ static void forget_caller(void)
 int main(int argc, char **argv)
 {
     static struct keeper keeper;
-    bool clean = argc == 3 && strcmp(argv[1], "--clean") == 0;
-    const char *folder = argv[argc - 1];
+    const bool clean = argc >= 3 && strcmp(argv[1], "--clean") == 0;
+    const bool inspects = argc >= 4 && strcmp(argv[1], "--inspect") == 0;
+    const char *folder = argv[clean || inspects ? 2 : argc - 1];
 
     fly_program_begin("flykeeper");
     if (argc == 2 && strcmp(folder, "--help") == 0) {
         (void)fputs(usage, stdout);
         return EXIT_SUCCESS;
     }
-    if ((argc != 2 && !clean) || folder[0] == '-') {
+    if ((argc != 2 && !clean && !inspects) || folder[0] == '-') {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
@@ -159,6 +196,9 @@ int main(int argc, char **argv)
         return EXIT_USAGE;
     }
     forget_caller();
+    if (inspects) {
+        inspect(&keeper.vm, argv + 3);
+    }
     if (!clean) {
         return start_keeper(&keeper);
     }
@@ -166,5 +206,8 @@ int main(int argc, char **argv)
     open_folder(&keeper);
     keeper_run(&keeper);
     (void)unlink("state.json"); /* nothing is left that it could be about */
+    if (argc > 3) {
+        visit(&keeper.vm, 0, argv + 3);
+    }
     return EXIT_SUCCESS;
 }

@@ -342,7 +342,7 @@ uint64_t trash_bytes(int trash)
     return bytes;
 }
 
-static void evict_entry(int trash, const char *id)
+void trash_evict_entry(int trash, const char *id)
 {
     char entry[TRASH_PATH_SIZE];
     char evicted[TRASH_PATH_SIZE];
@@ -365,7 +365,7 @@ static size_t evict_oldest(int trash, const struct trash_listing *all, uint64_t 
     for (size_t i = 0; i < all->count && freed < bytes; i++) {
         const struct trash_entry *e = &all->entries[i];
         if (e->state == TRASH_KEPT && e->bytes >= smallest) {
-            evict_entry(trash, e->id);
+            trash_evict_entry(trash, e->id);
             freed += e->bytes;
             count++;
         }

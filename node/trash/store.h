@@ -21,9 +21,10 @@
 #define TRASH_DATA "data"
 #define TRASH_GONE ".gone-"
 
-#define TRASH_VOLUME "volume" /* `data` is the volume's directory */
-#define TRASH_FILES "files"   /* `data` is a tar archive of paths in the volume NAME */
-#define TRASH_APP "app"       /* `data` lists stored workloads, which the agent then keeps */
+#define TRASH_VOLUME "volume"     /* `data` is the volume's directory */
+#define TRASH_FILES "files"       /* `data` is a tar archive of paths in the volume NAME */
+#define TRASH_DATABASE "database" /* `data` is a tar archive from a replica of the app NAME */
+#define TRASH_APP "app"           /* `data` lists stored workloads, which the agent then keeps */
 
 #define TRASH_KEPT_MS (INT64_C(7) * 86400000)
 
@@ -84,7 +85,9 @@ size_t trash_expire(int trash, int64_t now_ms);
 uint64_t trash_bytes(int trash);
 /* Deletes the data of the oldest entries until `bytes` are freed. Returns their number. */
 size_t trash_evict(int trash, uint64_t bytes);
-/* The same for a request that lacks `bytes`, but it evicts only entries that free space, and none
+/* Deletes the data of one entry, which stays as a marker. */
+void trash_evict_entry(int trash, const char *id);
+/* Evicts for a request that lacks `bytes`, but it evicts only entries that free space, and none
  * unless they suffice. Returns whether they did. */
 bool trash_make_room(int trash, uint64_t bytes);
 /* trash_make_room for the trash `path`, if that exists. */

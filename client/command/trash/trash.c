@@ -203,9 +203,14 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
                          const char *name)
 {
     const char *kind = shape_trash_kind(entry->kind);
-    const char *volume = name[0] != '\0' ? name : entry->name;
+    char generated[CELL_SIZE];
     char line[2 * CELL_SIZE];
 
+    if (name[0] == '\0' && entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE) {
+        (void)snprintf(generated, sizeof generated, "%.40s-%.12s", entry->name, entry->id);
+        name = generated;
+    }
+    const char *volume = name[0] != '\0' ? name : entry->name;
     if (entry->evicted_ms != 0) {
         return deploy_refuse(command, FLY_NOT_FOUND, NO_REASON,
                              "machine %s has deleted the entry, because it needed the disk space",
@@ -236,8 +241,8 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"name", KEY_NAME, "VOLUME", 0, "Restore a volume or files as a new volume with this name",
-         0},
+        {"name", KEY_NAME, "VOLUME", 0,
+         "Restore a volume, files or a database as a new volume with this name", 0},
         SUBJECT_OPTION,
         {0},
     };

@@ -9,7 +9,7 @@
 
 const char *shape_trash_kind(Fly__V1__TrashKind kind)
 {
-    static const char *const names[] = {"unknown", "volume", "app", "files"};
+    static const char *const names[] = {"unknown", "volume", "app", "files", "database"};
 
     return names[(size_t)kind < FLY_ARRAY_COUNT(names) ? kind : 0];
 }

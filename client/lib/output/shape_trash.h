@@ -7,7 +7,7 @@
 #include "client/lib/output/shape_reply.h"
 #include "fly/v1/trash.pb-c.h"
 
-/* "volume", "app", "files" or "unknown" */
+/* "volume", "app", "files", "database" or "unknown" */
 const char *shape_trash_kind(Fly__V1__TrashKind kind);
 /* An array with one element for each id, the newest first: the entries that some host still has,
  * or with `evicted` those that every host has evicted. The caller owns it. */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/agent/trash/databases.h"
 #include "node/agent/trash/trash.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -18,6 +19,9 @@ static Fly__V1__TrashKind kind_of(const struct trash_entry *entry)
 {
     if (strcmp(entry->kind, TRASH_VOLUME) == 0) {
         return FLY__V1__TRASH_KIND__TRASH_KIND_VOLUME;
+    }
+    if (strcmp(entry->kind, TRASH_DATABASE) == 0) {
+        return FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE;
     }
     if (strcmp(entry->kind, TRASH_APP) == 0) {
         return FLY__V1__TRASH_KIND__TRASH_KIND_APP;
@@ -161,6 +165,8 @@ void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ti
          q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_EMPTY ||
          (q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_RESTORE && q->n_ids == 1))) {
         answer_page(a, q, about->offset, ticket);
+    } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_PREDICT) {
+        databases_predict(a, q->subject, q->name, ticket);
     } else {
         answer_once(a, q, ticket);
     }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/agent/trash/databases.h"
 #include "node/agent/trash/pins.h"
 #include "node/agent/trash/trash.h"
 #include "proto/base/check.h"
@@ -119,6 +120,7 @@ void trash_keep_app(struct agent *a, const char *owner, const char *name,
 
     if (app->release == NULL) {
         trash_purge_app(a, owner, name, app->destroyed_ms);
+        databases_purge(a, owner, name, app->destroyed_ms);
         return;
     }
     (void)fly_copy_string(entry.owner, sizeof entry.owner, owner);

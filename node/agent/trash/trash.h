@@ -28,6 +28,8 @@ struct agent_trash {
     struct child_run deletes;
     bool deletes_again;
     struct trash_restore restores[TRASH_RESTORES_MAX];
+    struct fly_list predictions; /* databases.c */
+    uint32_t prediction_count;
 };
 
 /* --- upkeep.c --- */

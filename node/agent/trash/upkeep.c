@@ -142,6 +142,7 @@ void trash_start(struct agent *a)
                              .dir = -1,
                              .check.due = on_check,
                              .deletes = {.loop = &a->loop, .watch.fd = -1, .ended = on_deleted}};
+    fly_list_init(&a->trash->predictions);
     loop_set(&a->loop, &a->trash->check, 0);
 }
 

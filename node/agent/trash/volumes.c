@@ -178,7 +178,11 @@ enum fly_status trash_restore(struct agent *a, const struct trash_entry *entry, 
     if (strcmp(entry->kind, TRASH_VOLUME) == 0) {
         return restore_volume(a, entry, name, error);
     }
-    if (strcmp(entry->kind, TRASH_FILES) == 0) {
+    if (strcmp(entry->kind, TRASH_DATABASE) == 0 && name[0] == '\0') {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "a database needs the name of a new volume");
+    }
+    if (strcmp(entry->kind, TRASH_FILES) == 0 || strcmp(entry->kind, TRASH_DATABASE) == 0) {
         return restore_files(a, entry, name, error);
     }
     return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fly/v1/trash.rpc.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/core/front_round.h"
 #include "node/front/core/pool.h"
 #include "node/front/storage/storage.h"
@@ -114,9 +115,24 @@ static bool limit_to_user(struct rpc_call *call, const struct gate_peer *user,
     return true;
 }
 
+/* Collaborators deploy too, and can read the replicas' files. False: refused. */
+static bool may_ask(struct front *f, const struct front_request *in, Fly__V1__TrashQuestion *q)
+{
+    if (q->action != ACTION(PREDICT)) {
+        return limit_to_user(in->call, in->user, q);
+    }
+    if (!app_access_allows(f, in->user, q->subject, q->name)) {
+        front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                        false, NULL, "%.64s has not shared the app %.64s with %s", q->subject,
+                        q->name, in->user->subject);
+        return false;
+    }
+    return true;
+}
+
 static void ask_for_user(struct front *f, const struct front_request *in, Fly__V1__TrashQuestion *q)
 {
-    if (limit_to_user(in->call, in->user, q)) {
+    if (may_ask(f, in, q)) {
         ask(f, in->call, q, false);
     }
 }
@@ -138,6 +154,11 @@ static void list_entries(struct front *f, const struct front_request *in)
     q.ids = &id;
     q.n_ids = id[0] != '\0';
     q.only_evicted = request->only_evicted;
+    if (request->predict_app[0] != '\0') {
+        q.action = ACTION(PREDICT);
+        q.subject = subject_or_caller(in->user, request->subject);
+        q.name = request->predict_app;
+    }
     ask_for_user(f, in, &q);
 }
 
@@ -251,6 +272,7 @@ static uint32_t scope_of(const Fly__V1__TrashQuestion *q)
 {
     switch ((int)q->action) {
     case ACTION(LIST):
+    case ACTION(PREDICT):
         return TOKEN_SCOPE_READ;
     case ACTION(RESTORE):
     case ACTION(READ):
@@ -272,8 +294,7 @@ static void ask_for_edge(struct front *f, const struct front_request *in)
         return;
     }
     Fly__V1__TrashQuestion q = *request->question;
-    if (front_scope(f, in->call, in->user, scope_of(&q), in->now) &&
-        limit_to_user(in->call, in->user, &q)) {
+    if (front_scope(f, in->call, in->user, scope_of(&q), in->now) && may_ask(f, in, &q)) {
         ask(f, in->call, &q, true);
     }
 }

@@ -36,6 +36,8 @@ static int connection = -1;
 
 struct desk {
     struct trash_entry entry; /* without an id: there is none */
+    const char *volumes;      /* the directory that has the trash */
+    bool is_sole_copy;        /* the user learns of a failure only through the entry's marker */
     int trash;
     int archive;
 };
@@ -47,7 +49,9 @@ static void abandon(struct desk *d)
         d->archive = -1;
     }
     if (d->entry.id[0] != '\0') {
-        trash_discard(d->trash, d->entry.id);
+        char path[TRASH_PATH_SIZE];
+        (void)unlinkat(d->trash, trash_path(d->entry.id, ARCHIVE, path), 0);
+        (d->is_sole_copy ? trash_evict_entry : trash_discard)(d->trash, d->entry.id);
         trash_delete_gone(d->trash);
         d->entry.id[0] = '\0';
     }
@@ -71,15 +75,26 @@ static bool has_room(int trash, uint64_t bytes)
 static void begin(struct desk *d, const uint8_t *packet)
 {
     char path[TRASH_PATH_SIZE];
+    struct trash_entry earlier;
     struct beginning asked;
 
     memcpy(&asked, packet, sizeof asked);
     d->entry.bytes = asked.bytes;
     d->entry.deleted_ms = fly_clock_wall_ms();
     memcpy(d->entry.detail, asked.detail, sizeof asked.detail - 1);
-    (void)mkdir("../../" TRASH_DIRECTORY, 0700);
-    d->trash = trash_open(AT_FDCWD, "../../" TRASH_DIRECTORY);
-    if (has_room(d->trash, asked.bytes) && trash_begin(d->trash, &d->entry)) {
+    (void)snprintf(path, sizeof path, "%s/" TRASH_DIRECTORY, d->volumes);
+    (void)mkdir(path, 0700);
+    d->trash = trash_open(AT_FDCWD, path);
+    if (d->entry.id[0] != '\0' && trash_read(d->trash, d->entry.id, &earlier)) {
+        if (earlier.state == TRASH_KEPT) { /* the run that saved it was interrupted afterwards */
+            d->entry.id[0] = '\0';
+            return;
+        }
+        trash_discard(d->trash, d->entry.id);
+        trash_delete_gone(d->trash);
+    }
+    const bool fits = has_room(d->trash, asked.bytes);
+    if ((fits || d->is_sole_copy) && trash_begin(d->trash, &d->entry) && fits) {
         d->archive = openat(d->trash, trash_path(d->entry.id, ARCHIVE, path),
                             O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     }
@@ -140,17 +155,10 @@ static _Noreturn void serve(struct desk *d)
 
 /* --- the merge's process --- */
 
-void clerk_start(const char *image)
+static void start(struct desk *desk, const char *directory)
 {
-    struct desk desk = {.entry.kind = TRASH_FILES, .trash = -1, .archive = -1};
-    char directory[PATH_MAX];
-    char path[PATH_MAX];
     int ends[2] = {-1, -1};
 
-    (void)fly_copy_string(directory, sizeof directory, image);
-    (void)fly_copy_string(path, sizeof path, dirname(directory));
-    (void)fly_copy_string(desk.entry.name, sizeof desk.entry.name, basename(path));
-    (void)fly_copy_string(desk.entry.owner, sizeof desk.entry.owner, basename(dirname(path)));
     tool_check(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0,
                "cannot reach the trash");
     const pid_t child = fork();
@@ -159,10 +167,31 @@ void clerk_start(const char *image)
         tool_check(chdir(directory) == 0 && dup2(ends[1], CLERK_FD) == CLERK_FD,
                    "cannot open the volume's directory");
         closefrom(CLERK_FD + 1);
-        serve(&desk);
+        serve(desk);
     }
     (void)close(ends[1]);
     connection = ends[0];
+}
+
+void clerk_start(const char *image)
+{
+    struct desk desk = {.entry.kind = TRASH_FILES, .volumes = "../..", .trash = -1, .archive = -1};
+    char directory[PATH_MAX];
+    char path[PATH_MAX];
+
+    (void)fly_copy_string(directory, sizeof directory, image);
+    (void)fly_copy_string(path, sizeof path, dirname(directory));
+    (void)fly_copy_string(desk.entry.name, sizeof desk.entry.name, basename(path));
+    (void)fly_copy_string(desk.entry.owner, sizeof desk.entry.owner, basename(dirname(path)));
+    start(&desk, directory);
+}
+
+void clerk_start_for(const struct trash_entry *entry, const char *volumes)
+{
+    struct desk desk = {
+        .entry = *entry, .volumes = volumes, .is_sole_copy = true, .trash = -1, .archive = -1};
+
+    start(&desk, ".");
 }
 
 static void send_packet(enum tag tag, const void *bytes, size_t size)

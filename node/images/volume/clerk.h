@@ -13,6 +13,9 @@ enum { CLERK_PACKET_BYTES = 32 << 10 };
 
 /* `image` is the volume's image, VOLUMES/OWNER/NAME/disk. Exits on failure. */
 void clerk_start(const char *image);
+/* The same for `entry`, which has an id, a kind, an owner and a name. `volumes` is the directory of
+ * all volumes. If the trash cannot take the files, the entry stays as evicted. */
+void clerk_start_for(const struct trash_entry *entry, const char *volumes);
 /* Begins an archive of about `bytes`. False: the trash cannot take it. */
 bool clerk_begin(uint64_t bytes, const char *detail);
 /* At most CLERK_PACKET_BYTES. */

@@ -51,6 +51,8 @@ void volume_tool_main(int argc, char **argv)
         {"send-tar", volume_send_tar, 1, false},
         {"receive-tar", volume_receive_tar, 1, false},
         {"recover", volume_recover, 1, false},
+        {"list-databases", volume_list_databases, 6, false},
+        {"save-databases", volume_save_databases, 6, false},
         {"fill", volume_fill, 1, true},
         {"seed", volume_seed, 2, true},
         {"seed", volume_seed, 3, true},

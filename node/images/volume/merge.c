@@ -13,6 +13,8 @@ const char *const merge_database_markers[] = {
     NULL,
 };
 
+const char *const merge_companions[] = {"-wal", "-shm", "-journal", ".wal", NULL};
+
 static bool is_file(uint8_t kind)
 {
     return kind == MERGE_FILE || kind == MERGE_PROGRAM;
@@ -63,9 +65,7 @@ static size_t suffix_of(const char *path, const char *const *suffixes)
 
 size_t merge_main_file(const char *path)
 {
-    static const char *const companions[] = {"-wal", "-shm", "-journal", ".wal", NULL};
-
-    return strlen(path) - suffix_of(path, companions);
+    return strlen(path) - suffix_of(path, merge_companions);
 }
 
 bool merge_is_database_file(const char *path, const uint8_t *start, size_t size)

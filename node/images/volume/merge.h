@@ -42,6 +42,8 @@ enum merge_action merge_decide(const struct merge_version *base,
                                const struct merge_version *project,
                                const struct merge_version *volume, bool in_database);
 
+/* The suffixes of the logs beside a database's main file. NULL ends the list. */
+extern const char *const merge_companions[];
 /* The length of `path` without a suffix such as "-wal": the path of the database's main file. */
 size_t merge_main_file(const char *path);
 /* Whether a file is a database, by its path and its first bytes. */

@@ -46,7 +46,8 @@ static void check(struct archive *out, la_ssize_t result)
     }
 }
 
-static void archive_path(struct archive *out, int data, const char *path, const struct stat *info)
+void removed_archive_add(struct archive *out, int data, const char *path, const char *name,
+                         const struct stat *info)
 {
     static uint8_t buffer[CLERK_PACKET_BYTES];
     const bool is_file = S_ISREG(info->st_mode);
@@ -56,7 +57,7 @@ static void archive_path(struct archive *out, int data, const char *path, const 
 
     tool_check(fd >= 0 && entry != NULL, path);
     archive_entry_copy_stat(entry, info);
-    archive_entry_copy_pathname(entry, path);
+    archive_entry_copy_pathname(entry, name);
     if (S_ISLNK(info->st_mode)) {
         tool_check(readlinkat(fd, "", target, sizeof target - 1) > 0, path);
         archive_entry_copy_symlink(entry, target);
@@ -69,24 +70,37 @@ static void archive_path(struct archive *out, int data, const char *path, const 
     (void)close(fd);
 }
 
-/* A plan has a directory after its contents, and the archive needs it before them. */
-static void archive_all(int data, const struct manifest *plan)
+struct archive *removed_archive_open(void)
 {
     struct archive *out = archive_write_new();
-    struct stat info;
 
     tool_check(out != NULL, "cannot archive the removed files");
     check(out, archive_write_set_format_gnutar(out)); /* stores names in any encoding */
     check(out, archive_write_set_bytes_per_block(out, CLERK_PACKET_BYTES));
     check(out, archive_write_set_bytes_in_last_block(out, TAR_BLOCK_BYTES));
     check(out, archive_write_open(out, NULL, NULL, send_block, NULL));
-    for (size_t i = plan->count; i-- > 0;) {
-        if (is_removed(data, &plan->entries[i], &info)) {
-            archive_path(out, data, plan->entries[i].path, &info);
-        }
-    }
+    return out;
+}
+
+void removed_archive_close(struct archive *out)
+{
     check(out, archive_write_close(out));
     (void)archive_write_free(out);
+}
+
+/* A plan has a directory after its contents, and the archive needs it before them. */
+static void archive_all(int data, const struct manifest *plan)
+{
+    struct archive *out = removed_archive_open();
+    struct stat info;
+
+    for (size_t i = plan->count; i-- > 0;) {
+        const char *path = plan->entries[i].path;
+        if (is_removed(data, &plan->entries[i], &info)) {
+            removed_archive_add(out, data, path, path, &info);
+        }
+    }
+    removed_archive_close(out);
 }
 
 void removed_save(int data, const struct manifest *plan, struct report *report)

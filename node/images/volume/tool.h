@@ -62,6 +62,13 @@ void volume_receive_tar(char **arguments);
 /* Runs in a directory on the host's disk. stdin is the archive of an entry of the trash. */
 void volume_recover(char **arguments);
 
+/* --- databases.c: list-databases and save-databases ID OWNER APP PROCESS IDS LAYOUT --- */
+
+/* Both run in a replica's directory (node/keeper/fs/visit.h). The first prints a packed
+ * fly.v1.TrashReply with the entry that the second would create. */
+void volume_list_databases(char **arguments);
+void volume_save_databases(char **arguments);
+
 /* --- fill.c: fill SUBPATH; seed.c: seed UID GID [IMAGE] --- */
 
 /* Both run as the VM's root user, in the root of a nested volume that they have locked. stdin is

@@ -196,7 +196,7 @@ bool disk_mount_device(const char *device, const char *target, bool thin)
                  thin ? MOUNT_OPTIONS ",discard" : MOUNT_OPTIONS) == 0;
 }
 
-bool disk_mount(const char *name, const char *target, bool thin)
+static bool mount_file(const char *name, const char *target, bool thin, bool read_only)
 {
     char path[PATH_SIZE];
     int file = open(name, O_RDWR | O_CLOEXEC);
@@ -204,7 +204,10 @@ bool disk_mount(const char *name, const char *target, bool thin)
     int device = file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0 && is_current(file)
                      ? attach(file, path)
                      : -1;
-    bool ok = device >= 0 && disk_mount_device(path, target, thin);
+    bool ok =
+        device >= 0 && (read_only ? mount(path, target, "ext4",
+                                          MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) == 0
+                                  : disk_mount_device(path, target, thin));
     int error = errno;
 
     if (device >= 0) {
@@ -215,6 +218,16 @@ bool disk_mount(const char *name, const char *target, bool thin)
     }
     errno = error;
     return ok;
+}
+
+bool disk_mount(const char *name, const char *target, bool thin)
+{
+    return mount_file(name, target, thin, false);
+}
+
+bool disk_mount_read_only(const char *name, const char *target)
+{
+    return mount_file(name, target, false, true);
 }
 
 /* Disks from before 0.13.0 have all their blocks, and keep them. */

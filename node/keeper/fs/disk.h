@@ -66,7 +66,9 @@ bool disk_close_failed(struct disk *disk);
 /* Mounts the ext4 file system of a file, for as long as anybody in this mount namespace uses it.
  * False: errno; EAGAIN, EBUSY: somebody still has it. */
 bool disk_mount(const char *file, const char *target, bool thin);
-/* The same for a loop device that is already attached. */
+/* The kernel still replays the journal. */
+bool disk_mount_read_only(const char *file, const char *target);
+/* As disk_mount, for a loop device that is already attached. */
 bool disk_mount_device(const char *device, const char *target, bool thin);
 
 struct disk_use {
