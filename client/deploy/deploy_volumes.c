@@ -155,10 +155,11 @@ static int check_missing(const struct deploy_target *t, const Fly__V1__AppProces
                              "flyrpc volume import %s`",
                              volume, t->name, volume);
     }
-    command_say(t->command,
-                "warning: no running host has the app's volume '%s': if it was removed or lost, a "
-                "successful deploy starts it empty",
-                volume);
+    command_say(
+        t->command,
+        "warning: no running host has the app's volume '%s': if it was lost with its host, a "
+        "successful deploy starts it empty",
+        volume);
     return EXIT_DONE;
 }
 

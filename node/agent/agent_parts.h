@@ -366,6 +366,10 @@ enum fly_status volumes_check(struct agent *a, const char *subject, struct fly_b
 /* RESOURCE_EXHAUSTED: too little disk is free for those of its volumes that do not exist yet. */
 enum fly_status volumes_check_disk(struct agent *a, const Fly__V1__Workload *w,
                                    struct fly_error *error);
+/* FAILED_PRECONDITION: one of its volumes was on this host, and is gone although nobody removed it.
+ */
+enum fly_status volumes_check_present(const struct agent *a, const Fly__V1__Workload *w,
+                                      struct fly_error *error);
 /* The VM has them from now on, whether they were made yet or not. */
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error);

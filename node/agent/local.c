@@ -15,6 +15,7 @@
 #include "node/agent/agent_parts.h"
 #include "node/agent/standbys.h"
 #include "node/agent/trash/databases.h"
+#include "node/keeper/log/ring.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"
 #include "proto/base/log.h"
@@ -267,6 +268,20 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
     return status;
 }
 
+/* No keeper will write the cause into the VM's log, where users look for it. */
+static void fail_start(struct local *l, const char *cause)
+{
+    const int dir = openat(l->agent->vms.fd, l->name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (dir >= 0) {
+        if (!l->found.held) {
+            ring_note(dir, cause);
+        }
+        (void)close(dir);
+    }
+    agent_failed(l->agent, l->id, cause);
+}
+
 static void start(struct local *l, const struct agent_step *step)
 {
     struct agent *a = l->agent;
@@ -292,7 +307,7 @@ static void start(struct local *l, const struct agent_step *step)
     }
     if (status != FLY_OK && status != FLY_ABORTED) { /* ABORTED: it waits for its volumes */
         look(l);
-        agent_failed(a, l->id, error.text);
+        fail_start(l, error.text);
     }
 }
 
@@ -388,7 +403,7 @@ static void on_child(struct child_run *child, int status)
     } else if (!l->found.held) {
         read_words(l, words, sizeof words);
         fly_log_warn("agent.not_started", F_STR("vm", l->name), F_STR("error", words));
-        agent_failed(a, l->id, words);
+        fail_start(l, words);
     }
 }
 

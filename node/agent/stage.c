@@ -39,7 +39,8 @@ static enum fly_status check_volumes(struct agent *a, const Fly__V1__Workload *w
             return fly_error_set(error, FLY_ALREADY_EXISTS, "%s", holder.name);
         }
     }
-    return volumes_check_disk(a, w, error);
+    return volumes_check_present(a, w, error) == FLY_OK ? volumes_check_disk(a, w, error)
+                                                        : error->status;
 }
 
 static bool can_run(struct agent *a, const struct agent_upload *of, const Fly__V1__Workload *w,

@@ -42,6 +42,20 @@ expect_text "$err" "volume 'shop' of admin stays on $host, with the app shop"
 expect_exit 0 flyrpc uncordon a
 expect_exit 0 flyrpc volume remove loose
 
+step "a host does not replace a volume that has vanished from its disk"
+expect_exit 0 flyrpc uncordon b
+mv "$tmp/b/state/volumes/admin/shop" "$tmp/unmounted"
+expect_exit 1 deploy shop --count 1 --env A=1
+expect_text "$err" "volume 'shop' has vanished from the host"
+run flyrpc scale shop 1
+[ "$code" != 0 ] || fail "the app started without its volume"
+expect_text "$err" "volume 'shop' has vanished from the host"
+volumes_are 'length == 0' || fail "a volume was created"
+mv "$tmp/unmounted" "$tmp/b/state/volumes/admin/shop"
+expect_exit 0 flyrpc start shop
+expect_exit 0 flyrpc scale shop 0
+wait_for 60 "the replica to end" volumes_are 'map(.vm) == [""]'
+
 step "while backups are on, the cluster refuses to replace a lost volume"
 expect_exit 0 flyrpc backup setup "$tmp/repository"
 expect_exit 0 flyrpc slice list --json

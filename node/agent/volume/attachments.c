@@ -279,13 +279,16 @@ static enum fly_status take(struct agent *a, const struct agent_vm *vm, const Fl
     enum fly_status status = volume_open(a, w->owner, v->name, &own, error);
     status = status == FLY_OK ? folder_write(&own, file, text, (size_t)size, error) : status;
     folder_close(&own);
+    if (status == FLY_OK) {
+        volume_witness_add(a, w->owner, v->name);
+    }
     return status;
 }
 
 enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                              struct fly_error *error)
 {
-    enum fly_status status = FLY_OK;
+    enum fly_status status = volumes_check_present(a, w, error);
 
     for (size_t i = 0; i < w->n_volumes && status == FLY_OK; i++) {
         status = take(a, vm, w, i, error);

@@ -158,6 +158,9 @@ static void begin(struct agent *a, struct volume *v, struct order order)
     if (order.trashes) {
         trash_begin_volume(a, v, c->trash_id);
     }
+    if (strcmp(order.verb, "remove") == 0 && order.number == 0) {
+        volume_witness_drop(a, v->owner, v->name);
+    }
     c->agent = a;
     c->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_changed};
     memcpy(c->owner, v->owner, sizeof c->owner);

@@ -58,6 +58,11 @@ void volume_each_user(struct agent *a, const char *owner, const char *name, volu
 enum fly_status volume_open(struct agent *a, const char *owner, const char *name,
                             struct folder *out, struct fly_error *error);
 
+/* --- witness.c --- */
+
+void volume_witness_add(const struct agent *a, const char *owner, const char *name);
+void volume_witness_drop(const struct agent *a, const char *owner, const char *name);
+
 /* --- release.c --- */
 
 /* Makes the keepers of stopped VMs unmount the volume. FAILED_PRECONDITION: a VM runs, and nothing

@@ -13,6 +13,10 @@
 
 /* In a VM's directory, with an ID appended: the agent names each VM that must end first. */
 #define VOLUME_AFTER "after-"
+/* In the state directory, with an owner and a name: an empty file for each volume that a VM has had
+ * on this host. Whoever removes the volume, or moves it away, deletes the file first. */
+#define VOLUME_WITNESSES "used-volumes"
+#define VOLUME_WITNESS VOLUME_WITNESSES "/%s %s"
 
 /* Returns a descriptor to keep open until the volume is unmounted, or -1 with errno. EAGAIN, EBUSY:
  * the previous holder has not ended yet, or the image is being copied. */

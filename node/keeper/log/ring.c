@@ -65,12 +65,12 @@ static void trim(struct ring *ring)
     }
 }
 
-bool ring_open(struct ring *ring)
+static bool open_at(struct ring *ring, int dir)
 {
     bool known[2];
 
-    *ring = (struct ring){.files = {open("log.0", O_RDWR | O_CREAT | O_CLOEXEC, 0600),
-                                    open("log.1", O_RDWR | O_CREAT | O_CLOEXEC, 0600)},
+    *ring = (struct ring){.files = {openat(dir, "log.0", O_RDWR | O_CREAT | O_CLOEXEC, 0600),
+                                    openat(dir, "log.1", O_RDWR | O_CREAT | O_CLOEXEC, 0600)},
                           .lines = malloc(RING_HELD_MAX)};
     if (ring->files[0] < 0 || ring->files[1] < 0 || ring->lines == NULL) {
         return false;
@@ -85,6 +85,23 @@ bool ring_open(struct ring *ring)
     ring->active = known[1] && (!known[0] || ring->begin[1] > ring->begin[0]);
     trim(ring);
     return true;
+}
+
+bool ring_open(struct ring *ring)
+{
+    return open_at(ring, AT_FDCWD);
+}
+
+void ring_note(int dir, const char *text)
+{
+    struct ring ring;
+
+    if (open_at(&ring, dir)) {
+        ring_line(&ring, "fly", text, strcspn(text, "\n"));
+        ring_flush(&ring);
+    }
+    ring_close_reader(&ring);
+    free(ring.lines);
 }
 
 bool ring_open_reader(struct ring *ring, int dir)

@@ -37,6 +37,8 @@ struct ring {
 
 /* Opens or makes them in the current folder, and goes on after what is there. False: errno. */
 bool ring_open(struct ring *ring);
+/* Appends the first line of `text` to the log in the directory `dir`, in which no keeper runs. */
+void ring_note(int dir, const char *text);
 /* Opens the files in the directory `dir` only for ring_read and ring_last_lines. False: there is no
  * log, and nothing to close. */
 bool ring_open_reader(struct ring *ring, int dir);

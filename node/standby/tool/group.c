@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "node/keeper/fs/volume.h"
 #include "node/trash/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -260,6 +261,10 @@ void group_put(const struct group *g, enum place place)
         }
         if (place == PLACE_LIVE) {
             make_room(g, i);
+        } else {
+            (void)snprintf(from, sizeof from, "%s/" VOLUME_WITNESS, g->state_dir, g->copy->owner,
+                           g->copy->volumes[i]);
+            (void)unlink(from);
         }
         require(rename(group_path(g, i, other, "", from), group_path(g, i, place, "", to)) == 0 ||
                     (place == PLACE_PARKED && errno == ENOENT),
