@@ -11,11 +11,10 @@ enum { QUESTION_SIZE = 512, ANSWER_SIZE = 16 };
 
 bool command_asks(const struct command *command)
 {
-    const pid_t foreground = tcgetpgrp(STDIN_FILENO);
-
-    /* Reading the terminal would suspend a background job. */
+    /* A shell gives a typed command a process group of its own, which a script's commands share with
+     * the script. Reading the terminal would suspend a background job. */
     return !command->json && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 &&
-           (foreground < 0 || foreground == getpgrp());
+           tcgetpgrp(STDIN_FILENO) == getpid();
 }
 
 bool command_confirm(struct command *command, const char *format, ...)

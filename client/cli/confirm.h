@@ -9,7 +9,7 @@
         "yes", key, NULL, 0, "Do not ask for confirmation on a terminal", 0                        \
     }
 
-/* Whether command_confirm would ask: stdin and stderr are a terminal, and there is no --json. */
+/* Whether command_confirm would ask: a person typed the command, and there is no --json. */
 bool command_asks(const struct command *command);
 /* Asks the question if command_asks. False: the user has declined, and was told that nothing has
  * changed. */

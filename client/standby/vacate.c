@@ -144,7 +144,7 @@ int vacate_name_volumes(struct command *command, const char *name, uint32_t slic
             const Fly__V1__HostVolume *v = list->volumes[i];
             if (v->slice == slice || strcmp(v->machine, name) == 0) {
                 say_volume_stays(command, v);
-                *stays = true;
+                *stays = *stays || v->n_apps > 0 || v->vm[0] != '\0';
             }
         }
         for (size_t i = 0; i < list->n_unreachable; i++) {
