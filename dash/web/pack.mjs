@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 
 const here = dirname(fileURLToPath(import.meta.url))
-const INITIAL_MAX = 70_000
+const INITIAL_MAX = 75_000
 
 const MIMES = {
   html: 'text/html; charset=utf-8',

@@ -68,13 +68,13 @@ if(TARGET flynode AND TARGET flyrpc)
         d_app_heals d_app_keeps d_app_kills d_app_logs d_app_lost d_app_metrics d_app_moves d_app_neighbours
         d_app_processes d_app_refused d_app_shares d_app_shutdown d_app_sleep d_app_undo d_app_watch d_backup_restore
         d_chaos d_chaos_etcd d_chaos_members d_chaos_members_60 d_clocks d_compose_secrets d_compose_shop
-        d_compose_volumes d_database_starts d_deploys d_dockerfile d_domain_renewal d_etcd d_etcd_size d_floating
+        d_compose_volumes d_database_rescue d_database_starts d_deploys d_dockerfile d_domain_renewal d_etcd d_etcd_size d_floating
         d_folder d_follow d_forget d_founder_lost d_garbage d_getting_started d_health d_history_files d_host_access
         d_hosts d_image_volumes d_image_wire d_keys d_kills d_limits d_links d_lone_host d_lone_host_agent d_mdns
         d_members d_names d_names_held d_netns d_ports d_private_network d_quarantine d_queue_homes d_quota
         d_real_software d_replicas d_rescue d_revoke d_rolling d_services d_silent d_sleep_links d_standby d_traffic
         d_volume_guards d_volume_standby d_volume_transfer d_watch d_wire d_work d_work_kills e_clients e_web
-        e_web_apps e_web_compose e_web_live e_web_run e_web_work)
+        e_web_apps e_web_compose e_web_live e_web_run e_web_story e_web_work)
 
     # The longest start first, because the run would otherwise wait for them at its end.
     e2e_set(COST 200
@@ -90,5 +90,6 @@ if(TARGET flynode AND TARGET flyrpc)
         a_cli b_deploy b_down b_keeper_sleep b_ports b_stored b_watch c_thin_disks d_app_logs d_app_lost d_app_moves
         d_app_processes d_app_restart d_app_undo d_exec d_hosts d_mdns d_names d_queue_homes d_quota d_standby d_stop
         d_trash e_http_apps e_http_settings)
-    e2e_set(RESOURCE_LOCK browser e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_work)
+    e2e_set(RESOURCE_LOCK browser e_web e_web_apps e_web_compose e_web_live e_web_restart e_web_run e_web_story
+        e_web_work)
 endif()

@@ -13,6 +13,8 @@
 #include "proto/base/id.h"
 #include "proto/base/time.h"
 
+enum { EVENTS_MAX = 40 }; /* as many as a record keeps */
+
 /* --- on a thread of the pool --- */
 
 static void fail_incomplete(struct task *task, const char *kind, const char *name)
@@ -74,6 +76,18 @@ static void insert_app(json_t *apps, const Fly__V1__AppStatus *status)
     (void)json_array_insert_new(apps, at, shape_app_summary(status));
 }
 
+static json_t *list_entry(const Fly__V1__AppStatus *status, uint32_t events)
+{
+    json_t *entry = events > 0 ? shape_app_status(status) : shape_app_summary(status);
+    json_t *history = json_object_get(entry, "history");
+
+    (void)json_object_del(entry, "superseded");
+    while (json_array_size(history) > events) {
+        (void)json_array_remove(history, events);
+    }
+    return entry;
+}
+
 static void read_apps(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
@@ -84,7 +98,7 @@ static void read_apps(struct task *task, struct session *session)
     while (reading_call(task, session, &rpc_apps_list, &request.base)) {
         const Fly__V1__ListAppsReply *page = (const Fly__V1__ListAppsReply *)task->reply.message;
         for (size_t i = 0; i < page->n_apps; i++) {
-            api_append(&reading->result, shape_app_summary(page->apps[i]));
+            api_append(&reading->result, list_entry(page->apps[i], reading->events));
         }
         if (page->next[0] == '\0') {
             break;
@@ -184,8 +198,13 @@ static void read_releases(struct task *task, struct session *session)
 
 void api_list_apps(struct api *api, struct http_call *call, const char *rest)
 {
-    if (api_params(call, NULL, 0)) {
-        reading_start(api, call, rest, NULL, read_apps);
+    char text[8] = "";
+    const struct api_param params[] = {{"events", text, sizeof text}};
+    uint64_t events = 0;
+
+    if (api_params(call, params, 1) &&
+        api_param_number(call, "events", text, 1, EVENTS_MAX, &events)) {
+        reading_start(api, call, rest, &(struct reading){.events = (uint32_t)events}, read_apps);
     }
 }
 

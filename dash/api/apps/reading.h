@@ -12,9 +12,10 @@ struct reading {
     char subject[TOKEN_SUBJECT_SIZE];
     uint32_t from; /* release numbers; 0: not given */
     uint32_t to;
-    bool partial;   /* an unreachable host does not fail the request */
-    json_t *body;   /* the validated body or query; the task owns it */
-    json_t *result; /* the response, if the task ends with FLY_OK */
+    uint32_t events; /* of each app in a list; 0: the list has no events and no replicas */
+    bool partial;    /* an unreachable host does not fail the request */
+    json_t *body;    /* the validated body or query; the task owns it */
+    json_t *result;  /* the response, if the task ends with FLY_OK */
 };
 
 /* Runs `run` on a thread of the pool, and then responds. `wanted` may be NULL. */

@@ -83,5 +83,5 @@ test('news: a run that reaches the end of what was heard has no number', () => {
 test('news: the end of a replica is not the end of its app', () => {
   const changes = ['api', 'photos'].map((name, i) => change(9 - i, 'vm_destroyed', { vm: name, name }))
   const lines = news(changes, [], () => '', 9, (name) => name === 'api').map((one) => `${one.name} ${one.did}`)
-  expect(lines).toEqual(['A replica of api was removed', 'photos was destroyed'])
+  expect(lines).toEqual(['photos was destroyed'])
 })

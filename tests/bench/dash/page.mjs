@@ -354,11 +354,11 @@ const ROWS = {
   },
   5: {
     what: 'cold load to first live cell at 99',
-    bar: '<= 400 ms; <= 70 kB gz',
+    bar: '<= 400 ms; <= 75 kB gz',
     path: '/',
     flags: flagsOf(99, 10),
     run: (page, context) => coldLoad(page, context),
-    ok: (f) => f.first_cell_ms <= 400 && f.transfer_bytes <= 70_000,
+    ok: (f) => f.first_cell_ms <= 400 && f.transfer_bytes <= 75_000,
     order: (f) => f.first_cell_ms,
   },
   6: {

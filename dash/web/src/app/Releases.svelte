@@ -4,6 +4,7 @@
   import { age, dayClock, stamp } from '../lib/format'
   import { live } from '../lib/live.svelte'
   import { Resource } from '../lib/resource.svelte'
+  import { eventText } from '../lib/story'
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
@@ -96,7 +97,7 @@
       {@const timeMs = Date.parse(event.time)}
       <li>
         <div class="what">
-          <span class="event">{#if event.type === 'app_failed'}<Shape tone="bad" />{/if}{event.text}</span>
+          <span class="event">{#if event.type === 'app_failed'}<Shape tone="bad" />{/if}{eventText(event.text)}</span>
           {#if event.warning !== null}<span class="small">{event.warning}</span>{/if}
           <span class="muted small numbers" title={stamp(timeMs)}>{dayClock(timeMs)}{event.by === null ? '' : `, by ${event.by}`}</span>
         </div>

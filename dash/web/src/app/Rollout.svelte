@@ -1,7 +1,8 @@
-<!-- Rollout - the change in progress, whoever started it, or why this page's last change failed. -->
+<!-- Rollout - the change in progress, whoever started it, or why the last one failed. -->
 <script lang="ts">
   import Act from '../parts/Act.svelte'
   import Shape from '../parts/Shape.svelte'
+  import FailureLog from './FailureLog.svelte'
   import type { Page } from './page.svelte'
 
   let { page }: { page: Page } = $props()
@@ -15,7 +16,18 @@
   const fresh = $derived(page.detail?.replicas.filter((one) => one.release === rollout?.release) ?? [])
   const healthy = $derived(fresh.filter((one) => one.healthy).length)
   const said = $derived(page.progress?.said ?? [])
+  /** The newest release, if it has failed. Whoever cancels one knows why. */
+  const failure = $derived.by(() => {
+    const last = page.detail?.history.find((event) => event.type === 'app_deployed' || event.type === 'app_failed')
+    return last?.type === 'app_failed' && last.failure !== 'cancelled' && last.time !== dismissed ? last : null
+  })
+  let dismissed = $state('')
   let refused = $state('')
+
+  function dismiss(): void {
+    page.failed = ''
+    dismissed = failure?.time ?? dismissed
+  }
 
   async function cancel(): Promise<void> {
     refused = await page.send('POST', `${page.path}/cancel`)
@@ -37,14 +49,19 @@
       </div>
       {#if rollout !== null}<Act class="slim" denied={page.denied('run')} onpress={() => void cancel()}>Cancel rollout</Act>{/if}
     </div>
-  {:else if page.failed !== ''}
+  {:else if page.failed !== '' || failure !== null}
     <div class="panel" data-failed>
       <Shape tone="bad" size={18} />
       <div>
-        <strong>{page.failed}</strong>
-        {#if said.length > 1}<pre class="muted small">{said.slice(-12).join('\n')}</pre>{/if}
+        <strong>{page.failed || failure?.text}</strong>
+        {#if failure?.warning}<p class="small">{failure.warning}</p>{/if}
+        {#if failure !== null && failure.replica !== null}
+          <FailureLog {page} event={failure} />
+        {:else if page.failed !== '' && said.length > 1}
+          <pre class="muted small">{said.slice(-12).map((line) => line.replace(/^flyrpc [a-z ]+: /, '')).join('\n')}</pre>
+        {/if}
       </div>
-      <button class="button slim" onclick={() => (page.failed = '')}>Dismiss</button>
+      <button class="button slim" onclick={dismiss}>Dismiss</button>
     </div>
   {/if}
 </div>

@@ -29,6 +29,9 @@ export interface AppEvent {
   readonly by: string | null
   readonly text: string
   readonly release: number | null
+  /** Of a failed release: why, and the replica whose log shows more. */
+  readonly failure: string | null
+  readonly replica: string | null
   readonly warning: string | null
 }
 

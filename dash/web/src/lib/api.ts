@@ -50,7 +50,7 @@ export function time(from: Json, name: string): number {
 export async function ask(method: string, path: string, body?: Json | Blob, headers?: Record<string, string>): Promise<Json> {
   let response: Response
   try {
-    response = await (takeAnswer(path) ??
+    response = await ((method === 'GET' ? takeAnswer(path) : undefined) ??
       fetch(path, {
         method,
         credentials: 'same-origin',

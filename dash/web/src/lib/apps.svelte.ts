@@ -9,9 +9,12 @@ import { poll } from './poll'
 const POLL_MS = 2000
 /** A view that opens does not ask for a list that is this new. */
 const FRESH_MS = 500
+/** Of each app, for the overview. public/early.js asks for as many. */
+const EVENTS = 12
 
 class Apps {
   all = $state.raw<readonly App[]>([])
+  readonly replicaNames = $derived(new Map(this.all.flatMap((app) => [...app.replicaNames])))
   loaded = $state(false)
   /** Why the list is missing or out of date. Empty: it is current. */
   error = $state('')
@@ -25,7 +28,7 @@ class Apps {
       return
     }
     const request = ++this.#sent
-    const answer = await ask('GET', '/v1/apps').catch((thrown: unknown) => (thrown instanceof Error ? thrown.message : String(thrown)))
+    const answer = await ask('GET', `/v1/apps?events=${EVENTS}`).catch((thrown: unknown) => (thrown instanceof Error ? thrown.message : String(thrown)))
     if (request < this.#shown) {
       return // a later request has finished first
     }

@@ -3,6 +3,7 @@
  */
 import { foundHere, isObject, number, text, type Json } from './api'
 import type { Look, Tone } from './status'
+import { happenings, type Happening } from './story'
 
 export interface App {
   readonly name: string
@@ -24,6 +25,10 @@ export interface App {
   readonly url: string
   /** Where the app is besides `url`, or that it is private. May be empty. */
   readonly ports: string
+  /** Newest first. */
+  readonly events: readonly Happening[]
+  /** By VM, the names of its replicas: "shop/db", or only the app's if it has one process. */
+  readonly replicaNames: ReadonlyMap<string, string>
 }
 
 function portsOf(from: Json): string {
@@ -67,6 +72,16 @@ function lookOf(from: Json, rollout: number): Look {
   return { tone: TONES[state] ?? 'warn', word: state }
 }
 
+function replicaNamesOf(from: Json): Map<string, string> {
+  const name = text(from, 'name')
+  const several = listOf(from, 'processes').length > 1
+  return new Map(
+    listOf(from, 'replicas')
+      .filter(isObject)
+      .map((one) => [text(one, 'id'), several && text(one, 'process') !== '' ? `${name}/${text(one, 'process')}` : name]),
+  )
+}
+
 export function appOf(from: Json): App {
   const rollout = isObject(from['rollout']) ? number(from['rollout'], 'release') : 0
   const [main] = listOf(from, 'processes')
@@ -84,6 +99,8 @@ export function appOf(from: Json): App {
     cause: text(from, 'cause'),
     url: [text(from, 'url'), text(from, 'lan_url'), text(from, 'port_url')].find(foundHere) ?? '',
     ports: portsOf(from),
+    events: happenings(text(from, 'name'), listOf(from, 'history')),
+    replicaNames: replicaNamesOf(from),
   }
 }
 

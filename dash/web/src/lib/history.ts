@@ -3,6 +3,7 @@
  */
 import type { Change } from '../core/types'
 import type { Tone } from './status'
+import type { Happening } from './story'
 
 /** Of GET /v1/history: newest first. */
 export interface Page {
@@ -72,6 +73,11 @@ export function deedOf(change: Change): Deed {
     : { tone: state[0], did: change.by === '' ? state[2] : state[1] }
 }
 
+/** Replicas start and stop with every release, which their app's own events explain. */
+export function isRoutine(change: Change, isApp: (name: string) => boolean): boolean {
+  return change.vm !== '' && isApp(change.name) && (change.state !== 'failed' || change.type === 'vm_destroyed')
+}
+
 export interface Row {
   readonly change: Change
   /** Other machines that the same happened to in the same moment. */
@@ -100,6 +106,26 @@ export function byDay(changes: readonly Change[], dayOf: (timeMs: number) => str
       row.regions.add(change.region)
     } else {
       last.rows.push(alone)
+    }
+  }
+  return days
+}
+
+/** The days of `changes`, with the events of apps between their rows. */
+export function withApps(
+  changes: readonly Change[],
+  events: readonly Happening[],
+  dayOf: (timeMs: number) => string,
+): { day: string; rows: (Row | Happening)[] }[] {
+  const timeOf = (row: Row | Happening): number => ('change' in row ? row.change.timeMs : row.timeMs)
+  const days: { day: string; rows: (Row | Happening)[] }[] = []
+  for (const row of [...byDay(changes, dayOf).flatMap((one) => one.rows), ...events].sort((a, b) => timeOf(b) - timeOf(a))) {
+    const day = dayOf(timeOf(row))
+    const last = days.at(-1)
+    if (last?.day === day) {
+      last.rows.push(row)
+    } else {
+      days.push({ day, rows: [row] })
     }
   }
   return days

@@ -4,7 +4,9 @@
  */
 import type { Change, Member } from '../core/types'
 import { count } from './format'
+import { isRoutine } from './history'
 import { changeLook, type Tone } from './status'
+import type { Happening } from './story'
 
 export interface News {
   readonly key: string
@@ -38,7 +40,7 @@ const VMS: Readonly<Record<string, string>> = {
 
 function ofVm(change: Change, who: string, replica: boolean): News {
   const destroyed = change.type === 'vm_destroyed'
-  const did = destroyed ? (replica ? 'was removed' : 'was destroyed') : (VMS[change.state] ?? change.state)
+  const did = destroyed ? 'was destroyed' : (VMS[change.state] ?? change.state)
   return {
     key: `${change.slice}:${change.seq}`,
     tone: changeLook(change.type, change.state).tone,
@@ -52,7 +54,7 @@ function ofVm(change: Change, who: string, replica: boolean): News {
 
 /**
  * Newest first, at most `most`. `changes` are newest first too. Of a VM only the latest is told:
- * that it starts is no news once it has started.
+ * that it starts is no news once it has started. The events of an app replace those of its replicas, except failures.
  */
 export function news(
   changes: readonly Change[],
@@ -60,6 +62,7 @@ export function news(
   whoLaunched: (vm: string) => string,
   most: number,
   isApp: (name: string) => boolean = () => false,
+  ofApps: readonly Happening[] = [],
 ): News[] {
   const found: News[] = members
     .filter((member) => member.state === 'dead' && member.sinceMs > 0)
@@ -72,6 +75,7 @@ export function news(
       who: '',
       timeMs: member.sinceMs,
     }))
+  found.push(...ofApps.map(({ key, tone, app, did, href, by, timeMs }) => ({ key, tone, name: `${app}:`, did, href, who: by, timeMs })))
   const told = new Set<string>()
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i] as Change
@@ -79,7 +83,9 @@ export function news(
     if (machines === undefined) {
       if (change.vm !== '' && !told.has(change.vm)) {
         told.add(change.vm)
-        found.push(ofVm(change, whoLaunched(change.vm), isApp(change.name)))
+        if (!isRoutine(change, isApp)) {
+          found.push(ofVm(change, whoLaunched(change.vm), isApp(change.name)))
+        }
       }
       continue
     }

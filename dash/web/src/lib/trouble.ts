@@ -121,14 +121,23 @@ export interface Finding {
   readonly mend: string | null
 }
 
-/** Adds the failed checks, except those about a node or an app whose trouble the live picture already shows. */
+/** Adds the failed checks, except those about a node or an app whose trouble the live picture already shows. Checks with one remedy are one trouble. */
 export function withFindings(known: readonly Trouble[], findings: readonly Finding[]): Trouble[] {
   const names = (view: View): string[] => known.filter((one) => one.view === view).map((one) => one.href.split(/[/=]/).at(-1) ?? '')
   const shown: Readonly<Record<string, readonly string[]>> = { apps: names('apps'), nodes: names('members') }
   const repeats = ({ about, what }: Finding): boolean =>
     shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
   const failed = findings.filter((one) => !one.ok && !repeats(one))
-  return [...known, ...failed.map(({ what, mend }): Trouble => ({ tone: 'warn', view: 'settings', what, why: `Next step: ${mend}`, act: 'View checks', href: '/settings', ended: null }))]
+  const byRemedy = new Map<string, Finding[]>()
+  for (const one of failed) {
+    const key = `${one.about} ${one.mend}`
+    byRemedy.set(key, [...(byRemedy.get(key) ?? []), one])
+  }
+  const more = [...byRemedy.values()].map(([first, ...others]): Trouble => {
+    const also = others.length === 0 ? '' : `, and ${plural(others.length, 'similar problem')}`
+    return { tone: 'warn', view: 'settings', what: `${first?.what}${also}`, why: `Next step: ${first?.mend}`, act: 'View checks', href: '/settings', ended: null }
+  })
+  return [...known, ...more]
 }
 
 /** The mark that a view's entry in the menu gets; null: none. */

@@ -1,11 +1,14 @@
-<!-- Shelf - a machine as a board: what runs stands on it, and its length shows how much memory is promised. -->
+<!-- Shelf - a machine as a board: what runs stands on it, and its length shows how much of its memory or cores is promised. -->
 <script lang="ts">
   import type { Detail, Vm } from '../core/types'
   import { hostOf } from '../lib/api'
   import { bytes, count } from '../lib/format'
+  import { takenOf } from '../lib/look.svelte'
   import { machineLook } from '../lib/status'
   import { vms as list } from '../lib/vms.svelte'
+  import Highlight from './Highlight.svelte'
   import Shape from './Shape.svelte'
+  import Tile from './Tile.svelte'
 
   interface Props {
     machine: Detail
@@ -14,10 +17,14 @@
     large?: boolean
     /** The page around it tells its name and numbers. */
     alone?: boolean
+    /** Identifies its latest launch since the page was opened. */
+    launch?: string | undefined
   }
-  let { machine, unreachable, vms, large = false, alone = false }: Props = $props()
+  let { machine, unreachable, vms, large = false, alone = false, launch }: Props = $props()
 
   const SHOWN = 24
+  /** A machine with VMs is never drawn as empty. */
+  const LEAST = 0.02
   const look = $derived(machineLook(machine, unreachable))
   const { index } = $derived(machine)
   /** What kind of machine it is; "": nobody has told. */
@@ -30,25 +37,24 @@
       )
     }
   })
-  const taken = $derived(machine.memory > 0 ? 1 - machine.memoryFree / machine.memory : 0)
+  const taken = $derived(takenOf([machine]) / 100)
 </script>
 
-<article class:large data-machine={machine.name}>
+<article class:large class:full={taken === 1} data-machine={machine.name}>
+  <Highlight cause={launch} />
   <ul aria-label="VMs on {machine.name}">
     {#each vms.slice(0, SHOWN) as vm (vm.id)}
-      <li>
-        <a href="/vm/{vm.id}"><span class="cut">{vm.name || vm.id}</span>{#if large}<small>{bytes(vm.memory)}</small>{/if}</a>
-      </li>
+      <li><Tile {vm} {large} {unreachable} /></li>
     {:else}
       <li class="none">{list.emptyText(machine.slice)}</li>
     {/each}
     {#if vms.length > SHOWN}<li class="none">and {count(vms.length - SHOWN)} more</li>{/if}
   </ul>
-  <div class="board" aria-hidden="true"><i style:--part={taken}></i></div>
+  <div class="board" aria-hidden="true"><i style:--part={vms.length > 0 ? Math.max(taken, LEAST) : taken}></i></div>
   {#if !alone}
     <div class="line">
       <a class="name cut" href="/machine/{machine.name}">{machine.name}</a>
-      {#if unreachable || machine.cordoned}<span class="tag"><Shape tone={look.tone} />{look.word}</span>{/if}
+      {#if unreachable || machine.cordoned}<span class="tag"><Shape tone={look.tone} />{look.word}</span>{:else if taken === 1}<span class="tag is-full">full</span>{/if}
       <span class="numbers"><b>{bytes(machine.memoryFree)}</b> <span class="muted">of {bytes(machine.memory)} free</span></span>
     </div>
     <p class="numbers muted small" data-free={machine.coresFree}>
@@ -59,6 +65,8 @@
 
 <style>
   article {
+    --reach: -8px;
+    position: relative;
     display: flex;
     flex-direction: column;
     min-width: 0;
@@ -77,36 +85,9 @@
     min-width: 0;
     max-width: 100%;
   }
-  li a {
-    display: grid;
-    align-content: center;
-    min-width: 0;
-    min-height: 28px;
-    padding: 0 9px;
-    border: 1px solid var(--line);
-    border-bottom-color: var(--edge);
-    border-radius: var(--r-small) var(--r-small) 0 0;
-    background: var(--card);
-    color: var(--text);
-    font-size: var(--t-small);
-    text-decoration: none;
-  }
-  li a:hover {
-    border-color: var(--link);
-    background: var(--press-wash);
-  }
   .large ul {
     gap: 6px;
     min-height: 108px;
-  }
-  .large li a {
-    min-height: 50px;
-    padding: 0 12px;
-    line-height: 1.35;
-  }
-  small {
-    color: var(--soft);
-    font-size: var(--t-tiny);
   }
   .none {
     padding-bottom: 8px;
@@ -126,9 +107,16 @@
   .board i {
     display: block;
     height: 100%;
-    background: var(--taken);
+    background: var(--allocated);
     transform: scaleX(var(--part));
     transform-origin: left;
+  }
+  .full .board i {
+    background: var(--stripes), var(--full);
+  }
+  .is-full {
+    color: var(--full);
+    font-weight: 600;
   }
   .line {
     display: flex;

@@ -3,12 +3,14 @@
   their machine does, by region.
 -->
 <script lang="ts">
-  import type { Detail, Region, Vm } from '../core/types'
+  import { untrack } from 'svelte'
+  import type { Change, Detail, Region, Vm } from '../core/types'
   import { isUnreachable } from '../core/words'
   import { fleet, live } from '../lib/live.svelte'
   import { SHELVES_MAX, takenOf } from '../lib/look.svelte'
   import { machineLook, regionLook, type Look } from '../lib/status'
   import { vms } from '../lib/vms.svelte'
+  import Highlight from './Highlight.svelte'
   import Shape from './Shape.svelte'
   import Shelf from './Shelf.svelte'
 
@@ -32,11 +34,20 @@
     return found
   })
 
+  const keyOf = (change: Change): string => `${change.slice}:${change.seq}`
+  const known = new Set(live.changes.map(keyOf))
+  /** By machine, its latest launch since the shelves appeared. */
+  let launches = $state.raw<ReadonlyMap<string, string>>(new Map())
+  $effect(() => {
+    const fresh = live.changes.filter((one) => one.type === 'vm_started' && !known.has(keyOf(one))).reverse()
+    launches = new Map([...untrack(() => launches), ...fresh.map((one) => [one.machine, keyOf(one)] as const)])
+  })
+
   /** What is shown of a machine and of a region, reckoned for all of them at once: so a hundred are quickly there. */
   interface Cell {
     readonly index: number
     readonly name: string
-    readonly kind: 'late' | 'shut' | ''
+    readonly kind: 'late' | 'shut' | 'full' | ''
     /** How much of it is taken: 0 to 1. */
     readonly part: number
     readonly word: string
@@ -56,8 +67,8 @@
     const { index, name, cordoned, coresFree } = machine
     const late = unreachable(machine, live.regions)
     const taken = takenOf([machine])
-    const word = late || cordoned ? machineLook(machine, late).word : `${taken} %`
-    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : '', part: taken / 100, word, coresFree }
+    const word = late || cordoned ? machineLook(machine, late).word : taken === 100 ? 'full' : `${taken} %`
+    return { index, name, kind: late ? 'late' : cordoned ? 'shut' : taken === 100 ? 'full' : '', part: taken / 100, word, coresFree }
   }
 
   function siteOf(region: Region | undefined, here: readonly Detail[]): Site {
@@ -95,10 +106,10 @@
 {#if machines.length <= SHELVES_MAX}
   <div class="shelves">
     {#each machines as machine (machine.index)}
-      <Shelf {machine} {large} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} />
+      <Shelf {machine} {large} unreachable={unreachable(machine, live.regions)} vms={on.get(machine.name) ?? []} launch={launches.get(machine.name)} />
     {/each}
   </div>
-  <p class="key"><span><i class="taken"></i>memory allocated</span><span><i></i>free</span></p>
+  <p class="key"><span><i class="taken"></i>allocated</span><span><i class="full"></i>full</span><span><i></i>free</span></p>
 {:else}
   <div class="sites" class:large>
     {#each sites as site (site.code)}
@@ -111,10 +122,11 @@
         <ul>
           {#each site.cells as cell (cell.index)}
             <li class={cell.kind} style:--part={cell.part} title="{cell.name}: {cell.word}" data-machine={cell.name}>
+              <Highlight cause={launches.get(cell.name)} />
               {#if large}
                 <a class="name" href="/machine/{cell.name}" aria-label="{cell.name}: {cell.word}" data-free={cell.coresFree}>
                   <span class="cut tail">{cell.name}</span>
-                  {#if cell.kind === 'late'}<Shape tone="warn" size={12} />{:else if cell.kind === ''}<span class="numbers part">{cell.word}</span>{/if}
+                  {#if cell.kind === 'late'}<Shape tone="warn" size={12} />{:else if cell.kind !== 'shut'}<span class="numbers part">{cell.word}</span>{/if}
                 </a>
               {:else if cell.kind === 'late'}<Shape tone="warn" size={12} />{/if}
             </li>
@@ -125,7 +137,7 @@
   </div>
   <p class="key">
     <span>Each cell shows how much of a machine is allocated.</span>
-    <span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
+    <span><i class="full"></i>full</span><span><i class="late"></i>unreachable</span><span><i class="shut"></i>cordoned: no new VMs</span>
   </p>
 {/if}
 
@@ -175,7 +187,8 @@
     gap: 3px;
   }
   li {
-    --filled: var(--taken);
+    --filled: var(--allocated);
+    position: relative;
     height: 18px;
     overflow: hidden;
     border: 1px solid var(--line);
@@ -195,6 +208,16 @@
     background:
       linear-gradient(var(--filled) 0 0) 0 100% / calc(100% * var(--part)) 7px no-repeat,
       linear-gradient(var(--room) 0 0) 0 100% / 100% 7px no-repeat,
+      var(--card);
+  }
+  li.full,
+  .key .full {
+    background: var(--stripes), var(--full);
+  }
+  .large li.full {
+    background:
+      var(--stripes) 0 100% / 100% 7px no-repeat,
+      linear-gradient(var(--full) 0 0) 0 100% / 100% 7px no-repeat,
       var(--card);
   }
   .large li:hover {
@@ -228,7 +251,7 @@
     border: 1px dashed var(--edge);
   }
   li.shut {
-    --filled: color-mix(in srgb, var(--taken) 50%, transparent);
+    --filled: color-mix(in srgb, var(--allocated) 50%, transparent);
   }
   .key {
     display: flex;
@@ -247,7 +270,7 @@
     background: var(--room);
   }
   .key .taken {
-    background: var(--taken);
+    background: var(--allocated);
   }
   .key .shut {
     background: none;

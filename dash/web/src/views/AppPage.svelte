@@ -106,7 +106,7 @@
 <p class="same">Command line: <code>flyrpc {tab.commands[0]} {name}</code>, <code>flyrpc {tab.commands[1]} {name}</code></p>
 
 <Question bind:this={destroying} title="Destroy {name}?" verb="Destroy {name}" danger submit={() => page.change(`Destroying ${name}…`, 'DELETE', page.path)}>
-  <p>This destroys all replicas and deletes the app's releases. Volumes are kept.</p>
+  <p>This destroys all replicas. The last release and its secrets stay in the trash for up to seven days, and are then deleted. Volumes are kept.</p>
 </Question>
 
 <style>

@@ -4,10 +4,12 @@
 -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte'
-  import { ApiError, history } from '../lib/api'
+  import { ApiError, history, type Json } from '../lib/api'
+  import { appsOf } from '../lib/apps'
   import { clockMs, plural, stamp } from '../lib/format'
-  import { byDay, deedOf, EMPTY, extended, heard, renewed, type Page } from '../lib/history'
+  import { deedOf, EMPTY, extended, heard, isRoutine, renewed, withApps, type Page } from '../lib/history'
   import { live } from '../lib/live.svelte'
+  import { Resource } from '../lib/resource.svelte'
   import { route } from '../lib/route.svelte'
   import { changeLook } from '../lib/status'
   import Shape from '../parts/Shape.svelte'
@@ -15,6 +17,7 @@
   const VMS = ['vm_started', 'vm_changed', 'vm_destroyed']
   const MACHINES = ['machine_added', 'machine_resized', 'machine_removed', 'machine_cordoned', 'machine_uncordoned']
   const CALM_MS = 1000
+  const APPS_MS = 3000
 
   let list = $state.raw<Page>(EMPTY)
   /** Questions under way. */
@@ -25,19 +28,28 @@
   let focused = $state(false)
 
   const kind = $derived(route.get('kind'))
-  const type = $derived(kind === 'vms' ? VMS.join(',') : kind === 'machines' ? MACHINES.join(',') : kind)
+  const type = $derived(kind === 'vms' ? VMS.join(',') : kind === 'machines' ? MACHINES.join(',') : kind === 'apps' ? '' : kind)
   const region = $derived(route.get('region').toUpperCase())
   const filter = $derived({ type, region })
   const mayRead = $derived(live.who === null || live.has('watch'))
   const q = $derived(route.get('q').trim().toLowerCase())
   const day = new Intl.DateTimeFormat('en-GB', { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' })
   const today = $derived(day.format(live.now))
-  const days = $derived(
-    byDay(
-      list.changes.filter((one) => [one.by, one.vm, one.name, one.machine].some((word) => word.toLowerCase().includes(q))),
+  const withEvents = $derived((kind === '' || kind === 'apps') && region === '' && live.has('read'))
+  const answer = new Resource<Json[]>(() => (withEvents ? '/v1/apps?events=40' : ''))
+  $effect(() => (withEvents ? untrack(() => answer.watch(() => (pointed || focused ? 10 * APPS_MS : APPS_MS))) : undefined))
+  const apps = $derived(withEvents ? appsOf({ list: answer.value ?? [] }) : [])
+  const days = $derived.by(() => {
+    const names = new Set(apps.map((app) => app.name))
+    const matches = (words: readonly string[]): boolean => words.some((word) => word.toLowerCase().includes(q))
+    // older events come with the page of changes that they belong between
+    const sinceMs = kind === 'apps' || list.next === '' ? 0 : (list.changes.at(-1)?.timeMs ?? 0)
+    return withApps(
+      list.changes.filter((one) => kind !== 'apps' && !isRoutine(one, (name) => names.has(name)) && matches([one.by, one.vm, one.name, one.machine])),
+      apps.flatMap((app) => app.events).filter((one) => one.timeMs >= sinceMs && matches([one.by, one.app, one.did])),
       (ms) => day.format(ms),
-    ),
-  )
+    )
+  })
 
   // an answer counts while the list still has the filter, and the end, that it was asked for
   async function load(before: string): Promise<void> {
@@ -90,7 +102,8 @@
       <span class="hidden-text">Event type</span>
       <select class="field" value={kind} onchange={(event) => route.set('kind', event.currentTarget.value)}>
         <option value="">All events</option>
-        <option value="vms">VMs</option>
+        <option value="apps">Apps</option>
+        <option value="vms">VMs and replicas</option>
         {#each VMS as one (one)}<option value={one}>&nbsp; {changeLook(one).word}</option>{/each}
         <option value="machines">Machines</option>
         {#each MACHINES as one (one)}<option value={one}>&nbsp; {changeLook(one).word}</option>{/each}
@@ -109,7 +122,7 @@
       class="field"
       type="search"
       placeholder="Find  /"
-      aria-label="Filter by user, VM or machine"
+      aria-label="Filter by user, app, VM or machine"
       autocomplete="off"
       data-filter
       value={route.get('q')}
@@ -121,6 +134,7 @@
 {#if !mayRead}
   <p class="muted">This token lacks the scope "watch", so only recent events are shown.</p>
 {/if}
+{#if withEvents && answer.error !== ''}<p class="note warn">The events of apps could not be read: {answer.error}</p>{/if}
 {#if error !== null}
   <p class="note bad" role="alert">
     {error.message} <span class="muted">{error.hint}</span>
@@ -145,29 +159,41 @@
           <tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Event</th><th scope="col">Location</th></tr>
         </thead>
         <tbody>
-          {#each one.rows as { change, more, regions } (`${change.slice}:${change.seq}`)}
-            {@const deed = deedOf(change)}
-            {@const where = regions.size > 1 ? plural(regions.size, 'region') : live.region(change.region)?.city || change.region}
-            <tr data-seq={change.seq}>
-              <td class="numbers muted" title={stamp(change.timeMs)}>{clockMs(change.timeMs).slice(0, 8)}</td>
-              <td>{change.by}</td>
-              <td>
-                <span class="what">
-                  <Shape tone={deed.tone} />
-                  {#if change.vm !== ''}
-                    <a class="name" href="/vm/{change.vm}" title={change.vm}>{change.name || change.vm}</a>
-                  {:else}
-                    <a class="name" href="/machine/{change.machine}">{change.machine}</a>
-                  {/if}
-                  <span>{more > 0 ? `and ${plural(more, 'other machine')}: ${deed.did}` : deed.did}</span>
-                </span>
-                <span class="below muted small">{[change.by, change.vm !== '' ? `on ${change.machine}` : where].filter((word) => word !== '').join(', ')}</span>
-              </td>
-              <td class="muted">
-                {#if change.vm !== ''}<a href="/machine/{change.machine}">{change.machine}</a>,{/if}
-                {where}
-              </td>
-            </tr>
+          {#each one.rows as row ('change' in row ? `${row.change.slice}:${row.change.seq}` : row.key)}
+            {#if 'change' in row}
+              {@const { change, more, regions } = row}
+              {@const deed = deedOf(change)}
+              {@const where = regions.size > 1 ? plural(regions.size, 'region') : live.region(change.region)?.city || change.region}
+              <tr data-seq={change.seq}>
+                <td class="numbers muted" title={stamp(change.timeMs)}>{clockMs(change.timeMs).slice(0, 8)}</td>
+                <td>{change.by}</td>
+                <td>
+                  <span class="what">
+                    <Shape tone={deed.tone} />
+                    {#if change.vm !== ''}
+                      <a class="name" href="/vm/{change.vm}" title={change.vm}>{change.name || change.vm}</a>
+                    {:else}
+                      <a class="name" href="/machine/{change.machine}">{change.machine}</a>
+                    {/if}
+                    <span>{more > 0 ? `and ${plural(more, 'other machine')}: ${deed.did}` : deed.did}</span>
+                  </span>
+                  <span class="below muted small">{[change.by, change.vm !== '' ? `on ${change.machine}` : where].filter((word) => word !== '').join(', ')}</span>
+                </td>
+                <td class="muted">
+                  {#if change.vm !== ''}<a href="/machine/{change.machine}">{change.machine}</a>,{/if}
+                  {where}
+                </td>
+              </tr>
+            {:else}
+              <tr data-app-event={row.app}>
+                <td class="numbers muted" title={stamp(row.timeMs)}>{clockMs(row.timeMs).slice(0, 8)}</td>
+                <td>{row.by}</td>
+                <td colspan="2" class="story">
+                  <span class="what"><Shape tone={row.tone} /><span><a class="name" href={row.href}>{row.app}:</a> {row.did}</span></span>
+                  <span class="below muted small">{row.by}</span>
+                </td>
+              </tr>
+            {/if}
           {/each}
         </tbody>
       </table>
@@ -180,7 +206,7 @@
     {/if}
   {/each}
 </div>
-{#if list.next !== ''}
+{#if list.next !== '' && kind !== 'apps'}
   <p class="older"><button class="button" onclick={() => void load(list.next)}>Show older</button></p>
 {/if}
 
@@ -197,6 +223,10 @@
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;
+  }
+  td.story {
+    overflow-wrap: anywhere;
+    white-space: normal;
   }
   .time {
     width: 5.2rem;

@@ -39,7 +39,7 @@
   /** Too many for names. */
   const dots = $derived(sums.machines > NAMED_MAX)
   const ready = $derived(live.link !== 'connecting' && (dots || machines.all.length > 0 || sums.machines === 0))
-  const unwell = $derived(trouble.all.filter((one) => one.view !== 'vms'))
+  const unwell = $derived(trouble.all.filter((one) => one.view === 'machines' || one.view === 'members'))
 </script>
 
 <div class="head">

@@ -67,7 +67,7 @@
   const shown = $derived([...new Set([...others.filter((vm) => vmTrouble(vm) !== null).slice(0, ROWS), ...others.slice(0, ROWS)])].slice(0, ROWS))
   const latest = $derived.by(() => {
     void vms.all
-    return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS, (name) => apps.all.some((app) => app.name === name))
+    return news(live.changes, live.members, (vm) => vms.get(vm)?.subject ?? '', NEWS, (name) => apps.all.some((app) => app.name === name), apps.all.flatMap((app) => app.events))
   })
   const tone = $derived(live.link === 'live' ? trouble.tone : 'warn')
   const mayRead = $derived(live.has('read'))

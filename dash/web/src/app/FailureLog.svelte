@@ -1,0 +1,34 @@
+<!-- FailureLog - what the replica of a failed release printed. A stack trace has its cause far from its end. -->
+<script lang="ts">
+  import { untrack } from 'svelte'
+  import { Resource } from '../lib/resource.svelte'
+  import type { Page } from './page.svelte'
+  import type { AppEvent, LogPage } from './types'
+
+  let { page, event }: { page: Page; event: AppEvent } = $props()
+
+  const LINES = 300
+  const path = $derived(page.denied('run') === '' ? `${page.path}/logs?release=${event.release}&limit=${LINES}` : '')
+  const log = new Resource<LogPage>(() => path)
+  $effect(() => {
+    void path
+    untrack(() => void log.refresh())
+  })
+  const lines = $derived(log.value?.lines.filter((line) => line.vm === event.replica).map((line) => line.text) ?? [])
+</script>
+
+{#if lines.length > 0}
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <pre class="small" tabindex="0" role="region" aria-label="Log of the failed replica" data-failure-log>{lines.join('\n')}</pre>
+{:else if log.error !== ''}
+  <p class="muted small">The replica's log could not be read: {log.error}</p>
+{/if}
+
+<style>
+  pre {
+    max-height: 18rem;
+    margin-top: var(--s2);
+    overflow-y: auto;
+    white-space: pre-wrap;
+  }
+</style>

@@ -1,0 +1,43 @@
+/*
+ * story - the events of apps in their users' terms, such as "rolled back to release 2". Pure.
+ */
+import { isObject, number, text, type Json } from './api'
+import type { Tone } from './status'
+
+export interface Happening {
+  readonly key: string
+  readonly app: string
+  readonly tone: Tone
+  /** Follows the app's name. */
+  readonly did: string
+  readonly href: string
+  /** Empty: the cluster did it. */
+  readonly by: string
+  readonly timeMs: number
+}
+
+const TONES: Readonly<Record<string, Tone>> = { app_failed: 'bad', app_superseded: 'warn', app_accepted: 'busy', app_stopped: 'idle' }
+const ENDS = ['app_deployed', 'app_failed']
+
+/** The record calls a rollback "deployed release 3 (rollback to release 1)". */
+export function eventText(recorded: string): string {
+  const [, release, service, target] = /^deployed release (\d+) \(rollback(?: of (\S+))? to release (\d+)/.exec(recorded) ?? []
+  return release === undefined ? recorded : `rolled ${service === undefined ? '' : `${service} `}back to release ${target}, as release ${release}`
+}
+
+/** `history` is newest first. The beginning of a rollout is no news once the rollout has ended. */
+export function happenings(app: string, history: readonly unknown[]): Happening[] {
+  const ended = new Set<number>()
+  return history.filter(isObject).flatMap((event: Json, i) => {
+    const type = text(event, 'type')
+    const release = number(event, 'release')
+    if (ENDS.includes(type)) {
+      ended.add(release)
+    } else if (type === 'app_accepted' && ended.has(release)) {
+      return []
+    }
+    const timeMs = Date.parse(text(event, 'time'))
+    const did = eventText(text(event, 'text'))
+    return [{ key: `${app} ${timeMs} ${i}`, app, tone: TONES[type] ?? 'ok', did, href: `/app/${app}?tab=releases`, by: text(event, 'by'), timeMs }]
+  })
+}
