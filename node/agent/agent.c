@@ -13,7 +13,6 @@
 #include "node/agent/agent_parts.h"
 #include "node/agent/pressure/pressure.h"
 #include "node/agent/standbys.h"
-#include "node/agent/trash/databases.h"
 #include "node/agent/usage/usage.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"

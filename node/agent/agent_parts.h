@@ -396,6 +396,22 @@ void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ti
 bool pins_read_all(const struct agent *a, struct workload_pins *out);
 bool pins_include(const struct workload_pins *pins, const struct fly_workload *digest);
 
+/* trash/databases.c */
+enum { DATABASES_ARGUMENTS = 7 };
+struct databases_command {
+    const char *argv[DATABASES_ARGUMENTS + 1];
+    char tool[PATH_MAX];
+    char id[FLY_NAME_SIZE];
+    char owner[FLY_SUBJECT_SIZE];
+    char app[FLY_NAME_SIZE];
+};
+/* The program that `flykeeper --clean` must run before the VM's directory is removed. argv[0] is
+ * NULL if the VM is not a replica, or its app was purged. */
+void databases_saver(const struct local *l, struct databases_command *out);
+/* After the VM's directory has been removed. */
+void databases_saved(const struct local *l);
+void databases_close(struct agent *a);
+
 /* --- link_socket.c: where keepers ask for links --- */
 
 /* False: errno. */

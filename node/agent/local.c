@@ -14,7 +14,6 @@
 #include "node/agent/access/grant.h"
 #include "node/agent/agent_parts.h"
 #include "node/agent/standbys.h"
-#include "node/agent/trash/databases.h"
 #include "node/keeper/log/ring.h"
 #include "node/keeper/oci/cgroup.h"
 #include "proto/base/check.h"

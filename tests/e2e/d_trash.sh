@@ -48,6 +48,8 @@ expect_exit 0 flyrpc apps share shop bob
 expect_exit 1 answering n "flyrpc apps destroy shop"
 expect_text "$out" "nothing was changed"
 shop_is_whole
+expect_exit 1 answering n "flyrpc volume restore data 99"
+expect_text "$out" "[y/N]"
 expect_exit 0 answering n "sh -c 'flyrpc volume restore data 99; echo the script went on'"
 refuse_text "$out" "[y/N]"
 expect_exit 0 flyrpc apps destroy shop --json

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/agent/trash/databases.h"
 #include "node/agent/trash/trash.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/agent/trash/databases.h"
 #include "node/agent/trash/pins.h"
 #include "node/agent/trash/trash.h"
 #include "proto/base/check.h"

@@ -1,5 +1,7 @@
-#include "node/agent/trash/databases.h"
-
+/*
+ * databases - keeps the databases that a replica has written outside any volume. They enter the
+ * trash when the replica's directory is removed, under an id that follows from the VM's.
+ */
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -43,18 +45,17 @@ static bool is_of(const Fly__V1__RetainedLog *replica, const char *owner, const 
 void databases_saver(const struct local *l, struct databases_command *out)
 {
     Fly__V1__RetainedLog *replica = l->purged ? NULL : retained_logs_describe(l->agent, l->id);
-    struct trash_entry *entry = &out->entry;
 
     out->argv[0] = NULL;
     if (replica == NULL) {
         return;
     }
     volumes_find_tool(out->tool);
-    derive_id(l->id, entry->id);
-    (void)fly_copy_string(entry->owner, sizeof entry->owner, replica->owner);
-    (void)fly_copy_string(entry->name, sizeof entry->name, replica->app);
+    derive_id(l->id, out->id);
+    (void)fly_copy_string(out->owner, sizeof out->owner, replica->owner);
+    (void)fly_copy_string(out->app, sizeof out->app, replica->app);
     const char *const argv[DATABASES_ARGUMENTS + 1] = {
-        out->tool, "volume", "save-databases", entry->id, entry->owner, entry->name, ""};
+        out->tool, "volume", "save-databases", out->id, out->owner, out->app, ""};
     memcpy(out->argv, argv, sizeof argv);
     fly__v1__retained_log__free_unpacked(replica, NULL);
 }

@@ -50,6 +50,13 @@ bool trash_is_restoring(const struct agent *a, const char *id);
 /* Why the last restore of files failed; "": none did. */
 void trash_restore_error(struct agent *a, const char *id, char out[static VOLUME_FAILED_SIZE]);
 
+/* --- databases.c --- */
+
+/* Keeps nothing of the replicas that the app's destruction at `destroyed_ms` removes. */
+void databases_purge(struct agent *a, const char *owner, const char *name, int64_t destroyed_ms);
+/* TRASH_ACTION_PREDICT: answers with the entries that removing the app's replicas would create. */
+void databases_predict(struct agent *a, const char *owner, const char *name, uint64_t ticket);
+
 /* --- apps.c --- */
 
 /* Creates the entry of a destroyed app if this host stores its release, or else purges the app. */
