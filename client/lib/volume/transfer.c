@@ -10,6 +10,7 @@
 
 #include "fly/v1/volume_transfers.rpc.h"
 #include "proto/base/check.h"
+#include "proto/model/volume/image_stream.h"
 
 enum {
     CHUNK_BYTES = 512 << 10,
@@ -236,4 +237,125 @@ enum fly_status volume_import(struct session *session, const struct volume_trans
                        .failure = failure};
 
     return run(&s, send_all);
+}
+
+/* --- several volumes --- */
+
+struct volume_reader {
+    struct stream stream;
+    struct volume_transfer to;
+    struct session_limits limits; /* of the session, before */
+    bool patient;
+    ProtobufCBinaryData chunk; /* what is left of the last reply */
+    size_t chunk_size;
+    bool done;
+};
+
+struct volume_reader *volume_reader_create(struct session *session, uint32_t slice,
+                                           Fly__V1__OpenVolumeTransfer *open)
+{
+    struct volume_reader *r = malloc(sizeof *r);
+
+    FLY_CHECK(r != NULL);
+    *r = (struct volume_reader){
+        .stream = {.session = session, .transfer = &r->to, .method = &rpc_volume_transfers_export},
+        .to = {.slice = slice},
+        .limits = session->limits,
+        .patient = session->patient};
+    describe(&r->stream);
+    r->stream.request.open = open;
+    session->limits = (struct session_limits){.time_ms = 0};
+    session->patient = true;
+    return r;
+}
+
+void volume_reader_destroy(struct volume_reader *r)
+{
+    r->stream.session->patient = r->patient;
+    r->stream.request.open = NULL; /* a refusal on the host may have left a transfer too */
+    finish(&r->stream);
+    r->stream.session->limits = r->limits;
+    free(r);
+}
+
+/* Between 1 and `max` bytes, which live until the next call. None: the failure is filled. */
+static ProtobufCBinaryData take(struct volume_reader *r, uint64_t max)
+{
+    while (r->chunk.len == 0) {
+        if (r->done) {
+            (void)failure_set(r->stream.failure, FLY_INTERNAL, "the host's stream is truncated");
+            return r->chunk;
+        }
+        r->stream.request.offset += r->chunk_size;
+        const Fly__V1__VolumeTransferReply *reply = call(&r->stream);
+        if (reply == NULL) {
+            return r->chunk;
+        }
+        r->chunk = reply->data;
+        r->chunk_size = reply->data.len;
+        r->done = reply->done;
+    }
+    const ProtobufCBinaryData piece = {r->chunk.len < max ? r->chunk.len : (size_t)max,
+                                       r->chunk.data};
+    r->chunk.data += piece.len;
+    r->chunk.len -= piece.len;
+    return piece;
+}
+
+enum fly_status volume_reader_read(struct volume_reader *r, uint8_t *out, size_t size,
+                                   struct failure *failure)
+{
+    r->stream.failure = failure;
+    for (size_t at = 0; at < size;) {
+        const ProtobufCBinaryData piece = take(r, size - at);
+        if (piece.len == 0) {
+            return failure->status;
+        }
+        memcpy(out + at, piece.data, piece.len);
+        at += piece.len;
+    }
+    return FLY_OK;
+}
+
+static enum fly_status copy_extent(struct volume_reader *r, ProtobufCBinaryData header,
+                                   uint64_t length)
+{
+    ProtobufCBinaryData piece = header;
+
+    while (write_all(&r->stream, piece)) {
+        if (length == 0) {
+            return FLY_OK;
+        }
+        piece = take(r, length);
+        if (piece.len == 0) {
+            return r->stream.failure->status;
+        }
+        length -= piece.len;
+    }
+    return fail_errno(&r->stream, "write the exported volume");
+}
+
+enum fly_status volume_reader_copy_image(struct volume_reader *r, const struct volume_transfer *to,
+                                         uint64_t estimate_bytes, struct failure *failure)
+{
+    struct image_stream image = {.size_bytes = 0};
+    uint8_t header[IMAGE_STREAM_HEADER_SIZE];
+
+    r->to = *to;
+    for (uint64_t done = 0; !image.ended;) {
+        if (volume_reader_read(r, header, sizeof header, failure) != FLY_OK) {
+            return failure->status;
+        }
+        if (!image_stream_decode(&image, header)) {
+            return failure_set(failure, FLY_INTERNAL, "the host sent an invalid image");
+        }
+        if (copy_extent(r, (ProtobufCBinaryData){sizeof header, header}, image.length) != FLY_OK) {
+            return failure->status;
+        }
+        done += image.length;
+        if (to->progress != NULL) {
+            to->progress(to->user, done, estimate_bytes);
+        }
+    }
+    return FLY_OK;
 }

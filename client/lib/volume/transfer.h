@@ -7,6 +7,7 @@
 #define FLY_CLIENT_LIB_VOLUME_TRANSFER_H
 
 #include "client/lib/session/session.h"
+#include "fly/v1/volume_transfers.pb-c.h"
 
 struct volume_transfer {
     uint32_t slice;      /* of the host, as in HostVolume */
@@ -34,5 +35,20 @@ enum fly_status volume_export(struct session *session, const struct volume_trans
  * damaged stream changes nothing. FAILED_PRECONDITION: a running VM uses the volume. */
 enum fly_status volume_import(struct session *session, const struct volume_transfer *transfer,
                               struct failure *failure);
+
+/* --- several volumes of one host, from one moment (VOLUME_FORMAT_MOMENT) --- */
+
+struct volume_reader;
+
+/* Borrows all arguments. The first read opens the export. No read may follow a failed one. */
+struct volume_reader *volume_reader_create(struct session *session, uint32_t slice,
+                                           Fly__V1__OpenVolumeTransfer *open);
+void volume_reader_destroy(struct volume_reader *reader);
+enum fly_status volume_reader_read(struct volume_reader *reader, uint8_t *out, size_t size,
+                                   struct failure *failure);
+/* Writes the next image to `to`, of which only `fd` and the callbacks count. */
+enum fly_status volume_reader_copy_image(struct volume_reader *reader,
+                                         const struct volume_transfer *to, uint64_t estimate_bytes,
+                                         struct failure *failure);
 
 #endif

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "fly/v1/volume_transfers.pb-c.h"
+#include "node/agent/volume/moment.h"
 #include "node/agent/volume/volume.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -217,6 +218,9 @@ static void on_exit_of_script(struct child_run *child, int status)
 static enum fly_status check_export(struct transfer *t, const Fly__V1__OpenVolumeTransfer *q,
                                     const struct volume *v, struct fly_error *error)
 {
+    if (moment_is_asked(q)) {
+        return moment_check(t->agent, q, error);
+    }
     if (v == NULL || v->pb.size_bytes == 0) {
         return fly_error_set(error, FLY_NOT_FOUND, "the host has no volume '%s'", q->name);
     }
@@ -268,8 +272,10 @@ static bool start_script(struct transfer *t, const Fly__V1__OpenVolumeTransfer *
     (void)snprintf(words, sizeof words, "/proc/self/fd/%d", t->words);
     const bool ok =
         loop_watch(&t->agent->loop, &t->stream, ends[0], EPOLLIN | EPOLLOUT | EPOLLET) &&
-        volume_script_run(t->agent, &t->child, t->is_import ? "import" : "export", t->directory,
-                          more, words, ends[1]);
+        (moment_is_asked(q)
+             ? moment_start(t->agent, &t->child, q, words, ends[1])
+             : volume_script_run(t->agent, &t->child, t->is_import ? "import" : "export",
+                                 t->directory, more, words, ends[1]));
     const int error = errno;
     (void)close(ends[1]);
     errno = error;
@@ -298,9 +304,12 @@ static struct transfer *open_transfer(struct agent *a, const Fly__V1__AgentTrans
 {
     const Fly__V1__OpenVolumeTransfer *q = asked->request->open;
     struct volume volume;
+    const bool valid = moment_is_asked(q)
+                           ? !asked->is_import
+                           : volume_name_ok(q->name) &&
+                                 (unsigned)q->format <= FLY__V1__VOLUME_FORMAT__VOLUME_FORMAT_IMAGE;
 
-    if (!fly_name_ok(q->subject) || !volume_name_ok(q->name) ||
-        (unsigned)q->format > FLY__V1__VOLUME_FORMAT__VOLUME_FORMAT_IMAGE) {
+    if (!fly_name_ok(q->subject) || !valid) {
         (void)fly_error_set(error, FLY_INVALID_ARGUMENT, "invalid volume name, owner or format");
         return NULL;
     }

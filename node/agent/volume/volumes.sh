@@ -123,6 +123,15 @@ thaw() {
     rm -f frozen
 }
 
+# clean_after DIRECTORY 'NAME:STAMP ...' - thaws these volumes and drops their copies, unless another
+# operation has them now
+clean_after() {
+    for member in $2; do
+        (cd "$1/${member%:*}" && { [ -e frozen ] || [ -e new ]; } && exec 9>>lock && flock -w 2 9 &&
+            thaw && rm -f new sums)
+    done
+}
+
 can_reflink() {
     [ ! -e standby ] || return 1 # `disk` is a FUSE mount
     echo >sums && cp --reflink=always sums new 2>/dev/null
@@ -365,6 +374,11 @@ export) # FOLDER tar|image SNAPSHOT - SNAPSHOT 0: the present state
     if [ "$3" = 0 ]; then capture; else copy "snapshot-$3"; fi
     [ "$2" = image ] || export_tar
     exec 7<new && rm new && exec "$tool" volume send-image /dev/fd/7 9>&-
+    ;;
+moment) # DIRECTORY 'NAME:STAMP ...' PAUSE-LIMIT-MS - exports several volumes of the owner of DIRECTORY
+    trap 'clean_after "$1" "$2"' EXIT
+    "$tool" volume moment "$@" || exit 1
+    trap - EXIT
     ;;
 import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when the client has sent all
     enter "$1"

@@ -18,9 +18,8 @@ static void send_extent(uint64_t offset, const uint8_t *bytes, size_t size)
 }
 
 /* Extents depend only on the contents, so a backup of an unchanged region deduplicates. */
-void volume_send_image(char **arguments)
+void volume_send_open_image(int image)
 {
-    const int image = open(arguments[0], O_RDONLY | O_CLOEXEC);
     uint8_t header[IMAGE_STREAM_HEADER_SIZE];
     struct stat info = {0};
 
@@ -39,6 +38,11 @@ void volume_send_image(char **arguments)
         }
     }
     send_extent(total, window, 0);
+}
+
+void volume_send_image(char **arguments)
+{
+    volume_send_open_image(open(arguments[0], O_RDONLY | O_CLOEXEC));
 }
 
 static void receive(void *out, size_t size)

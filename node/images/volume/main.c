@@ -46,6 +46,7 @@ void volume_tool_main(int argc, char **argv)
     } verbs[] = {
         {"need-space", need_space, 1, false},
         {"mirror", volume_mirror, 3, false},
+        {"moment", volume_moment, 3, false},
         {"send-image", volume_send_image, 1, false},
         {"receive-image", volume_receive_image, 1, false},
         {"send-tar", volume_send_tar, 1, false},

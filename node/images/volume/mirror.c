@@ -103,19 +103,6 @@ static void *copy_chunks(void *user)
     return NULL;
 }
 
-static uint64_t count_data(const struct mirror *m)
-{
-    uint64_t bytes = 0;
-
-    for (uint64_t at = 0; (at = tool_next_data(m->image, at, m->size)) < m->size;) {
-        const off_t hole = lseek(m->image, (off_t)at, SEEK_HOLE);
-        const uint64_t end = hole > (off_t)at ? (uint64_t)hole : m->size;
-        bytes += end - at;
-        at = end;
-    }
-    return bytes;
-}
-
 void volume_mirror(char **arguments)
 {
     struct mirror m = {.image = open(arguments[0], O_RDONLY | O_CLOEXEC),
@@ -132,7 +119,8 @@ void volume_mirror(char **arguments)
     /* readahead would cache unwritten blocks, which then no longer count as holes */
     (void)posix_fadvise(m.image, 0, 0, POSIX_FADV_RANDOM);
     if (tool_read(m.sums, m.key, sizeof m.key) == 0) {
-        tool_need_space(m.copy, count_data(&m)); /* before other volumes run out of space */
+        /* before other volumes run out of space */
+        tool_need_space(m.copy, tool_count_data(m.image, m.size));
         randombytes_buf(m.key, sizeof m.key);
         tool_write_at(m.sums, m.key, sizeof m.key, 0);
     }

@@ -82,6 +82,19 @@ uint64_t tool_next_data(int fd, uint64_t at, uint64_t size)
     return errno == ENXIO ? size : at;
 }
 
+uint64_t tool_count_data(int fd, uint64_t size)
+{
+    uint64_t bytes = 0;
+
+    for (uint64_t at = 0; (at = tool_next_data(fd, at, size)) < size;) {
+        const off_t hole = lseek(fd, (off_t)at, SEEK_HOLE);
+        const uint64_t end = hole > (off_t)at ? (uint64_t)hole : size;
+        bytes += end - at;
+        at = end;
+    }
+    return bytes;
+}
+
 size_t tool_read(int fd, void *out, size_t size)
 {
     size_t done = 0;

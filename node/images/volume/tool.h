@@ -36,6 +36,8 @@ bool tool_is_zero(const uint8_t *bytes, size_t size);
 size_t tool_next_run(const uint8_t *bytes, size_t size, size_t *start);
 /* The first offset from `at` on that is not in a hole; `size` if there is none. */
 uint64_t tool_next_data(int fd, uint64_t at, uint64_t size);
+/* The bytes of the file that are not in holes. */
+uint64_t tool_count_data(int fd, uint64_t size);
 /* Fewer bytes than `size` only at the end of the input. */
 size_t tool_read(int fd, void *out, size_t size);
 void tool_write(int fd, const void *bytes, size_t size);
@@ -49,7 +51,14 @@ void volume_mirror(char **arguments);
 /* --- image.c: send-image IMAGE, receive-image IMAGE --- */
 
 void volume_send_image(char **arguments);
+void volume_send_open_image(int image);
 void volume_receive_image(char **arguments);
+
+/* --- moment.c: moment DIRECTORY 'NAME:STAMP ...' PAUSE-LIMIT-MS --- */
+
+/* Writes VOLUME_FORMAT_MOMENT for these volumes in an owner's directory. After a failure, the
+ * caller must thaw the volumes and remove their files `new` and `sums`. */
+void volume_moment(char **arguments);
 
 /* --- tar.c: send-tar DIRECTORY, receive-tar DIRECTORY --- */
 

@@ -349,6 +349,9 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "--capture") == 0) {
         capture_run(argv[2]);
     }
+    if (argc == 2 && strcmp(argv[1], "--moment") == 0) {
+        capture_serve();
+    }
     if (argc != 3 || argv[1][0] != '/' || sodium_init() < 0) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;

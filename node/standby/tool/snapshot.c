@@ -134,7 +134,8 @@ static void remove_bitmaps(uint64_t base)
         for (size_t k = 0; k < json_array_size(bitmaps); k++) {
             const char *name =
                 json_string_value(json_object_get(json_array_get(bitmaps, k), "name"));
-            if (name != NULL && strcmp(name, kept) != 0) {
+            if (name != NULL && strcmp(name, kept) != 0 &&
+                strncmp(name, SNAPSHOT_STAMP, strlen(SNAPSHOT_STAMP)) != 0) {
                 (void)qmp_run("block-dirty-bitmap-remove",
                               json_pack("{s:s, s:s}", "node", qmp_name("disk", i), "name", name));
             }

@@ -10,6 +10,8 @@
 
 #include "node/standby/tool/group.h"
 
+#define SNAPSHOT_STAMP "stamp-" /* begins the name of a bitmap that outlasts the rounds */
+
 struct snapshot_volume {
     uint64_t size;
     bool reserved;   /* all blocks are allocated */
