@@ -111,7 +111,8 @@ bool backup_fail(struct backup_job *job, enum fly_status status, const char *for
 
 bool backup_fail_call(struct backup_job *job, struct failure *failure)
 {
-    (void)backup_fail(job, failure->status, "%s", failure->message);
+    (void)backup_fail(job, failure->status, "%s%s%s", failure->message,
+                      failure->hint[0] != '\0' ? "; " : "", failure->hint);
     failure_fini(failure);
     return false;
 }
@@ -242,20 +243,29 @@ const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job)
     return found;
 }
 
-const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
-                                              const char *volume)
+/* `release` may be NULL. */
+static const Fly__V1__AppProcess *user_in(const Fly__V1__AppRelease *release, const char *volume)
 {
-    const bool owns = app->current != NULL && strcmp(app->owner, owner) == 0;
-
-    for (size_t i = 0; owns && i < app->current->n_processes; i++) {
-        const Fly__V1__AppProcess *p = app->current->processes[i];
-        for (size_t k = 0; k < p->n_volumes; k++) {
-            if (strcmp(p->volumes[k], volume) == 0) {
-                return p;
-            }
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (backup_names_include(p->volumes, p->n_volumes, volume)) {
+            return p;
         }
     }
     return NULL;
+}
+
+const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
+                                              const char *volume)
+{
+    return strcmp(app->owner, owner) == 0 ? user_in(app->current, volume) : NULL;
+}
+
+bool backup_app_mounts(const Fly__V1__App *app, const char *owner, const char *volume)
+{
+    return strcmp(app->owner, owner) == 0 &&
+           (user_in(app->current, volume) != NULL ||
+            (app->rollout != NULL && user_in(app->rollout->release, volume) != NULL));
 }
 
 bool backup_names_include(char *const *names, size_t count, const char *name)

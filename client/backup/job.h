@@ -61,6 +61,8 @@ const Fly__V1__VolumesReply *backup_list_volumes(struct backup_job *job);
 /* The process of the app's current release that uses the volume; NULL: there is none. */
 const Fly__V1__AppProcess *backup_volume_user(const Fly__V1__App *app, const char *owner,
                                               const char *volume);
+/* Whether the current release or the rollout uses the volume. */
+bool backup_app_mounts(const Fly__V1__App *app, const char *owner, const char *volume);
 /* Whether the app's unfinished restore has written the volume, or is to write it. */
 bool backup_is_restoring(const Fly__V1__App *app, const char *owner, const char *volume);
 bool backup_names_include(char *const *names, size_t count, const char *name);

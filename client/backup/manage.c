@@ -236,6 +236,8 @@ static bool list_contents(struct backup_job *job, const struct backup_snapshot *
     (void)json_object_update_new(
         job->result, json_pack("{s:o,s:o,s:o}", "contents", contents, "problems", problems,
                                "skipped", shape_backup_skipped(m->skipped, m->n_skipped)));
+    (void)json_object_set_new(job->result, "one_by_one",
+                              shape_backup_skipped(m->one_by_one, m->n_one_by_one));
     return true;
 }
 

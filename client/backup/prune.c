@@ -102,47 +102,80 @@ static bool is_being_restored(const Fly__V1__ListAppsReply *apps, const struct b
     return false;
 }
 
-bool prune_backups(struct backup_job *job, const Fly__V1__ListAppsReply *apps)
+struct expired {
+    struct ids backups;
+    struct ids parts;
+};
+
+static struct expired find_expired(struct backup_job *job, const struct backup_catalog *catalog,
+                                   const Fly__V1__ListAppsReply *apps)
 {
     const int64_t now_ms = session_wall_ms(&job->command->session);
-    struct backup_catalog catalog;
-    struct ids backups = {0};
+    const struct backup_age *age = judge(job, catalog);
+    struct expired found = {{0}, {0}};
     struct ids needed = {0};
     struct ids released = {0};
-    struct ids parts = {0};
 
-    if (!repository_list(job, &catalog)) {
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        const bool expired =
+            s->is_manifest && is_own(job, s) && !(age++)->keep && !is_being_restored(apps, s);
+        add_parts(job, expired ? &released : &needed, s);
+        if (expired) {
+            BACKUP_APPEND(job, &found.backups, list, s->id);
+        }
+    }
+    sort(&needed);
+    sort(&released);
+    for (size_t i = 0; i < catalog->n_snapshots; i++) {
+        const struct backup_snapshot *s = catalog->snapshots[i];
+        if (!s->is_manifest && is_own(job, s) && !has(&needed, s->id) &&
+            (has(&released, s->id) || now_ms - s->time_ms > UNFINISHED_MS)) {
+            BACKUP_APPEND(job, &found.parts, list, s->id);
+        }
+    }
+    return found;
+}
+
+/* A guess that saves a listing. Only a fresh listing decides what is deleted. */
+static bool is_due(struct backup_job *job, const struct backup_catalog *before,
+                   const Fly__V1__BackupManifest *added, const Fly__V1__ListAppsReply *apps)
+{
+    struct backup_snapshot newest = {.id = job->outcome.backup,
+                                     .series = job->order->own_series,
+                                     .time_ms = added->time_ms,
+                                     .is_manifest = true,
+                                     .problems = added->n_problems};
+    struct backup_catalog after = {0};
+
+    BACKUP_APPEND(job, &after, snapshots, &newest);
+    for (size_t i = 0; i < before->n_snapshots; i++) {
+        BACKUP_APPEND(job, &after, snapshots, before->snapshots[i]);
+    }
+    const struct expired expired = find_expired(job, &after, apps);
+    return expired.backups.n_list + expired.parts.n_list > 0;
+}
+
+bool prune_backups(struct backup_job *job, const struct backup_catalog *before,
+                   const Fly__V1__BackupManifest *added, const Fly__V1__ListAppsReply *apps)
+{
+    struct backup_catalog catalog = {0};
+
+    if (is_due(job, before, added, apps) && !repository_list(job, &catalog)) {
         return false;
     }
     if (catalog.damaged) {
         return backup_fail(job, FLY_DATA_LOSS, "restic cannot read every snapshot");
     }
-    const struct backup_age *age = judge(job, &catalog);
-    for (size_t i = 0; i < catalog.n_snapshots; i++) {
-        const struct backup_snapshot *s = catalog.snapshots[i];
-        const bool expired =
-            s->is_manifest && is_own(job, s) && !(age++)->keep && !is_being_restored(apps, s);
-        add_parts(job, expired ? &released : &needed, s);
-        if (expired) {
-            BACKUP_APPEND(job, &backups, list, s->id);
-        }
-    }
-    sort(&needed);
-    sort(&released);
-    for (size_t i = 0; i < catalog.n_snapshots; i++) {
-        const struct backup_snapshot *s = catalog.snapshots[i];
-        if (!s->is_manifest && is_own(job, s) && !has(&needed, s->id) &&
-            (has(&released, s->id) || now_ms - s->time_ms > UNFINISHED_MS)) {
-            BACKUP_APPEND(job, &parts, list, s->id);
-        }
-    }
-    (void)json_object_set_new(job->result, "pruned", json_integer((json_int_t)backups.n_list));
-    if (backups.n_list + parts.n_list == 0) {
+    const struct expired expired = find_expired(job, &catalog, apps);
+    (void)json_object_set_new(job->result, "pruned",
+                              json_integer((json_int_t)expired.backups.n_list));
+    if (expired.backups.n_list + expired.parts.n_list == 0) {
         return true;
     }
     command_say(job->command, "pruning the repository");
     /* in this order, a crash leaves no backup without its parts */
-    return forget(job, &backups) && forget(job, &parts) && free_space(job);
+    return forget(job, &expired.backups) && forget(job, &expired.parts) && free_space(job);
 }
 
 void prune_unfinished(struct backup_job *job, const struct backup_catalog *before)

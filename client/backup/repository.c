@@ -140,11 +140,9 @@ static json_t *read_all_snapshots(struct backup_job *job, bool *damaged)
     return list;
 }
 
-bool repository_list(struct backup_job *job, struct backup_catalog *out)
+/* Takes `list`, which is NULL after a failure. */
+static bool fill_catalog(struct backup_job *job, json_t *list, struct backup_catalog *out)
 {
-    *out = (struct backup_catalog){0};
-    json_t *list = read_all_snapshots(job, &out->damaged);
-
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *tags = json_object_get(json_array_get(list, i), "tags");
         const char *id = json_string_value(json_object_get(json_array_get(list, i), "id"));
@@ -166,6 +164,18 @@ bool repository_list(struct backup_job *job, struct backup_catalog *out)
     const bool listed = list != NULL;
     json_decref(list);
     return listed;
+}
+
+bool repository_list(struct backup_job *job, struct backup_catalog *out)
+{
+    *out = (struct backup_catalog){0};
+    return fill_catalog(job, read_all_snapshots(job, &out->damaged), out);
+}
+
+bool repository_list_readable(struct backup_job *job, struct backup_catalog *out)
+{
+    *out = (struct backup_catalog){0};
+    return fill_catalog(job, read_snapshots(job), out);
 }
 
 const struct backup_snapshot *repository_find(const struct backup_catalog *catalog, const char *id)

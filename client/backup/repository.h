@@ -38,6 +38,8 @@ bool repository_open(struct backup_job *job, char **id);
 /* Removes only the locks of processes that have died here, and those older than 30 minutes. */
 bool repository_unlock(struct backup_job *job);
 bool repository_list(struct backup_job *job, struct backup_catalog *out);
+/* Saves one run of restic, and does not set `damaged`. */
+bool repository_list_readable(struct backup_job *job, struct backup_catalog *out);
 const struct backup_snapshot *repository_find(const struct backup_catalog *catalog, const char *id);
 /* The backup whose id begins with `prefix`. */
 const struct backup_snapshot *

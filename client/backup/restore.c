@@ -33,12 +33,23 @@ static void note_gaps(struct restoring *r, const Fly__V1__App *app)
             restore_note(r, backup_text(r->job, "the backup has no copy of volume %s", v->name));
         }
     }
+    for (size_t i = 0; i < r->manifest->n_one_by_one; i++) {
+        const Fly__V1__BackupOmission *note = r->manifest->one_by_one[i];
+        if (strcmp(note->app, app->name) == 0 && strcmp(note->owner, app->owner) == 0) {
+            restore_note(r, note->text);
+        }
+    }
     for (size_t i = 0; i < r->manifest->n_skipped; i++) {
         const Fly__V1__BackupOmission *skipped = r->manifest->skipped[i];
         if (strcmp(skipped->app, app->name) == 0 && strcmp(skipped->owner, app->owner) == 0) {
             restore_note(r, backup_text(r->job, "the backup has no copy of %s", skipped->text));
         }
     }
+}
+
+static bool is_changed(const struct restoring *r, const Fly__V1__App *record)
+{
+    return restore_find_hold(r, record) != NULL || restore_find_planned(r, record) != NULL;
 }
 
 static void describe_plan(struct restoring *r)
@@ -60,6 +71,12 @@ static void describe_plan(struct restoring *r)
         say_age(r, "volume", v->name, v->time_ms);
         (void)json_array_append_new(planned, json_sprintf("volume %s of %s", v->name, v->owner));
     }
+    for (size_t i = 0; i < r->n_records; i++) {
+        if (r->records[i]->rollout != NULL && is_changed(r, r->records[i])) {
+            restore_note(r, backup_text(r->job, "the restore cancels the rollout of app %s",
+                                        r->records[i]->name));
+        }
+    }
     for (size_t i = 0; i < r->plan.n_queues; i++) {
         (void)json_array_append_new(planned,
                                     json_sprintf("queue %s", r->plan.queues[i]->queue->name));
@@ -78,8 +95,10 @@ static bool verify_part(struct restoring *r, const Fly__V1__SavedPart *part, con
     }
     command_say(job->command, "%s", what);
     return repository_copy_part(job, part, -1, what) ||
-           backup_fail(job, job->error.status, "cannot read %s %s, so nothing was changed: %s",
-                       kind, name, job->error.text);
+           backup_fail(
+               job, job->error.status,
+               "cannot read %s %s, so nothing was changed; --from chooses another backup: %s", kind,
+               name, job->error.text);
 }
 
 static bool verify_plan(struct restoring *r)
@@ -91,6 +110,16 @@ static bool verify_plan(struct restoring *r)
     }
     for (size_t i = 0; ok && i < r->plan.n_apps; i++) {
         ok = verify_part(r, r->plan.apps[i]->contents, "app", r->plan.apps[i]->record->name);
+    }
+    return ok;
+}
+
+static bool cancel_rollouts(struct restoring *r)
+{
+    bool ok = true;
+
+    for (size_t i = 0; ok && i < r->n_records; i++) {
+        ok = !is_changed(r, r->records[i]) || restore_cancel_rollout(r, r->records[i]);
     }
     return ok;
 }
@@ -193,7 +222,9 @@ static void apply_plan(struct restoring *r)
             }
         }
     }
-    for (size_t i = 0; i < r->plan.n_volumes && !session_interrupted(); i++) {
+    /* if the one app that was asked for has failed, its volumes stay as they are */
+    const bool has_others = q->app[0] == '\0' || r->plan.n_apps == 0;
+    for (size_t i = 0; has_others && i < r->plan.n_volumes && !session_interrupted(); i++) {
         if (!r->volume_tried[i]) {
             (void)restore_volume(r, i, 0);
         }
@@ -240,7 +271,7 @@ bool backup_restore(struct backup_job *job)
                            count > 1 ? backup_text(job, " and %zu more exist", count - 1)
                                      : " exists");
     }
-    if (!verify_plan(&r)) {
+    if (!verify_plan(&r) || !cancel_rollouts(&r)) {
         return false;
     }
     r.restored = json_array();

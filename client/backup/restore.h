@@ -9,6 +9,7 @@
 #define FLY_CLIENT_BACKUP_RESTORE_H
 
 #include "client/backup/repository.h"
+#include "fly/v1/standby.pb-c.h"
 
 /* An app whose volumes the restore writes. */
 struct restore_hold {
@@ -69,6 +70,30 @@ bool restore_is_pending(const struct restoring *r, const char *owner, const char
 bool restore_find_unfinished(struct restoring *r, const struct backup_catalog *catalog);
 /* Fills in `holds` for the plan. False: the plan would mix two backups in one app. */
 bool restore_plan_holds(struct restoring *r);
+
+/* restore_obstacles.c. False: the plan must not be carried out. */
+bool restore_check_obstacles(struct restoring *r);
+/* False: a volume of this app from the backup now belongs to another app. */
+bool restore_check_sharing(struct restoring *r, const Fly__V1__App *app);
+/* Another app in the cluster that has the volume as its own; NULL: there is none. */
+const Fly__V1__App *restore_find_claimant(const struct restoring *r, const Fly__V1__App *app,
+                                          const char *volume);
+/* The volume's group before the restore; NULL: it had no standby. */
+const Fly__V1__AppStandby *restore_find_standby(const struct restoring *r,
+                                                const Fly__V1__SavedVolume *v);
+/* The volume's group as it is now. NULL: the call failed. */
+const Fly__V1__ListStandbysReply *restore_read_group(struct restoring *r,
+                                                     const Fly__V1__SavedVolume *v);
+
+/* restore_copy.c. Replaces the manifest and the job's request with those of the copy. */
+bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved);
+
+/* restore_waits.c */
+bool restore_await_stop(struct backup_job *job, const Fly__V1__App *app);
+/* Does nothing if the app has no rollout. */
+bool restore_cancel_rollout(struct restoring *r, const Fly__V1__App *app);
+/* Until the volume's host no longer tracks it for a standby. */
+bool restore_await_release(struct restoring *r, const Fly__V1__SavedVolume *v);
 
 /* restore_holds.c. NULL: the app has no hold. */
 struct restore_hold *restore_find_hold(const struct restoring *r, const Fly__V1__App *app);

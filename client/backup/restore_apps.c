@@ -57,7 +57,8 @@ static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
             backup_unpack(job, &fly__v1__workload__descriptor, a->saved->workloads[i].data,
                           a->saved->workloads[i].len);
         if (w == NULL || w->release == NULL) {
-            return backup_fail(job, FLY_DATA_LOSS, "a release in the backup is damaged");
+            return backup_fail(job, FLY_DATA_LOSS,
+                               "a release in the backup is damaged: choose another with --from");
         }
         if (!is_new && w->release->number != release->number) {
             continue;
@@ -74,6 +75,48 @@ static bool adapt_releases(struct app_restore *a, const Fly__V1__App *live)
         release->processes[i]->release = number;
     }
     return true;
+}
+
+/* Whether another app of the backup has the volume too, and is in the cluster by now. */
+static bool is_shared(const struct app_restore *a, const char *volume)
+{
+    const struct restoring *r = a->r;
+    bool earlier = true;
+
+    for (size_t i = 0; i < r->manifest->n_apps; i++) {
+        const Fly__V1__App *other = r->manifest->apps[i]->record;
+        earlier = earlier && other != a->app;
+        if (other != a->app && backup_app_mounts(other, a->app->owner, volume) &&
+            !backup_names_include(other->current->external_volumes,
+                                  other->current->n_external_volumes, volume) &&
+            (restore_find_app(r, other->owner, other->name) != NULL ||
+             (earlier && restore_find_planned(r, other) != NULL))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Before 0.14.0, apps shared volumes without the mark that the cluster now demands. */
+static void mark_shared_volumes(const struct app_restore *a)
+{
+    Fly__V1__AppRelease *release = a->app->current;
+    Fly__V1__AppRelease marked = {.n_external_volumes = 0};
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            char *name = p->volumes[k];
+            if ((backup_names_include(release->external_volumes, release->n_external_volumes,
+                                      name) ||
+                 is_shared(a, name)) &&
+                !backup_names_include(marked.external_volumes, marked.n_external_volumes, name)) {
+                BACKUP_APPEND(a->r->job, &marked, external_volumes, name);
+            }
+        }
+    }
+    release->external_volumes = marked.external_volumes;
+    release->n_external_volumes = marked.n_external_volumes;
 }
 
 /* A process goes where one of its volumes already is; 0: the cluster chooses. */
@@ -118,7 +161,7 @@ static bool stage(struct app_restore *a, const Fly__V1__ChangeAppReply *plan)
 {
     struct backup_job *job = a->r->job;
 
-    (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
+    (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available: start or join one");
     for (size_t i = 0; i < plan->n_hosts && !session_interrupted(); i++) {
         const Fly__V1__AppHost *host = plan->hosts[i];
         if (!host->required && a->request.n_staged >= HOSTS_WANTED) {
@@ -180,11 +223,18 @@ static bool restore_record(struct app_restore *a)
     if (a->hold != NULL && a->hold->failed) {
         return backup_fail(job, FLY_UNAVAILABLE, "one of its volumes was not restored");
     }
-    if (live == NULL || !adapt_releases(a, live)) {
+    if (live == NULL || !restore_check_sharing(a->r, a->app) || !adapt_releases(a, live)) {
         return false;
     }
+    mark_shared_volumes(a);
     follow_volumes(a);
     const Fly__V1__ChangeAppReply *plan = submit(a, true);
+    if (plan == NULL && job->error.status == FLY_ALREADY_EXISTS) { /* its name, or a port */
+        command_say(job->command,
+                    "--app %s --as NAME restores it under another name, and without "
+                    "its published ports",
+                    a->app->name);
+    }
     if (plan == NULL || !restore_volumes(a, plan)) {
         return false;
     }
@@ -196,7 +246,7 @@ static bool restore_record(struct app_restore *a)
         a->hold->ended = true;
     }
     restore_done(a->r, "app", a->app->name, a->app->owner);
-    for (size_t i = 0; i < a->app->n_standbys; i++) {
+    for (size_t i = 0; live->current == NULL && i < a->app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = a->app->standbys[i];
         if (entry->standby != 0 && entry->n_volumes > 0) {
             command_say(job->command, "to have a standby again, run `flyrpc volume standby %s`",
@@ -205,8 +255,10 @@ static bool restore_record(struct app_restore *a)
     }
     return a->lost == NULL ||
            backup_fail(job, FLY_DATA_LOSS,
-                       "it stays stopped, because the backup has no copy of its volume %s",
-                       a->lost);
+                       "it stays stopped, because the backup has no copy of its volume %s: restore "
+                       "another backup with --from and --yes, or "
+                       "run `flyrpc start %s` to begin with an empty volume",
+                       a->lost, a->app->name);
 }
 
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved)

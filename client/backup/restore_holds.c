@@ -8,11 +8,8 @@
 
 #include "client/backup/restore.h"
 #include "fly/v1/apps.rpc.h"
-#include "proto/base/clock.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
-
-enum { STOP_MS = 600000, POLL_MS = 200 };
 
 struct restore_hold *restore_find_hold(const struct restoring *r, const Fly__V1__App *app)
 {
@@ -66,22 +63,6 @@ static bool store_progress(struct restoring *r, struct restore_hold *h, bool sto
         h->stopped = h->stopped || stops;
     }
     return ok;
-}
-
-static bool await_stop(struct backup_job *job, const Fly__V1__App *app)
-{
-    const int64_t until_ms = fly_clock_boot_ms() + STOP_MS;
-    Fly__V1__GetAppRequest request = FLY__V1__GET_APP_REQUEST__INIT;
-
-    request.name = app->name;
-    request.owner = app->owner;
-    do {
-        const Fly__V1__GetAppReply *got = backup_call(job, &rpc_apps_get, &request.base);
-        if (got == NULL || (got->status != NULL && strcmp(got->status->state, "stopped") == 0)) {
-            return got != NULL;
-        }
-    } while (fly_clock_boot_ms() < until_ms && session_pause(POLL_MS));
-    return backup_fail(job, FLY_UNAVAILABLE, "app %s did not stop", app->name);
 }
 
 /* A start also starts the services that a user had stopped. */
@@ -159,7 +140,9 @@ bool restore_hold_apps(struct restoring *r, const Fly__V1__SavedVolume *v, bool 
         if (must_stop && !h->app->stopped) {
             command_say(r->job->command, "stopping app %s", h->app->name);
         }
-        if (!store_progress(r, h, must_stop) || (must_stop && !await_stop(r->job, h->app))) {
+        /* the replicas of a destroyed app may still be ending */
+        const bool waits = must_stop || (stops && h->app->current == NULL);
+        if (!store_progress(r, h, must_stop) || (waits && !restore_await_stop(r->job, h->app))) {
             return false;
         }
     }

@@ -1,4 +1,4 @@
-/* restore_plan - chooses the backup and what to restore from it, and finds what is in the way. */
+/* restore_plan - chooses the backup and what to restore from it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -58,7 +58,8 @@ static const char *choose_series(struct backup_job *job, const struct backup_cat
     }
     if (newest == NULL) {
         (void)backup_fail(job, FLY_NOT_FOUND,
-                          "the repository has no backup with an app, a volume or a queue");
+                          "the repository has no backup with an app, a volume or a queue: name "
+                          "another REPOSITORY");
     } else if (other != NULL) {
         (void)backup_fail(job, FLY_FAILED_PRECONDITION,
                           "the repository has backups of several clusters, such as %s and %s: "
@@ -126,6 +127,24 @@ static int by_name(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->name, y->name);
 }
 
+/* The restore of one app does not take the data of another app back in time. */
+static bool is_borrowed(struct restoring *r, const Fly__V1__App *app, const Fly__V1__SavedVolume *v)
+{
+    const Fly__V1__AppRelease *release = app->current;
+    const Fly__V1__App *lender = restore_find_claimant(r, app, v->name);
+
+    if (lender == NULL || restore_find_volume(r, v->owner, v->name) == NULL ||
+        restore_is_pending(r, v->owner, v->name, NULL) ||
+        !backup_names_include(release->external_volumes, release->n_external_volumes, v->name)) {
+        return false;
+    }
+    restore_note(r, backup_text(r->job,
+                                "the external volume %s belongs to app %s, and stays as it is: "
+                                "--volume restores it",
+                                v->name, lender->name));
+    return true;
+}
+
 static void select_volumes(struct restoring *r, const Fly__V1__App *app)
 {
     const Fly__V1__StartBackupRequest *q = r->job->request;
@@ -136,7 +155,7 @@ static void select_volumes(struct restoring *r, const Fly__V1__App *app)
                                 ? backup_volume_user(app, v->owner, v->name) != NULL ||
                                       restore_is_pending(r, v->owner, v->name, NULL)
                                 : !names_one(q) || is_wanted(q, q->volume, v->owner, v->name);
-        if (wanted && v->image != NULL &&
+        if (wanted && v->image != NULL && (app == NULL || !is_borrowed(r, app, v)) &&
             (restore_find_volume(r, v->owner, v->name) == NULL ||
              meets(r, "volume", v->name, v->owner))) {
             BACKUP_APPEND(r->job, &r->plan, volumes, v);
@@ -190,78 +209,71 @@ static bool read_cluster(struct restoring *r)
     return r->queues != NULL;
 }
 
-static bool has_standby(const Fly__V1__App *app, const Fly__V1__SavedVolume *v)
+static bool check_named(const struct restoring *r)
 {
-    for (size_t i = 0; strcmp(app->owner, v->owner) == 0 && i < app->n_standbys; i++) {
-        const Fly__V1__AppStandby *entry = app->standbys[i];
-        for (size_t k = 0; entry->standby != 0 && k < entry->n_volumes; k++) {
-            if (strcmp(entry->volumes[k], v->name) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+    const size_t named = count_named(q, r->manifest);
+
+    return !names_one(q) || named == 1 ||
+           backup_fail(r->job, FLY_NOT_FOUND, "%s %s %s%s: %s",
+                       named > 1            ? "several users have the"
+                       : q->from[0] != '\0' ? "the backup does not have the"
+                                            : "no backup has the",
+                       q->app[0] != '\0' ? "app" : "volume", q->app, q->volume,
+                       named > 1 ? "choose one with --owner"
+                                 : "`flyrpc backup list --from ID` shows what a backup has");
 }
 
-static bool check_standbys(struct restoring *r)
+/* For a request that names one app of the manifest. */
+static const Fly__V1__SavedApp *named_app(const struct restoring *r)
 {
-    for (size_t i = 0; i < r->plan.n_volumes; i++) {
-        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
-        for (size_t k = 0; k < r->apps->n_apps; k++) {
-            if (has_standby(r->apps->apps[k]->app, v)) {
-                return backup_fail(r->job, FLY_FAILED_PRECONDITION,
-                                   "volume %s has a standby, whose copy may be newer: promote it, "
-                                   "restore only the missing volumes with --skip-existing, or run "
-                                   "`flyrpc volume standby %s --off` to overwrite it",
-                                   v->name, v->name);
-            }
-        }
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+    Fly__V1__SavedApp *const *saved = r->manifest->apps;
+
+    while (!is_wanted(q, q->app, (*saved)->record->owner, (*saved)->record->name)) {
+        saved++;
     }
-    return true;
+    return *saved;
 }
 
-/* A silent host may have a newer copy of a volume, and would bring it back. */
-static bool check_hosts(struct restoring *r)
+/* An unfinished copy continues with its own backup, as any other restore does. */
+static bool choose_copy(struct restoring *r, const struct backup_catalog *catalog)
 {
-    if (r->plan.n_apps + r->plan.n_volumes > 0 && r->hosts->n_machines == 0) {
-        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
-                           "the cluster has no host that runs programs: join one with --host");
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+
+    if (!check_named(r)) {
+        return false;
     }
-    for (size_t i = 0; r->volumes->n_unreachable > 0 && i < r->plan.n_volumes; i++) {
-        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
-        if (restore_find_volume(r, v->owner, v->name) == NULL) {
-            return backup_fail(r->job, FLY_UNAVAILABLE,
-                               "host %s does not answer, and may have volume %s: start the host, "
-                               "or give it up as `flyrpc doctor` describes",
-                               r->volumes->unreachable[0], v->name);
-        }
+    const Fly__V1__App copy = {.name = q->copy_name, .owner = named_app(r)->record->owner};
+    const Fly__V1__App *record = restore_read_record(r, &copy);
+    if (record == NULL) {
+        return false;
     }
-    return true;
+    const struct backup_snapshot *begun = record->restoring != NULL && q->from[0] == '\0'
+                                              ? repository_find(catalog, record->restoring->backup)
+                                              : NULL;
+    if (begun != NULL) {
+        r->backup = begun;
+        r->manifest = repository_read_manifest(r->job, begun->id);
+    }
+    return r->manifest != NULL && check_named(r) && restore_make_copy(r, named_app(r));
 }
 
 bool restore_plan(struct restoring *r)
 {
     struct backup_job *job = r->job;
-    const Fly__V1__StartBackupRequest *q = job->request;
     struct backup_catalog catalog;
 
+    (void)json_object_set_new(job->result, "notes", json_array());
     if (!repository_list(job, &catalog) || !choose_backup(r, &catalog) || !read_cluster(r) ||
-        !restore_find_unfinished(r, &catalog)) {
+        (job->request->copy_name[0] != '\0' && !choose_copy(r, &catalog)) ||
+        !restore_find_unfinished(r, &catalog) || !check_named(r)) {
         return false;
     }
-    const size_t named = count_named(q, r->manifest);
-    if (names_one(q) && named != 1) {
-        return backup_fail(job, FLY_NOT_FOUND, "%s %s %s%s%s",
-                           named > 1            ? "several users have the"
-                           : q->from[0] != '\0' ? "the backup does not have the"
-                                                : "no backup has the",
-                           q->app[0] != '\0' ? "app" : "volume", q->app, q->volume,
-                           named > 1 ? ": choose one with --owner" : "");
-    }
-    (void)json_object_update_new(
-        job->result, json_pack("{s:s,s:o,s:[],s:[]}", "backup", r->backup->id, "time",
-                               backup_time_json(r->manifest->time_ms), "existing", "notes"));
+    (void)json_object_update_new(job->result,
+                                 json_pack("{s:s,s:o,s:[]}", "backup", r->backup->id, "time",
+                                           backup_time_json(r->manifest->time_ms), "existing"));
     select_all(r);
     r->volume_tried = backup_alloc(job, r->plan.n_volumes * sizeof(bool));
-    return check_standbys(r) && check_hosts(r) && restore_plan_holds(r);
+    return restore_check_obstacles(r) && restore_plan_holds(r);
 }

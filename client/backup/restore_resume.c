@@ -112,10 +112,12 @@ static bool take_over(struct restoring *r, struct restore_hold *h)
             r, backup_text(r->job, "continuing the unfinished restore of app %s", h->app->name));
     } else if (done.n_pending > 0 || progress->n_pending > planned ||
                (old->release && !progress->release)) {
-        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
-                           "this would mix two backups in app %s, whose restore from backup %s has "
-                           "not finished: finish it, or replace all of it with --app and --yes",
-                           h->app->name, old->backup);
+        return backup_fail(
+            r->job, FLY_FAILED_PRECONDITION,
+            "this would mix two backups in app %s, whose restore from backup %s has "
+            "not finished: finish it with `--app %s --skip-existing`, or end it with "
+            "`--app %s --abandon`",
+            h->app->name, old->backup, h->app->name, h->app->name);
     }
     progress->written = done.pending;
     progress->n_written = done.n_pending;

@@ -94,7 +94,7 @@ static uint32_t choose_host(const struct restoring *r, const Fly__V1__SavedVolum
 
 /* Asks again, because the volumes before this one have taken space. */
 static bool has_space(struct backup_job *job, const Fly__V1__Machine *host,
-                      const Fly__V1__SavedVolume *v)
+                      const Fly__V1__SavedVolume *v, bool replaces)
 {
     const Fly__V1__ListMachinesReply *now = backup_list_hosts(job);
 
@@ -102,9 +102,11 @@ static bool has_space(struct backup_job *job, const Fly__V1__Machine *host,
         const Fly__V1__Machine *m = now->machines[i];
         if (strcmp(m->slice, host->slice) == 0 && m->host != NULL &&
             m->host->disk_free_bytes != 0 && m->host->disk_free_bytes < v->image->size) {
-            return backup_fail(job, FLY_RESOURCE_EXHAUSTED,
-                               "host %s lacks the disk space for it: free some, or cordon the host",
-                               m->name);
+            return backup_fail(
+                job, FLY_RESOURCE_EXHAUSTED,
+                "host %s lacks the disk space for it: free %llu MB there%s", m->name,
+                (unsigned long long)(v->image->size - m->host->disk_free_bytes) / 1000000 + 1,
+                replaces ? "" : ", or cordon the host");
         }
     }
     return now != NULL;
@@ -112,22 +114,47 @@ static bool has_space(struct backup_job *job, const Fly__V1__Machine *host,
 
 /* --- the volume --- */
 
+/* A failover or a move may have ended since the plan was made. The hold prevents further ones. */
+static bool stays_in_place(struct restoring *r, const Fly__V1__SavedVolume *v)
+{
+    for (size_t i = 0; i < r->n_holds; i++) {
+        const Fly__V1__App *planned = r->holds[i]->app;
+        const Fly__V1__AppProcess *before = backup_volume_user(planned, v->owner, v->name);
+        if (before == NULL) {
+            continue;
+        }
+        const Fly__V1__App *live = restore_read_record(r, planned);
+        if (live == NULL) {
+            return false;
+        }
+        const Fly__V1__AppProcess *now = backup_volume_user(live, v->owner, v->name);
+        if (now != NULL && now->slice != before->slice) {
+            return backup_fail(r->job, FLY_ABORTED,
+                               "it has moved to another host meanwhile: repeat the restore");
+        }
+    }
+    return true;
+}
+
 bool restore_volume(struct restoring *r, size_t index, uint32_t slice)
 {
     struct backup_job *job = r->job;
     const Fly__V1__SavedVolume *v = r->plan.volumes[index];
     const Fly__V1__HostVolume *old = restore_find_volume(r, v->owner, v->name);
+    const Fly__V1__AppStandby *group = restore_find_standby(r, v);
+    const bool tracked = group != NULL && restore_find_host(r, group->primary) != NULL;
     struct import import = {.saved = v,
                             .slice = old != NULL ? old->slice : slice,
-                            .replace = old != NULL,
+                            .replace = old != NULL || tracked,
                             .what = backup_text(job, "volume %s", v->name)};
 
     r->volume_tried[index] = true;
     import.slice = import.slice != 0 ? import.slice : choose_host(r, v);
     const Fly__V1__Machine *host = restore_find_host(r, import.slice);
     if (host == NULL) {
-        (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available");
-    } else if (has_space(job, host, v) && restore_hold_apps(r, v, old != NULL)) {
+        (void)backup_fail(job, FLY_UNAVAILABLE, "no host is available: start or join one");
+    } else if (has_space(job, host, v, import.replace) && restore_hold_apps(r, v, import.replace) &&
+               (!tracked || restore_await_release(r, v)) && stays_in_place(r, v)) {
         command_say(job->command, "writing volume %s to %s", v->name, host->name);
         (void)repository_read_part(job, v->image, import_image, &import);
     }
@@ -172,7 +199,10 @@ static bool rehome(struct restoring *r, const Fly__V1__App *app, const Fly__V1__
         if (v == NULL || (i > 0 && v->slice != request.slice)) {
             return backup_fail(
                 r->job, FLY_FAILED_PRECONDITION, "%s cannot start yet, because its volume %s %s",
-                p->name, p->volumes[i], v == NULL ? "is still missing" : "is not with the others");
+                p->name, p->volumes[i],
+                v == NULL ? "is still missing: restore it with --volume, or create it with `flyrpc "
+                            "volume import` and repeat the restore"
+                          : "is not with the others: remove it, and repeat the restore");
         }
         request.slice = v->slice;
     }

@@ -12,7 +12,7 @@
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
 
-enum { READ_ALL_BYTES = 1 << 30, SUBSETS = 7 };
+enum { READ_ALL_BYTES = 1 << 30, ALWAYS_READ_BYTES = 32 << 20, SUBSETS = 7 };
 
 static bool open_own_repository(struct backup_job *job)
 {
@@ -148,15 +148,23 @@ static void report(const struct saving *s)
                   m->n_problems == 0, "problems", problems));
     (void)json_object_set_new(job->result, "skipped",
                               shape_backup_skipped(m->skipped, m->n_skipped));
+    (void)json_object_update_new(
+        job->result, json_pack("{s:I,s:o}", "unchanged", (json_int_t)s->unchanged, "one_by_one",
+                               shape_backup_skipped(m->one_by_one, m->n_one_by_one)));
+    job->outcome.one_by_one = m->one_by_one;
+    job->outcome.n_one_by_one = m->n_one_by_one;
     job->outcome.skipped = m->skipped;
     job->outcome.n_skipped = m->n_skipped;
 }
 
-/* A small repository is read whole, and a large one in the course of SUBSETS scheduled backups. */
-static bool verify(const struct saving *s)
+/* A small repository is read whole, and a large one in the course of SUBSETS scheduled backups.
+ * NULL: the previous backup has read this turn's data, and this one has added next to nothing. */
+static const char *data_to_read(const struct saving *s)
 {
     struct backup_job *job = s->job;
-    const int64_t turn = s->manifest->time_ms / 1000 / job->request->settings->interval_s;
+    const int64_t interval_ms = job->request->settings->interval_s * INT64_C(1000);
+    const int64_t turn = s->manifest->time_ms / interval_ms;
+    const bool adds = s->copied_bytes > 0 || job->order->follows_failure;
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < s->manifest->n_volumes; i++) {
@@ -165,12 +173,19 @@ static bool verify(const struct saving *s)
     for (size_t i = 0; i < s->manifest->n_apps; i++) {
         bytes += s->manifest->apps[i]->contents != NULL ? s->manifest->apps[i]->contents->size : 0;
     }
-    const char *const arguments[] = {
-        "check",
-        bytes <= READ_ALL_BYTES
-            ? "--read-data"
-            : backup_text(job, "--read-data-subset=%d/%d", (int)(turn % SUBSETS) + 1, SUBSETS),
-        NULL};
+    if (bytes <= (adds ? READ_ALL_BYTES : ALWAYS_READ_BYTES)) {
+        return "--read-data";
+    }
+    return adds || s->previous->time_ms / interval_ms != turn
+               ? backup_text(job, "--read-data-subset=%d/%d", (int)(turn % SUBSETS) + 1, SUBSETS)
+               : NULL;
+}
+
+static bool verify(const struct saving *s)
+{
+    struct backup_job *job = s->job;
+    const char *const arguments[] = {"check", data_to_read(s), NULL};
+
     command_say(job->command, "verifying the repository");
     /* a lock may have become stale while the backup ran */
     return restic_run(&job->restic, arguments, NULL, NULL, &job->error) == FLY_OK ||
@@ -183,7 +198,7 @@ bool backup_save(struct backup_job *job)
     struct saving s = {.job = job,
                        .manifest = backup_message(job, &fly__v1__backup_manifest__descriptor)};
 
-    if (!open_own_repository(job) || !repository_list(job, &s.catalog)) {
+    if (!open_own_repository(job) || !repository_list_readable(job, &s.catalog)) {
         return false;
     }
     if (!store(&s)) {
@@ -198,7 +213,7 @@ bool backup_save(struct backup_job *job)
         return backup_fail(job, job->error.status, "backup %s was stored, but not verified: %s",
                            job->outcome.backup, job->error.text);
     }
-    if (!prune_backups(job, s.apps)) {
+    if (!prune_backups(job, &s.catalog, s.manifest, s.apps)) {
         return backup_fail(job, job->error.status, "backup %s was stored, but pruning failed: %s",
                            job->outcome.backup, job->error.text);
     }

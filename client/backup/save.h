@@ -16,6 +16,8 @@ struct saving {
     const Fly__V1__BackupManifest *previous; /* may be empty */
     const Fly__V1__ListAppsReply *apps;
     const Fly__V1__ListMachinesReply *hosts;
+    size_t unchanged; /* volumes whose previous copy was reused */
+    uint64_t copied_bytes;
 };
 
 static inline void saving_problem(struct saving *s, char *text)
@@ -29,9 +31,17 @@ void save_skip(struct saving *s, char *owner, char *app, char *text);
 void save_skip_host_paths(struct saving *s, const Fly__V1__App *app, const Fly__V1__Workload *w);
 void save_skip_vms(struct saving *s);
 
+/* save_images.c. NULL: the manifest does not have the volume. */
+Fly__V1__SavedVolume *save_find_volume(const Fly__V1__BackupManifest *m, const char *owner,
+                                       const char *name);
+/* Adds the volume with its last good copy, if there is one. `error` "": that is no problem. */
+void save_keep_previous(struct saving *s, char *owner, char *name, const char *error);
+
 /* These return false if the backup cannot go on. */
 bool save_apps(struct saving *s);
 bool save_volumes(struct saving *s);
+/* Copies these volumes: those of one app and one host from one moment, if the host can. */
+bool save_images(struct saving *s, Fly__V1__HostVolume **volumes, size_t count);
 bool save_queues(struct saving *s);
 
 bool backup_save(struct backup_job *job);

@@ -285,6 +285,7 @@ static bool save_files(struct reading *r, const Fly__V1__SavedApp *old, bool *re
     saved->contents = repository_write_part(
         job, backup_text(job, "app.%s.%s", saved->record->owner, saved->record->name), write_files,
         r, refused);
+    r->s->copied_bytes += saved->contents != NULL ? saved->contents->size : 0;
     return saved->contents != NULL;
 }
 

@@ -48,12 +48,13 @@ static bool run(struct backup_job *job)
         [ACTION(RESTORE)] = backup_restore,
     };
     const Fly__V1__BackupRepository *repository = job->request->settings->repository;
+    const Fly__V1__BackupAction action =
+        job->request->action == ACTION(RESTORE_COPY) ? ACTION(RESTORE) : job->request->action;
 
-    FLY_CHECK(job->request->action < FLY_ARRAY_COUNT(actions) &&
-              actions[job->request->action] != NULL);
+    FLY_CHECK(action < FLY_ARRAY_COUNT(actions) && actions[action] != NULL);
     restic_init(&job->restic, repository,
                 backup_text(job, "%s/backup-cache", job->order->state_directory));
-    const bool ok = actions[job->request->action](job);
+    const bool ok = actions[action](job);
     restic_fini(&job->restic);
     if (!ok && job->error.status == FLY_NOT_FOUND && job->request->action != ACTION(SETUP) &&
         job->request->action != ACTION(NOW) && backup_is_directory(repository->location) &&

@@ -106,8 +106,7 @@ bool volume_guard_sharing(const struct app_records *records, const Fly__V1__App 
 {
     const Fly__V1__AppRelease *next = q->rollout->release;
 
-    /* The apps in a backup may have shared a volume. */
-    for (size_t i = 0; q->restore == NULL && i < next->n_processes; i++) {
+    for (size_t i = 0; i < next->n_processes; i++) {
         const Fly__V1__AppProcess *p = next->processes[i];
         for (size_t k = 0; k < p->n_volumes; k++) {
             const char *volume = p->volumes[k];

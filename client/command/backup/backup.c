@@ -202,7 +202,8 @@ static int abandon(void)
     json_t *result = NULL;
 
     if (q->app[0] == '\0' || q->volume[0] != '\0' || q->from[0] != '\0' || q->skip_existing ||
-        q->dry_run || input.describes_repository || command.word_count > 0) {
+        q->dry_run || q->copy_name[0] != '\0' || input.describes_repository ||
+        command.word_count > 0) {
         command_usage("--abandon needs --app, and can be combined only with --owner");
     }
     int code = app_get(&command, q->owner, q->app, &view);
@@ -227,6 +228,7 @@ static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
         OPTION("app", APP, "NAME", "Restore only this app, with its volumes and domains"),
+        OPTION("as", AS, "NAME", "Start a copy of --app under this name, and leave the app alone"),
         OPTION("volume", VOLUME, "NAME", "Restore only this volume"),
         OPTION("owner", OWNER, "USER", "Whose app or volume, if several users have the name"),
         OPTION("from", FROM, "ID", "Restore from this backup (default: the newest)"),
@@ -244,14 +246,22 @@ static int restore(int argc, char **argv)
             .name = "flyrpc backup restore",
             .doc = "Restores the whole cluster, one app or one volume from a backup.\v"
                    "Verifies the data first, and asks before it overwrites anything. An app that "
-                   "exists keeps its collaborators, followed branch, stopped services and volume "
-                   "sizes. A partly restored app cannot start. To continue "
+                   "exists keeps its collaborators, followed branch, stopped services, standby "
+                   "settings and volume sizes. A copy from --as has volumes of its own, and no "
+                   "domains, published ports, schedules, links or host paths. A partly restored "
+                   "app cannot start. To continue "
                    "an interrupted restore, repeat it with --skip-existing, which also finishes "
                    "such apps, or with --yes, which writes everything again. " REPOSITORY_DOC,
             .options = options},
         ACTION(RESTORE), argc, argv);
     if (input.abandon) {
         return abandon();
+    }
+    if (input.request.copy_name[0] != '\0') {
+        if (input.request.app[0] == '\0') {
+            command_usage("--as needs --app");
+        }
+        input.request.action = ACTION(RESTORE_COPY);
     }
     const int code = backup_run(&command, &input.request, &result);
     if (code == EXIT_DONE || !confirms_overwrite(result)) {

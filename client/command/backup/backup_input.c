@@ -116,8 +116,8 @@ void backup_input_take(int key, const char *value, void *user)
         trim(in->password);
     } else if (key >= BACKUP_OPTION_EVERY && key <= BACKUP_OPTION_KEEP_MONTHLY) {
         take_setting(in, key, value);
-    } else if (key >= BACKUP_OPTION_FROM && key <= BACKUP_OPTION_OWNER) {
-        char **const names[] = {&q->from, &q->app, &q->volume, &q->owner};
+    } else if (key >= BACKUP_OPTION_FROM && key <= BACKUP_OPTION_AS) {
+        char **const names[] = {&q->from, &q->app, &q->volume, &q->owner, &q->copy_name};
         *names[key - BACKUP_OPTION_FROM] = take_name(value);
     }
     q->overwrite = q->overwrite || key == BACKUP_OPTION_YES;

@@ -63,6 +63,12 @@ static void put_each(const char *key, const json_t *texts)
     }
 }
 
+static void put_omissions(const json_t *result)
+{
+    put_each("skipped", json_object_get(result, "skipped"));
+    put_each("warning", json_object_get(result, "one_by_one"));
+}
+
 static void put_settings(const json_t *settings)
 {
     const char *node = backup_text_at(settings, "node");
@@ -99,7 +105,7 @@ void backup_print_now(const json_t *result)
     command_put_line("volumes", number_cell(result, "volumes").text);
     command_put_line("queues", number_cell(result, "queues").text);
     command_put_line("pruned", number_cell(result, "pruned").text);
-    put_each("skipped", json_object_get(result, "skipped"));
+    put_omissions(result);
 }
 
 static void print_contents(const json_t *result)
@@ -120,7 +126,7 @@ static void print_contents(const json_t *result)
     }
     table_finish(table, stdout);
     put_each("problem", json_object_get(result, "problems"));
-    put_each("skipped", json_object_get(result, "skipped"));
+    put_omissions(result);
 }
 
 void backup_print_list(const json_t *result)
@@ -215,7 +221,7 @@ void backup_print_status(const json_t *result)
     if (backup_text_at(result, "running_on")[0] != '\0') {
         command_put_line("busy", backup_text_at(result, "running_on"));
     }
-    put_each("skipped", json_object_get(result, "skipped"));
+    put_omissions(result);
     if (json_array_size(volumes) == 0) {
         return;
     }

@@ -85,11 +85,12 @@ json_t *shape_backup_status(const ProtobufCMessage *reply)
                                time_or_null(v->time_ms), "error", text_or_null(v->error)));
     }
     return json_pack(
-        "{s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "enabled", s->enabled, "settings",
+        "{s:b,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "enabled", s->enabled, "settings",
         shape_backup_settings(s->settings, (const char *const *)s->stored, s->n_stored), "last",
         shape_run(s->last), "running_on", text_or_null(s->running_on), "next_at",
         time_or_null(s->next_ms), "volumes", volumes, "skipped",
-        shape_backup_skipped(s->skipped, s->n_skipped), "now", time_or_null(s->now_ms));
+        shape_backup_skipped(s->skipped, s->n_skipped), "one_by_one",
+        shape_backup_skipped(s->one_by_one, s->n_one_by_one), "now", time_or_null(s->now_ms));
 }
 
 json_t *shape_backup_job(const ProtobufCMessage *reply)

@@ -11,12 +11,44 @@
 
 enum { BACKUP_ID_MAX = 64, RESTORED_VOLUMES_MAX = 4096 };
 
+static bool mounts_any(const Fly__V1__AppProcess *p, const Fly__V1__AppRestore *restore)
+{
+    for (size_t i = 0; p != NULL && i < p->n_volumes; i++) {
+        if (app_names_include(restore->pending, restore->n_pending, p->volumes[i]) ||
+            app_names_include(restore->written, restore->n_written, p->volumes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The volumes outlast `apps destroy`, and so does their restore. It does not reserve the name. */
+static bool is_unrelated_app(const struct change *c)
+{
+    const Fly__V1__AppRollout *rollout = c->q->rollout;
+    const Fly__V1__App *app = &c->d->app;
+    bool unrelated = c->q->change == CHANGE(DEPLOY) && c->q->restore == NULL && !app_exists(app) &&
+                     !mounts_any(rollout->command, app->restoring);
+
+    for (size_t i = 0; unrelated && i < rollout->release->n_processes; i++) {
+        unrelated = !mounts_any(rollout->release->processes[i], app->restoring);
+    }
+    return unrelated;
+}
+
 bool change_spares_restore(const struct change *c)
 {
     const Fly__V1__ChangeAppRequest *q = c->q;
     struct app_draft *d = c->d;
 
     if (d->app.restoring == NULL) {
+        return true;
+    }
+    if (is_unrelated_app(c)) {
+        draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_STOPPED, c->v->wall_ms,
+                    c->caller->subject, "abandoned the restore from backup %s",
+                    d->app.restoring->backup);
+        d->app.restoring = NULL;
         return true;
     }
     if ((q->change == CHANGE(STOP) && q->n_services == 0) || q->change == CHANGE(DESTROY)) {

@@ -101,6 +101,10 @@ static void store_report(struct backups *b, const struct backup_job *job,
     report.n_volumes = stored ? outcome->n_volumes : before != NULL ? before->n_volumes : 0;
     report.skipped = stored ? outcome->skipped : before != NULL ? before->skipped : NULL;
     report.n_skipped = stored ? outcome->n_skipped : before != NULL ? before->n_skipped : 0;
+    report.one_by_one = stored ? outcome->one_by_one : before != NULL ? before->one_by_one : NULL;
+    report.n_one_by_one = stored           ? outcome->n_one_by_one
+                          : before != NULL ? before->n_one_by_one
+                                           : 0;
     backup_record_merge(b, NULL, &report);
 }
 
@@ -202,6 +206,8 @@ static enum fly_status write_order(struct backups *b, const struct backup_job *j
     order.own_series = pool_text(&pool, b->settings != NULL ? b->settings->series : "");
     order.state_directory = directory;
     order.records_restores = front_older_than(b->f, SOFTWARE_DATA_SAFETY) == NULL;
+    order.protects = front_older_than(b->f, SOFTWARE_PROTECTION) == NULL;
+    order.follows_failure = backup_report_version(b->report) != 0 && b->report->run->failures > 0;
     out->size = fly__v1__backup_order__get_packed_size(&order);
     out->text = malloc(out->size);
     FLY_CHECK(out->text != NULL);

@@ -53,7 +53,8 @@ static bool runs_here(struct front *f, const struct front_request *in, const cha
     } else if (!has_token || !front_send(f, &remote, on_forwarded, f, ticket)) {
         front_turn_away(front_slot_give(&f->served, ticket), FLY_UNAVAILABLE,
                         FLY__V1__REASON__REASON_OWNER_UNREACHABLE, true,
-                        "only nodes with the role admit run backups: see `flyrpc members`",
+                        "start it; to restore without it, give the REPOSITORY, its password, and "
+                        "with --node another node with the role admit that can reach it",
                         "node %.64s is unreachable, or does not hold the cluster's keys", node);
     }
     sodium_memzero(metadata, w.size);
@@ -124,11 +125,16 @@ static enum fly_status check_selection(const Fly__V1__StartBackupRequest *q,
     const bool selects = q->app[0] != '\0' || q->volume[0] != '\0' || q->owner[0] != '\0' ||
                          q->overwrite || q->skip_existing || q->dry_run;
     const bool replaces = q->settings != NULL && q->settings->repository != NULL;
+    const bool copies = q->action == ACTION(RESTORE_COPY);
     const char *wrong = NULL;
 
-    if ((unsigned)q->action > ACTION(RESTORE)) {
+    if ((unsigned)q->action > ACTION(RESTORE) && !copies) {
         wrong = "unknown action";
-    } else if (q->action != ACTION(RESTORE) &&
+    } else if (copies != (q->copy_name[0] != '\0') || (copies && q->app[0] == '\0')) {
+        wrong = "a copy needs its own action, an app and a new name";
+    } else if (copies && (!fly_name_ok(q->copy_name) || strcmp(q->copy_name, q->app) == 0)) {
+        wrong = "a copy needs another name than its app, of lower-case letters, digits and hyphens";
+    } else if (q->action != ACTION(RESTORE) && !copies &&
                (selects || (q->from[0] != '\0' && q->action != ACTION(LIST)))) {
         wrong = "only a restore can select what it changes";
     } else if (replaces && (q->action == ACTION(NOW) || q->action == ACTION(OFF))) {

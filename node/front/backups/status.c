@@ -102,15 +102,19 @@ static void list_stored(const Fly__V1__BackupRepository *repository, Fly__V1__Ba
     }
 }
 
-static void list_skipped(const Fly__V1__BackupReport *report, const char *subject,
-                         Fly__V1__BackupStatus *s, struct pool *pool)
+/* Sets *out to those of the subject, and returns their number. */
+static size_t list_omissions(Fly__V1__BackupOmission *const *all, size_t count, const char *subject,
+                             Fly__V1__BackupOmission ***out, struct pool *pool)
 {
-    s->skipped = pool_take(pool, report->n_skipped + 1, sizeof(void *));
-    for (size_t i = 0; i < report->n_skipped; i++) {
-        if (subject == NULL || strcmp(subject, report->skipped[i]->owner) == 0) {
-            s->skipped[s->n_skipped++] = report->skipped[i];
+    size_t listed = 0;
+
+    *out = pool_take(pool, count + 1, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        if (subject == NULL || strcmp(subject, all[i]->owner) == 0) {
+            (*out)[listed++] = all[i];
         }
     }
+    return listed;
 }
 
 Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subject, int64_t wall_ms,
@@ -136,7 +140,10 @@ Fly__V1__BackupStatus *backup_status(const struct backups *b, const char *subjec
         if (subject != NULL && s->last->failures > 0) {
             s->last->error = pool_text(pool, "an admin can see the cause");
         }
-        list_skipped(report, subject, s, pool);
+        s->n_skipped =
+            list_omissions(report->skipped, report->n_skipped, subject, &s->skipped, pool);
+        s->n_one_by_one =
+            list_omissions(report->one_by_one, report->n_one_by_one, subject, &s->one_by_one, pool);
     }
     list_volumes(b, subject, s, pool);
     return s;

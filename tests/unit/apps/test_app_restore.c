@@ -58,7 +58,11 @@ static void test_nothing_starts_the_app(void **state)
     prepare(CHANGE(DESTROY));
     assert_true(submit());
     prepare(CHANGE(DEPLOY));
+    give_volume(&x.web);
     expect("a new app on its volumes", FLY_FAILED_PRECONDITION, "has not finished");
+    prepare(CHANGE(DEPLOY));
+    expect("a new app without them", FLY_OK, NULL);
+    assert_null(x.app->restoring);
 }
 
 static void test_end(void **state)

@@ -1,0 +1,217 @@
+/*
+ * restore_obstacles - finds what a restore must not pass over: a copy of a volume that may be
+ * newer, and a volume of another app. Each refusal names the way on. Changes nothing.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/backup/restore.h"
+#include "fly/v1/admin.rpc.h"
+#include "fly/v1/standby.rpc.h"
+
+struct checking {
+    struct restoring *r;
+    const Fly__V1__MembersReply *members;
+    const Fly__V1__SlicesReply *slices;
+};
+
+/* --- hosts --- */
+
+static const Fly__V1__Member *find_member(const struct checking *c, uint32_t slice)
+{
+    const Fly__V1__Member *found = NULL;
+
+    for (size_t i = 0; i < c->members->n_members; i++) {
+        const Fly__V1__Member *m = c->members->members[i];
+        if (m->n_slices > 0 && strtoul(m->slices[0]->slice, NULL, 16) == slice &&
+            (found == NULL || m->state != FLY__V1__MEMBER_STATE__MEMBER_ALIVE)) {
+            found = m;
+        }
+    }
+    return found;
+}
+
+static bool slice_is(const struct checking *c, uint32_t slice, const char *state)
+{
+    for (size_t i = 0; i < c->slices->n_slices; i++) {
+        if (strtoul(c->slices->slices[i]->slice, NULL, 16) == slice) {
+            return strcmp(c->slices->slices[i]->state, state) == 0;
+        }
+    }
+    return false;
+}
+
+/* Whether the host does not answer, and has not been given up. */
+static bool is_silent(const struct checking *c, uint32_t slice)
+{
+    const Fly__V1__VolumesReply *volumes = c->r->volumes;
+    const Fly__V1__Member *m = find_member(c, slice);
+
+    return !slice_is(c, slice, "forgotten") &&
+           (slice_is(c, slice, "unreachable") ||
+            (m != NULL &&
+             backup_names_include(volumes->unreachable, volumes->n_unreachable, m->name)));
+}
+
+static bool refuse_silence(const struct checking *c, uint32_t slice, const char *what,
+                           const char *volume)
+{
+    struct backup_job *job = c->r->job;
+    const Fly__V1__Member *m = find_member(c, slice);
+    const bool forgets = m == NULL || slice_is(c, slice, "unreachable");
+
+    return backup_fail(
+        job, FLY_UNAVAILABLE,
+        "host %s does not answer, and may have %s %s: start the host, or give it up with %s%s%s",
+        m != NULL ? m->name : backup_text(job, "of slice %06x", slice), what, volume,
+        m != NULL ? backup_text(job, "`flyrpc members revoke %s`", m->name) : "",
+        m != NULL && forgets ? " and " : "",
+        forgets ? backup_text(job, "`flyrpc slice forget %06x`", slice) : "");
+}
+
+/* The record of an app says which host has the volume. Without an app, any host may have it. */
+static bool check_missing(const struct checking *c, const Fly__V1__SavedVolume *v)
+{
+    const struct restoring *r = c->r;
+
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__AppProcess *p = backup_volume_user(r->apps->apps[i]->app, v->owner, v->name);
+        if (p != NULL && p->slice != 0) {
+            return !is_silent(c, p->slice) || refuse_silence(c, p->slice, "volume", v->name);
+        }
+    }
+    for (size_t i = 0; i < c->slices->n_slices; i++) {
+        const uint32_t slice = (uint32_t)strtoul(c->slices->slices[i]->slice, NULL, 16);
+        if (is_silent(c, slice)) {
+            return refuse_silence(c, slice, "volume", v->name);
+        }
+    }
+    return r->volumes->n_unreachable == 0 ||
+           backup_fail(r->job, FLY_UNAVAILABLE,
+                       "host %s does not answer, and may have volume %s: start the host, or give "
+                       "it up as `flyrpc doctor` describes",
+                       r->volumes->unreachable[0], v->name);
+}
+
+/* --- standbys --- */
+
+const Fly__V1__AppStandby *restore_find_standby(const struct restoring *r,
+                                                const Fly__V1__SavedVolume *v)
+{
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__App *app = r->apps->apps[i]->app;
+        for (size_t k = 0; strcmp(app->owner, v->owner) == 0 && k < app->n_standbys; k++) {
+            const Fly__V1__AppStandby *entry = app->standbys[k];
+            if (entry->standby != 0 &&
+                backup_names_include(entry->volumes, entry->n_volumes, v->name)) {
+                return entry;
+            }
+        }
+    }
+    return NULL;
+}
+
+const Fly__V1__ListStandbysReply *restore_read_group(struct restoring *r,
+                                                     const Fly__V1__SavedVolume *v)
+{
+    Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+
+    request.owner = v->owner;
+    request.volume = v->name;
+    return backup_call(r->job, &rpc_standby_list, &request.base);
+}
+
+static bool check_standby(const struct checking *c, const Fly__V1__SavedVolume *v)
+{
+    return restore_find_standby(c->r, v) == NULL ||
+           backup_fail(c->r->job, FLY_FAILED_PRECONDITION,
+                       "volume %s has a standby, whose copy may be newer: promote it, or run "
+                       "`flyrpc volume standby %s --off` to overwrite it",
+                       v->name, v->name);
+}
+
+/* --- other apps --- */
+
+static bool is_external(const Fly__V1__App *app, const char *volume)
+{
+    const Fly__V1__AppRelease *release =
+        app->current != NULL ? app->current : app->rollout->release;
+
+    return backup_names_include(release->external_volumes, release->n_external_volumes, volume);
+}
+
+const Fly__V1__App *restore_find_claimant(const struct restoring *r, const Fly__V1__App *app,
+                                          const char *volume)
+{
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__App *other = r->apps->apps[i]->app;
+        if (strcmp(other->name, app->name) != 0 && backup_app_mounts(other, app->owner, volume) &&
+            !is_external(other, volume)) {
+            return other;
+        }
+    }
+    return NULL;
+}
+
+/* Whether `other` had the volume in the backup too, or is about to get the backup's release. */
+static bool shares_by_backup(const struct restoring *r, const Fly__V1__App *other,
+                             const char *volume)
+{
+    for (size_t i = 0; i < r->manifest->n_apps; i++) {
+        const Fly__V1__App *saved = r->manifest->apps[i]->record;
+        if (strcmp(saved->name, other->name) == 0 &&
+            backup_app_mounts(saved, other->owner, volume)) {
+            return true;
+        }
+    }
+    return restore_find_planned(r, other) != NULL;
+}
+
+bool restore_check_sharing(struct restoring *r, const Fly__V1__App *app)
+{
+    const Fly__V1__App *live = restore_find_app(r, app->owner, app->name);
+
+    for (size_t i = 0; i < app->current->n_processes; i++) {
+        const Fly__V1__AppProcess *p = app->current->processes[i];
+        for (size_t k = 0; k < p->n_volumes; k++) {
+            const char *volume = p->volumes[k];
+            const Fly__V1__App *other = restore_find_claimant(r, app, volume);
+            if (other != NULL && !is_external(app, volume) && !shares_by_backup(r, other, volume) &&
+                (live == NULL || !backup_app_mounts(live, app->owner, volume))) {
+                return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                                   "volume %s now belongs to the app %s: restore a copy of %s with "
+                                   "--as NAME, or only the data with --volume, or destroy %s",
+                                   volume, other->name, app->name, other->name);
+            }
+        }
+    }
+    return true;
+}
+
+/* --- all of them --- */
+
+bool restore_check_obstacles(struct restoring *r)
+{
+    const Fly__V1__MembersRequest ask_members = FLY__V1__MEMBERS_REQUEST__INIT;
+    const Fly__V1__SlicesRequest ask_slices = FLY__V1__SLICES_REQUEST__INIT;
+    const Fly__V1__StartBackupRequest *q = r->job->request;
+    struct checking c = {.r = r};
+
+    if (r->plan.n_apps + r->plan.n_volumes > 0 && r->hosts->n_machines == 0) {
+        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                           "the cluster has no host that runs programs: join one with --host");
+    }
+    if (q->copy_name[0] != '\0') { /* no absent host can have newer data of a new app */
+        return true;
+    }
+    c.members = backup_call(r->job, &rpc_admin_members, &ask_members.base);
+    c.slices = c.members != NULL ? backup_call(r->job, &rpc_admin_slices, &ask_slices.base) : NULL;
+    bool ok = c.slices != NULL && (q->app[0] == '\0' || r->plan.n_apps == 0 ||
+                                   restore_check_sharing(r, r->plan.apps[0]->record));
+    for (size_t i = 0; ok && i < r->plan.n_volumes; i++) {
+        const Fly__V1__SavedVolume *v = r->plan.volumes[i];
+        ok = (restore_find_volume(r, v->owner, v->name) != NULL || check_missing(&c, v)) &&
+             check_standby(&c, v);
+    }
+    return ok;
+}
