@@ -194,14 +194,31 @@ static json_t *backup_json(const struct reports *r, const char *name)
     return json_null();
 }
 
-static json_t *backups_json(const Fly__V1__BackupStatus *status)
+/* Those of the app, and those of its owner that belong to no app. */
+static json_t *omissions_json(const Fly__V1__App *app, Fly__V1__BackupOmission *const *all,
+                              size_t count)
+{
+    json_t *texts = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        if ((all[i]->owner[0] == '\0' || strcmp(all[i]->owner, app->owner) == 0) &&
+            (all[i]->app[0] == '\0' || strcmp(all[i]->app, app->name) == 0)) {
+            api_append(&texts, shape_text(all[i]->text));
+        }
+    }
+    return texts;
+}
+
+static json_t *backups_json(const Fly__V1__App *app, const Fly__V1__BackupStatus *status)
 {
     if (status == NULL) {
         return json_null();
     }
-    return json_pack("{s:b,s:b,s:o,s:o}", "enabled", status->enabled, "running",
+    return json_pack("{s:b,s:b,s:o,s:o,s:o?,s:o?}", "enabled", status->enabled, "running",
                      status->running_on[0] != '\0', "next", time_or_null(status->next_ms), "error",
-                     text_or_null(status->last != NULL ? status->last->error : ""));
+                     text_or_null(status->last != NULL ? status->last->error : ""), "skipped",
+                     omissions_json(app, status->skipped, status->n_skipped), "one_by_one",
+                     omissions_json(app, status->one_by_one, status->n_one_by_one));
 }
 
 /* A failure only adds a warning, so that the other facts are still shown. */
@@ -260,9 +277,10 @@ static void read_volumes(struct task *task, struct session *session)
                      &warnings);
         ask_optional(task, session, "backups", &rpc_backups_status, &backups.base, &r.backups,
                      &warnings);
-        reading->result = json_pack("{s:o,s:o,s:o}", "volumes", volumes_json(&r), "backups",
-                                    backups_json((const Fly__V1__BackupStatus *)r.backups.message),
-                                    "warnings", warnings);
+        reading->result =
+            json_pack("{s:o,s:o,s:o}", "volumes", volumes_json(&r), "backups",
+                      backups_json(r.app, (const Fly__V1__BackupStatus *)r.backups.message),
+                      "warnings", warnings);
     }
     reports_fini(&r);
 }

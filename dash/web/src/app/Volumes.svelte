@@ -47,6 +47,8 @@
     </span>
   </div>
   {#if volumes.error !== ''}<p class="note warn">The volumes could not be read: {volumes.error}</p>{/if}
+  {#each backups?.skipped ?? [] as text, i (i)}<p class="note warn" data-backup-skipped>The last backup skipped {text}.</p>{/each}
+  {#each backups?.one_by_one ?? [] as text, i (i)}<p class="note warn" data-backup-moments>In the last backup, {text}.</p>{/each}
   {#if all.length > 0}
     {#each volumes.value?.warnings ?? [] as warning, i (i)}<p class="note warn">{warning}</p>{/each}
     {#if backups?.error}<p class="note bad">The last backup failed: {backups.error}</p>{/if}

@@ -131,7 +131,13 @@ export interface Volume {
 
 export interface Volumes {
   readonly volumes: readonly Volume[]
-  readonly backups: { readonly enabled: boolean; readonly running: boolean; readonly error: string | null } | null
+  readonly backups: {
+    readonly enabled: boolean
+    readonly running: boolean
+    readonly error: string | null
+    readonly skipped?: readonly string[]
+    readonly one_by_one?: readonly string[]
+  } | null
   readonly warnings: readonly string[]
 }
 
