@@ -1,4 +1,5 @@
 /* release - makes the keepers of stopped VMs unmount a volume. */
+#include <errno.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,6 +11,12 @@ struct release_round {
     bool ends; /* false: it only looks for a running VM */
     struct fly_error *error;
 };
+
+/* The release of another volume of the same VM may have ended the keeper a moment ago. */
+static bool means_ended(int number)
+{
+    return number == ECONNREFUSED || number == ENOENT || number == EPIPE || number == ECONNRESET;
+}
 
 /* A stopped VM's keeper has its volumes mounted. It ends, and the next start begins another. */
 static bool see_release(void *user, const struct volume_holder *holder)
@@ -28,7 +35,8 @@ static bool see_release(void *user, const struct volume_holder *holder)
                                 "in use by running VM %s: stop the VM first", holder->name);
         } else if (round->ends) {
             const int fd = local_dial(a, l->id);
-            if (fd < 0 || send(fd, end, sizeof end - 1, MSG_NOSIGNAL) <= 0) {
+            if ((fd < 0 || send(fd, end, sizeof end - 1, MSG_NOSIGNAL) <= 0) &&
+                !means_ended(errno)) {
                 (void)fly_error_set(round->error, FLY_FAILED_PRECONDITION,
                                     "attached to VM %s, which is not responding: try again",
                                     holder->name);
