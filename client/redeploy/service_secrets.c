@@ -143,9 +143,14 @@ void service_secrets_read(struct service_secrets *s, const char *app,
                           : new_object();
     s->own = copy_object(json_object_get(s->stored, "own"));
     s->removed = copy_object(json_object_get(s->stored, "removed"));
+    s->defaults = copy_object(json_object_get(s->stored, "defaults"));
     s->shared = find_common(live, count);
     s->live = new_object();
     s->may_keep = false;
+    json_object_foreach(s->defaults, name, value)
+    {
+        (void)json_object_set_new(s->own, name, json_true());
+    }
     json_object_foreach(s->own, name, value)
     {
         (void)json_object_del(s->shared, name);
@@ -171,6 +176,7 @@ struct service_secrets service_secrets_copy(const struct service_secrets *s)
     return (struct service_secrets){.stored = s->stored,
                                     .own = copy_object(s->own),
                                     .shared = copy_object(s->shared),
+                                    .defaults = copy_object(s->defaults),
                                     .live = copy_object(s->live),
                                     .removed = copy_object(s->removed),
                                     .may_keep = s->may_keep};
@@ -197,6 +203,7 @@ json_t *service_secrets_names(const struct service_secrets *s)
     const json_t *entry = NULL;
 
     add_secret_names(names, s->shared);
+    add_secret_names(names, s->defaults);
     for (size_t i = 0; i < FLY_ARRAY_COUNT(lists); i++) {
         json_object_foreach(lists[i], service, entry)
         {
@@ -215,7 +222,7 @@ bool service_secrets_share(struct service_secrets *s, const char *name)
 {
     const char *service = NULL;
     const json_t *entry = NULL;
-    bool found = false;
+    bool found = json_object_del(s->defaults, name) == 0;
 
     (void)json_object_del(s->own, name);
     json_object_foreach(s->removed, service, entry)
@@ -223,6 +230,26 @@ bool service_secrets_share(struct service_secrets *s, const char *name)
         found = json_object_del(variables_of(entry), name) == 0 || found;
     }
     return found;
+}
+
+void service_secrets_separate(struct service_secrets *s, const char *name)
+{
+    json_t *shared = json_object_get(s->shared, name);
+    const char *service = NULL;
+    const json_t *entry = NULL;
+
+    (void)json_object_set_new(s->own, name, json_true());
+    if (shared == NULL || !s->may_keep) {
+        return;
+    }
+    (void)json_object_set(s->defaults, name, shared);
+    json_object_foreach(s->removed, service, entry)
+    {
+        if (json_object_get(variables_of(entry), name) == NULL) {
+            (void)json_object_set(variables_of(entry), name, shared);
+        }
+    }
+    (void)json_object_del(s->shared, name);
 }
 
 /* An entry without variables keeps a rollback from restoring secrets that were unset. Returns
@@ -262,8 +289,9 @@ bool service_secrets_write(const struct service_secrets *s, const struct secrets
             (void)json_object_set_new(own, name, json_true());
         }
     }
-    const bool secret = limit_empty_entries(s->removed);
-    json_t *record = persistent_hold(json_pack("{s:O,s:O}", "own", own, "removed", s->removed));
+    const bool secret = limit_empty_entries(s->removed) || json_object_size(s->defaults) > 0;
+    json_t *record = persistent_hold(
+        json_pack("{s:O,s:O,s:O}", "own", own, "removed", s->removed, "defaults", s->defaults));
     for (size_t i = 1; i < count; i++) {
         (void)variables_drop(&processes[i].program->variables, ENV_SECRETS_RECORD);
     }
@@ -408,8 +436,10 @@ static json_t *choose_variables(const struct matching *m, const struct secrets_p
         json_object_get(m->taken, successor) == NULL) {
         return take_from(m, p->name, successor);
     }
-    return m->change->rolls_back && entry == NULL ? take_from_release(m, p->name)
-                                                  : copy_object(m->s->shared);
+    json_t *variables = m->change->rolls_back && entry == NULL ? take_from_release(m, p->name)
+                                                               : copy_object(m->s->shared);
+    (void)json_object_update_missing(variables, m->s->defaults);
+    return variables;
 }
 
 static void remove_service(const struct matching *m, const char *name, json_t *entry)

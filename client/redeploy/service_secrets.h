@@ -7,9 +7,10 @@
  * the main process's ENV_SECRETS_RECORD, which hosts pass to no program:
  *   {"own":{"KEY":true},"removed":{"db":{"image":"postgres","volumes":{"shop_db/":true},
  *                                        "variables":{"PASSWORD":["…",true]}}}}
- * A renamed service leaves {"renamed":"NEW"}.
- * "own" lists only the names that would otherwise look shared. Sets of variables have the form of
- * persistent_to_json. All JSON values last until the process ends.
+ * A renamed service leaves {"renamed":"NEW"}. When a user changes a shared variable for one
+ * service, "defaults" keeps the shared value for new services. "own" lists only the names that
+ * would otherwise look shared. Sets of variables have the form of persistent_to_json. All JSON
+ * values last until the process ends.
  */
 #ifndef FLY_CLIENT_REDEPLOY_SERVICE_SECRETS_H
 #define FLY_CLIENT_REDEPLOY_SERVICE_SECRETS_H
@@ -19,10 +20,11 @@
 #include "client/spec/launch_options.h"
 
 struct service_secrets {
-    json_t *stored; /* the record as it was read */
-    json_t *own;    /* names */
-    json_t *shared; /* variables */
-    json_t *live;   /* by service, like "removed", but with the shared variables too */
+    json_t *stored;   /* the record as it was read */
+    json_t *own;      /* names */
+    json_t *shared;   /* variables */
+    json_t *defaults; /* variables */
+    json_t *live;     /* by service, like "removed", but with the shared variables too */
     json_t *removed;
     bool may_keep; /* every host withholds the record from programs */
 };
@@ -56,8 +58,11 @@ struct secrets_change {
 /* Gives each process its variables, and moves the live services that remain to `removed`. */
 void service_secrets_assign(struct service_secrets *s, const struct secrets_change *change);
 /* Notes that a user has set or removed a variable for the whole app. Returns whether a removed
- * service had it. */
+ * service or the defaults had it. */
 bool service_secrets_share(struct service_secrets *s, const char *name);
+/* Notes that a user sets or removes a variable for one live service. With `may_keep`, removed and
+ * new services still get the value that was shared. */
+void service_secrets_separate(struct service_secrets *s, const char *name);
 /* The own variables of a removed service; NULL: there is no such service. */
 json_t *service_secrets_of_removed(const struct service_secrets *s, const char *service);
 /* Stores the record in the first process. Returns whether the record has changed. */

@@ -11,8 +11,10 @@
 #include "client/deploy/manage/secret_references.h"
 #include "client/redeploy/filled.h"
 #include "client/redeploy/persistent.h"
+#include "client/spec/cluster_version.h"
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
+#include "proto/model/software.h"
 
 enum { KEY_SINGLE_HOST = 0x200, KEY_DOWNTIME, KEY_DETACH };
 
@@ -120,6 +122,9 @@ static void say_removed_services(void)
                         service_secrets_list(variables));
         }
     }
+    if (json_object_size(owners.defaults) > 0) {
+        command_say(&command, "kept for new services: %s", service_secrets_list(owners.defaults));
+    }
 }
 
 static int list(const struct command_spec *spec, int argc, char **argv, bool secrets)
@@ -216,6 +221,20 @@ static void share(const struct deploy_target *t, const char *name)
     }
 }
 
+static void separate(const struct deploy_target *t, const char *name)
+{
+    const bool is_shared = json_object_get(owners.shared, name) != NULL;
+
+    owners.may_keep = is_shared && !cluster_version_below(t->command, SOFTWARE_DATA_SAFETY);
+    if (is_shared && !owners.may_keep) {
+        command_say(t->command,
+                    "warning: not every node runs 0.14 yet, so services that are added later do "
+                    "not get %s",
+                    name);
+    }
+    service_secrets_separate(&owners, name);
+}
+
 static int apply_set(struct deploy_target *t, void *user)
 {
     const int code = load(t);
@@ -230,7 +249,7 @@ static int apply_set(struct deploy_target *t, void *user)
     clear_filled(t);
     for (size_t i = 0; i < given.count; i++) {
         if (t->service != NULL) {
-            (void)json_object_set_new(owners.own, given.list[i]->name, json_true());
+            separate(t, given.list[i]->name);
         } else {
             share(t, given.list[i]->name);
         }
@@ -274,6 +293,9 @@ static void unset_one(struct deploy_target *t, const char *name)
     }
     if (!found) {
         refuse_missing(t, name);
+    }
+    if (t->service != NULL) {
+        separate(t, name);
     }
 }
 

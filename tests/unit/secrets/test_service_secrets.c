@@ -122,7 +122,7 @@ static void set_secret(struct history *app, char *text)
     if (service[0] == '*') {
         (void)service_secrets_share(&s, secret.name);
     } else {
-        (void)json_object_set_new(s.own, secret.name, json_true());
+        service_secrets_separate(&s, secret.name);
     }
     for (size_t i = 0; i < live->count; i++) {
         if (service[0] == '*' || strcmp(service, live->processes[i].name) == 0) {
@@ -164,6 +164,12 @@ static const struct {
     {"a rollback", "d web db;s web A=1;s db B=2;d web;r 1", "web A=1, db B=2", NULL},
     {"a shared secret changes while a service is away", "d web db;s db A=1;d web;s * A=2;d web db",
      "web A=2, db A=2", NULL},
+    {"a new service gets the shared value that one service overrides",
+     "d web;s * A=1;s web A=2;d web db", "web A=2, db A=1", NULL},
+    {"so does a service that was away", "d web db;s * A=1;d web;s web A=2;d web db",
+     "web A=2, db A=1", NULL},
+    {"a new shared value replaces that one", "d web;s * A=1;s web A=2;s * A=3;d web db",
+     "web A=3, db A=3", NULL},
     {"the main service is removed", "d web db;s web A=1;d db;d mail;d web", "web A=1", NULL},
     {"a rename", "d web db:pg:v;s db A=1;d web pg:pg:v", "web, pg A=1", "the renamed service db"},
     {"a rename in two steps", "d web db:pg:v;s db A=1;d web;d web pg:pg:v", "web, pg A=1", NULL},
