@@ -100,3 +100,15 @@ install(TARGETS flyagent flykeeper flyinit flylayer flyuseless flysite flyvolume
     RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/flylight COMPONENT programs)
 install(FILES ${data}/regions.csv ${data}/machines.csv
     DESTINATION ${CMAKE_INSTALL_DATADIR}/flylight COMPONENT programs)
+
+# ccache does not see the files behind .incbin, so their checksums go on the command line.
+function(embeds source)
+    foreach(file ${ARGN})
+        file(MD5 ${file} sum)
+        set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -DFLY_EMBEDS_${sum})
+        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+    endforeach()
+endfunction()
+file(GLOB volume_scripts agent/volume/*.sh)
+embeds(agent/volume/script.c ${volume_scripts})
+embeds(inventory/inventory_shipped.c ${data}/regions.csv ${data}/machines.csv)
