@@ -29,6 +29,7 @@ enum {
     USER_TRANSFERS_MAX = 8,
     WAIT_MS = 2000,
     EXPIRY_MS = 300000,
+    CONTESTED_EXPIRY_MS = 10000, /* less than volumes.sh waits for a volume's lock */
     REPLY_BYTES = ARCHIVE_PIECE_MAX + 64,
 };
 
@@ -233,6 +234,21 @@ static enum fly_status check_export(struct transfer *t, const Fly__V1__OpenVolum
                               "a temporary snapshot", error);
 }
 
+/* The import of a client that was killed holds the volume's lock, and has changed nothing. A client
+ * that is alive renews its time with its next question. */
+static void hurry_earlier_imports(const struct transfer *t)
+{
+    struct fly_list *all = &t->agent->volumes.transfers;
+
+    for (struct fly_list *at = all->next; at != all; at = at->next) {
+        struct transfer *other = FLY_CONTAINER(at, struct transfer, link);
+        if (other != t && other->is_import && !other->ended && is_running(other) &&
+            strcmp(other->directory, t->directory) == 0) {
+            loop_set(&t->agent->loop, &other->expiry, CONTESTED_EXPIRY_MS);
+        }
+    }
+}
+
 static enum fly_status check_import(struct transfer *t, const Fly__V1__OpenVolumeTransfer *q,
                                     const struct volume *v, struct fly_error *error)
 {
@@ -248,6 +264,7 @@ static enum fly_status check_import(struct transfer *t, const Fly__V1__OpenVolum
     if (v != NULL && volume_release(t->agent, v->owner, v->name, error) != FLY_OK) {
         return error->status;
     }
+    hurry_earlier_imports(t);
     const enum fly_status status = volume_open(t->agent, q->subject, q->name, &directory, error);
     folder_close(&directory);
     return status;

@@ -52,7 +52,8 @@ move_to_trash() {
 
 # discard - drops unfinished work, and the directory too if only an import has made it
 discard() {
-    rm -f new sums commit-*
+    rm -f new sums "commit-${import:-}"
+    find . -maxdepth 1 -name 'commit-*' -mmin +1 -delete # a newer marker's import may wait for the lock
     for file in disk vm with-* for-* snapshot-* standby; do
         [ ! -e "$file" ] || return 0
     done
@@ -382,6 +383,7 @@ moment) # DIRECTORY 'NAME:STAMP ...' PAUSE-LIMIT-MS - exports several volumes of
     ;;
 import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when the client has sent all
     enter "$1"
+    import=$5
     trap discard EXIT
     no_standby
     if [ -e disk ]; then
