@@ -487,6 +487,27 @@ static void update_removed(const struct matching *m)
     }
 }
 
+/* Only the main process's settings take effect, and another service may become the main one. */
+static void place_settings(const struct service_secrets *s, json_t *variables, bool is_main)
+{
+    const char *name = NULL;
+    json_t *variable = NULL;
+    void *next = NULL;
+
+    json_object_foreach_safe(variables, next, name, variable)
+    {
+        if (is_setting(name, variable) && (!is_main || json_object_get(s->shared, name) == NULL)) {
+            (void)json_object_del(variables, name);
+        }
+    }
+    json_object_foreach(s->shared, name, variable)
+    {
+        if (is_main && is_setting(name, variable)) {
+            (void)json_object_set(variables, name, variable);
+        }
+    }
+}
+
 void service_secrets_assign(struct service_secrets *s, const struct secrets_change *change)
 {
     const struct matching m = {s, change, copy_object(s->removed), new_object(), new_object()};
@@ -507,6 +528,7 @@ void service_secrets_assign(struct service_secrets *s, const struct secrets_chan
     for (size_t i = 0; i < change->count; i++) {
         struct secrets_process *p = &change->processes[i];
         p->variables = p->variables != NULL ? p->variables : choose_variables(&m, p);
+        place_settings(s, p->variables, i == 0);
     }
     update_removed(&m);
 }
