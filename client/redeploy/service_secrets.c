@@ -3,11 +3,10 @@
 #include <string.h>
 
 #include "client/redeploy/filled.h"
-#include "client/redeploy/origin.h"
 #include "client/redeploy/persistent.h"
+#include "client/redeploy/service_identity.h"
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
-#include "proto/model/volume/mounts.h"
 
 enum { EMPTY_ENTRIES_MAX = 32 };
 
@@ -38,70 +37,6 @@ const char *service_secrets_list(json_t *object)
             persistent_hold(json_sprintf("%s%s%s", text, text[0] != '\0' ? ", " : "", name)));
     }
     return text;
-}
-
-/* --- what identifies a service --- */
-
-const char *service_secrets_image(const char *name)
-{
-    char origin[ORIGIN_SIZE];
-
-    origin_of_image(name, origin);
-    return json_string_value(persistent_hold(json_string_nocheck(origin)));
-}
-
-/* Leaves out the volumes that are named after the service. Volumes that the service only reads
- * identify nothing by themselves. */
-static json_t *list_volumes(const char *app, const struct secrets_process *p)
-{
-    const Fly__V1__Workload *w = &p->program->workload;
-    json_t *volumes = json_object();
-    bool writes = false;
-
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        const Fly__V1__Volume *v = w->volumes[i];
-        json_t *text = json_sprintf("%s_%s_%s", app, p->name, v->path);
-        json_t *key = json_sprintf("%s/%s", v->name, v->subpath);
-        char anonymous[VOLUME_NAME_SIZE];
-        volume_name_from(text != NULL ? json_string_value(text) : "", anonymous);
-        if (strcmp(anonymous, v->name) != 0) {
-            (void)json_object_set_new(volumes, json_string_value(key), json_true());
-            writes = writes || !v->read_only;
-        }
-        json_decref(text);
-        json_decref(key);
-    }
-    if (!writes) {
-        (void)json_object_clear(volumes);
-    }
-    return volumes;
-}
-
-static json_t *describe(const char *app, const struct secrets_process *p)
-{
-    const Fly__V1__Image *image = p->program->workload.image;
-    const char *name = p->image;
-
-    if (name == NULL) {
-        name = json_string_value(json_object_get(filled_read(&p->program->variables), "image"));
-    }
-    name = name != NULL ? name : service_secrets_image(image != NULL ? image->name : "");
-    json_t *entry =
-        json_pack("{s:o,s:o,s:O}", "image", json_string_nocheck(name), "volumes",
-                  list_volumes(app, p), "variables", filled_persistent(&p->program->variables));
-    FLY_CHECK(entry != NULL);
-    return persistent_hold(entry);
-}
-
-static bool same_member(const json_t *a, const json_t *b, const char *key)
-{
-    return json_equal(json_object_get(a, key), json_object_get(b, key));
-}
-
-static bool is_same_service(const json_t *a, const json_t *b)
-{
-    return json_object_size(json_object_get(a, "volumes")) > 0 && same_member(a, b, "volumes") &&
-           same_member(a, b, "image");
 }
 
 /* --- reading and writing --- */
@@ -159,7 +94,7 @@ void service_secrets_read(struct service_secrets *s, const char *app,
         if (live[i].program->workload.service == NULL) {
             continue;
         }
-        json_t *entry = describe(app, &live[i]);
+        json_t *entry = service_identity_describe(app, &live[i]);
         (void)json_object_set(s->live, live[i].name, entry);
         (void)json_object_del(s->removed, live[i].name);
         json_object_foreach(variables_of(entry), name, value)
@@ -312,7 +247,8 @@ struct matching {
 /* Whether the two releases have one service under this name. */
 static bool continues(const struct matching *m, const char *name)
 {
-    return same_member(json_object_get(m->before, name), json_object_get(m->after, name), "image");
+    return json_equal(json_object_get(json_object_get(m->before, name), "image"),
+                      json_object_get(json_object_get(m->after, name), "image"));
 }
 
 /* The only entry that describes the same service, and that does not continue under its name. */
@@ -325,7 +261,7 @@ static const char *find_only(const struct matching *m, json_t *entries, const js
 
     json_object_foreach(entries, name, entry)
     {
-        if (is_same_service(entry, wanted) && !continues(m, name) &&
+        if (service_identity_equal(entry, wanted) && !continues(m, name) &&
             json_object_get(m->change->inactive, name) == NULL) {
             found = name;
             count++;
@@ -516,7 +452,7 @@ void service_secrets_assign(struct service_secrets *s, const struct secrets_chan
     for (size_t i = 0; i < change->count; i++) {
         const struct secrets_process *p = &change->processes[i];
         if (p->program->workload.service != NULL) {
-            (void)json_object_set(m.after, p->name, describe(change->app, p));
+            (void)json_object_set(m.after, p->name, service_identity_describe(change->app, p));
         }
     }
     for (size_t i = 0; i < change->count; i++) {
