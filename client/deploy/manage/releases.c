@@ -237,7 +237,8 @@ static int complete_processes(struct deploy_target *t, const struct deploy_relea
 
     name = name != NULL ? name : live_main != NULL ? live_main->name : "web";
     const Fly__V1__AppProcess *live = deploy_target_live(t, name);
-    if (live == NULL && live_main != NULL && !has_process(t, live_main->name)) {
+    if (live == NULL && live_main != NULL && live_main->service == NULL &&
+        !has_process(t, live_main->name)) {
         live = live_main; /* it was renamed */
     }
     (void)fly_copy_string(t->processes[0].name, sizeof t->processes[0].name, name);
