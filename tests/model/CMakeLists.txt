@@ -1,0 +1,15 @@
+# User operations on real nodes, compared with a reference model. `tests/run --long` plays many more.
+
+# model_test(NAME LABELS ARGUMENT...)
+function(model_test name labels)
+    fly_test(NAME model.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN} NEEDS ${product})
+    set_tests_properties(model.${name} PROPERTIES LABELS "${labels}" COST 200
+        ENVIRONMENT FLY_BIN=${CMAKE_BINARY_DIR}/bin)
+endfunction()
+
+if(TARGET flynode AND TARGET flyrpc AND NOT FLY_SANITIZE)
+    file(GLOB regressions CONFIGURE_DEPENDS regressions/*.json)
+    model_test(short model --seed 2 --length 12 --shrink 8)
+    model_test(seeds "model;slow" --seed 3 --seeds 4 --length 25 --shrink 12)
+    model_test(regressions "model;slow" --shrink 0 --replay ${regressions})
+endif()

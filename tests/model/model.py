@@ -1,0 +1,224 @@
+"""The reference model: what a cluster holds, and the rules of the manual by which it changes."""
+import hashlib
+import re
+from copy import deepcopy
+from dataclasses import dataclass, field
+
+from registry import IMAGE_VOLUME
+
+SECRETS = ("KEY", "TOKEN")
+VARIABLES = ("LOG", "MODE")
+FILLED = "URL"  # a Compose file may fill it with ${TOKEN}
+WHOLE_APP = ""  # in place of a service's name
+UPLOADS = "/m/uploads"  # the mount of the project's directory ./uploads
+CONFLICT = ".flylight-new"
+
+
+def empty(kind=dict):
+    return field(default_factory=kind)
+
+
+def derived_volume(text):
+    """The name of a volume that the user has not named."""
+    return re.sub(r"[^\w.-]", "-", text) + "-" + hashlib.blake2b(text.encode(), digest_size=32).hexdigest()[:12]
+
+
+@dataclass
+class Service:
+    """A Compose service or a process, as a release defines it."""
+    image: str = ""
+    environment: dict = empty()  # from the app's files or --env
+    fills: bool = False  # it has the variable FILLED
+    mounts: dict = empty()  # volumes by path
+    sizes: dict = empty()  # the stated sizes in MB, by volume
+    ports: dict = empty()  # "public" or "local", by port
+    files: dict = empty()  # the contents of read-only files, by path
+    uploads: dict = empty()  # the project's files for UPLOADS
+    optional: bool = False  # it belongs to the profile
+
+    def identity(self):
+        """What makes a service under another name the same service."""
+        volumes = {volume for path, volume in self.mounts.items() if path != IMAGE_VOLUME}
+        return (self.image.partition(":")[0], volumes) if volumes else None
+
+
+@dataclass
+class Release:
+    services: dict = empty()
+    profile: bool = False
+    step: int = 0  # that made it
+    memory: dict = empty()  # a service that returns with a rollback has its size again
+
+
+@dataclass
+class App:
+    name: str
+    owner: str
+    release: Release = empty(Release)
+    number: int = 0  # of the release; the cluster chooses it
+    releases: dict = empty()  # by number
+    previous_deploy: int = 0  # what a rollback without a number restores; 0: the model does not know
+    # Secrets and `flyrpc env` variables, for the live and the removed services. New services get those of WHOLE_APP.
+    variables: dict = empty(lambda: {WHOLE_APP: {}})
+    removed: dict = empty()  # services by name
+    renamed: dict = empty()  # new names by old name
+    counts: dict = empty()
+    memory: dict = empty()  # MB by service; None: the default
+    stopped: set = empty(set)
+    detached: bool = False  # an image app with several replicas has set the volume of its image aside
+    schedules: dict = empty()
+    collaborators: set = empty(set)
+
+    @property
+    def services(self):
+        return self.release.services
+
+    @property
+    def is_project(self):
+        return self.name == "shop"
+
+    def runs(self, name):
+        return name not in self.stopped and self.counts[name] > 0
+
+    def mounts(self, name):
+        return {path: volume for path, volume in self.services[name].mounts.items()
+                if path != IMAGE_VOLUME or not self.detached}
+
+    def volumes(self):
+        return {volume for name in self.services for volume in self.mounts(name).values()}
+
+    def environment(self, name):
+        service, kept = self.services[name], self.variables[name if self.is_project else WHOLE_APP]
+        filled = {FILLED: "db://" + kept.get("TOKEN", "none")} if service.fills else {}
+        return {**service.environment, **filled, **kept}
+
+    def set_variable(self, service, name, value):
+        """The value None removes the variable. A value from the app's files returns only with the next deploy."""
+        for each, variables in self.variables.items():
+            if service in (WHOLE_APP, each):
+                variables[name] = value
+                if value is None:
+                    del variables[name]
+        for each, live in self.services.items():
+            if service in (WHOLE_APP, each):
+                live.environment.pop(name, None)
+
+    def earlier_name(self, name, services, inactive):
+        """The name under which the app keeps the variables of this service of a new release; None: it is new."""
+        known = {**self.removed, **self.services}
+        if name in known:
+            return name
+        wanted = services[name].identity()
+        old = [each for each in known if known[each].identity() == wanted and each not in {*services, *inactive}]
+        new = [each for each in services if services[each].identity() == wanted and each not in known]
+        return old[0] if wanted and len(old) == len(new) == 1 else None
+
+    def latest_name(self, name):
+        while name in self.renamed:
+            name = self.renamed[name]
+        return name
+
+    def replace_release(self, release, inactive=(), rolls_back=False):
+        """Each service keeps its secrets, also while it is removed, and through a rename."""
+        known, new = {**self.removed, **self.services}, release.services
+        sources = {name: self.earlier_name(name, new, inactive) for name in new if self.is_project}
+        for name, source in sources.items():
+            latest = self.latest_name(name)
+            if source is None and rolls_back and latest in known and latest not in {*new, *sources.values()}:
+                source = sources[name] = latest
+            self.renamed.pop(name, None)
+            self.variables[name] = dict(self.variables[source or WHOLE_APP])
+            if source not in (None, name):
+                self.renamed[source] = name
+                del self.variables[source], known[source]
+        self.removed = {name: service for name, service in known.items() if name not in new and self.is_project}
+        self.counts = {name: self.counts.get(name, 1) for name in new}
+        self.memory = {name: (self if name in self.services else release).memory.get(name) for name in new}
+        self.stopped = set()
+        self.release = deepcopy(release)
+        for name, service in self.services.items():
+            for variable in self.variables[name if self.is_project else WHOLE_APP]:
+                service.environment.pop(variable, None)
+
+
+@dataclass
+class Volume:
+    owner: str
+    size: int = 0  # MB; 0: it grows as needed
+    files: dict = empty()
+    merged: dict = empty()  # the project's files at the last merge
+
+    def merge(self, project):
+        """Brings the project's changes, and returns the files that it has removed."""
+        removed = {}
+        for path in {*project, *self.merged}:
+            base, new, own = self.merged.get(path), project.get(path), self.files.get(path)
+            if new in (base, own):
+                continue
+            if new is not None:
+                self.files[path if own in (None, base) else path + CONFLICT] = new
+            elif own == base:
+                removed[path] = self.files.pop(path)
+        self.merged = dict(project)
+        return removed
+
+
+@dataclass
+class Entry:
+    """An entry of the trash. `content` is an App, a Volume, or files."""
+    kind: str
+    name: str
+    owner: str
+    content: object
+    step: int = 0
+    id: str = ""  # the cluster chooses it
+
+
+@dataclass
+class Backup:
+    apps: dict
+    volumes: dict
+    step: int
+    id: str = ""
+
+
+@dataclass
+class Model:
+    owners: dict  # by the names of the apps that the sequence may deploy
+    apps: dict = empty()
+    volumes: dict = empty()
+    trash: list = empty(list)
+    backup_settings: dict = empty()
+    backups: list = empty(list)
+
+    def start_replicas(self):
+        """A replica that starts creates and grows its volumes, and merges the project's files."""
+        for app in self.apps.values():
+            for name, service in app.services.items():
+                for path, volume_name in app.mounts(name).items() if app.runs(name) else ():
+                    size = service.sizes.get(volume_name, 0)
+                    volume = self.volumes.setdefault(volume_name, Volume(app.owner, size))
+                    volume.size = volume.size and max(volume.size, size)
+                    removed = volume.merge(service.uploads) if path == UPLOADS and service.uploads else {}
+                    if removed:
+                        self.trash.append(Entry("files", volume_name, app.owner, removed))
+
+    def facts(self):
+        """The state in the observer's terms: values by (kind, app or volume, service, name)."""
+        facts = {("setting", "backup", "", name): value for name, value in self.backup_settings.items()}
+        for name, volume in self.volumes.items():
+            facts["volume", name, "", "size"] = (volume.owner, volume.size)
+            facts.update({("file", name, "", path): text for path, text in volume.files.items()})
+        for app in self.apps.values():
+            facts.update({("access", app.name, "", user): True for user in {app.owner, *app.collaborators}})
+            facts.update({("schedule", app.name, "", name): times for name, times in app.schedules.items()})
+            for name, service in app.services.items():
+                own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
+                       ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name)}
+                own.update({("mount", path): volume for path, volume in app.mounts(name).items()})
+                own.update({("port", port): audience for port, audience in service.ports.items()})
+                own.update({("config", path): text for path, text in service.files.items() if app.runs(name)})
+                for variable, value in app.environment(name).items():
+                    own["secret" if "hush" in value else "variable", variable] = value
+                facts.update({(kind, app.name, name, what): value for (kind, what), value in own.items()})
+        return facts

@@ -1,0 +1,6 @@
+"""The operations. Each module registers its own."""
+import importlib
+import pkgutil
+
+for module in pkgutil.iter_modules(__path__):
+    importlib.import_module(f"{__name__}.{module.name}")

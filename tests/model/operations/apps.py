@@ -1,0 +1,149 @@
+"""The operations on any app that exists."""
+from copy import deepcopy
+
+from cluster import USERS
+from driver import Request
+from model import SECRETS, VARIABLES, WHOLE_APP, Entry
+from operations.programs import fits_replicas
+from registry import IMAGE_VOLUME
+from turn import operation
+
+
+def pick_target(t):
+    """Returns the service or WHOLE_APP, its spelling for flyrpc, and its field for the HTTP API."""
+    service = t.pick("service", [WHOLE_APP, *t.app.services] if t.app.is_project else [WHOLE_APP])
+    return service, f"{t.app.name}/{service}".rstrip("/"), {"process": service} if service else {}
+
+
+def change_variable(t, command, names, value):
+    app = t.pick_app()
+    service, target, body = pick_target(t)
+    present = {name for each, variables in app.variables.items() if service in (WHOLE_APP, each) for name in variables}
+    name = t.pick("name", [name for name in names if value or name in present])
+    app.set_variable(service, name, value)
+    app.stopped -= {service} if service else app.services.keys()
+    body.update({"set": {name: value}} if value else {"unset": [name]})
+    t.roll_out([command, "set", target, f"{name}={value}"] if value else [command, "unset", target, name],
+               Request("POST", f"apps/{app.name}/{command}", body))
+
+
+@operation(weight=8)
+def set_secret(t):
+    change_variable(t, "secrets", SECRETS, t.fresh("hush"))
+
+
+@operation(weight=3)
+def unset_secret(t):
+    change_variable(t, "secrets", SECRETS, None)
+
+
+@operation(weight=3)
+def set_variable(t):
+    change_variable(t, "env", VARIABLES, t.fresh("value"))
+
+
+@operation(weight=2)
+def unset_variable(t):
+    change_variable(t, "env", VARIABLES, None)
+
+
+@operation(weight=4)
+def scale(t):
+    app = t.pick_app()
+    name = t.pick("service", app.services)
+    count = app.counts[name] = t.pick("count", [1, 1, 1, 2, 0])
+    app.stopped = set()
+    if app.name == "cache" and set(app.services[name].mounts) == {IMAGE_VOLUME} and count > 1:
+        app.detached = True
+    elif count == 1 and t.user == app.owner:
+        app.detached = False
+    t.send(["scale", app.name, f"{name}={count}"],
+           Request("POST", f"apps/{app.name}/scale", {"processes": {name: count}}),
+           t.may_change() and fits_replicas(app))
+
+
+@operation(weight=1)
+def resize(t):
+    app = t.pick_app()
+    name = t.pick("service", app.services)
+    size = app.memory[name] = t.pick("memory", [size for size in (64, 96) if size != app.memory.get(name)])
+    app.stopped = set()
+    t.roll_out(["scale", app.name, "--process", name, "--memory", f"{size}MB"],
+               Request("POST", f"apps/{app.name}/scale", {"process": name, "memory_mb": size}))
+
+
+def stop_or_start(t, verb):
+    """Returns the names of the services."""
+    service, target, _ = pick_target(t)
+    t.send([verb, target], not service and Request("POST", f"apps/{t.app.name}/{verb}"), t.may_change())
+    return {service} if service else set(t.app.services)
+
+
+@operation(weight=3)
+def stop(t):
+    t.pick_app().stopped |= stop_or_start(t, "stop")
+
+
+@operation(weight=3)
+def start(t):
+    app = t.pick_app()
+    t.require(app.stopped)
+    app.stopped -= stop_or_start(t, "start")
+
+
+def earlier_release(t, app):
+    """Chooses a release that the hosts still store, by the step that made it."""
+    stored = [each["release"] for each in t.driver.get(app.owner, f"apps/{app.name}/releases")]
+    numbers = {app.releases[each].step: each for each in stored if each in app.releases and each != app.number}
+    return numbers[t.pick("release_of_step", numbers)]
+
+
+def restore_release(app, number):
+    """Volumes that were added later stay."""
+    release = deepcopy(app.releases[number])
+    if not app.is_project:
+        old, live = release.services["web"], app.services["web"]
+        old.mounts, old.sizes = live.mounts | old.mounts, live.sizes | old.sizes
+    app.replace_release(release, rolls_back=True)
+    app.previous_deploy = 0
+
+
+@operation(weight=8)
+def rollback(t):
+    app = t.pick_app()
+    named = not (app.previous_deploy and t.chance("without_number", 2))
+    number = earlier_release(t, app) if named else app.previous_deploy
+    restore_release(app, number)
+    t.roll_out(["rollback", app.name, *[number] * named],
+               Request("POST", f"apps/{app.name}/rollback", {"release": number} if named else {}), fits_replicas(app))
+
+
+@operation(weight=4)
+def share_or_unshare(t):
+    app = t.pick_app()
+    user = next(user for user in USERS if user != app.owner)
+    adds = user not in app.collaborators
+    app.collaborators ^= {user}
+    for backup in t.model.backups if not adds else ():
+        if app.name in backup.apps:  # no restore may undo this
+            backup.apps[app.name].collaborators.discard(user)
+    t.send(["apps", "share" if adds else "unshare", app.name, user],
+           Request("POST", f"apps/{app.name}/collaborators", {"add" if adds else "remove": [user]}),
+           t.user == app.owner)
+
+
+@operation(weight=2)
+def destroy(t):
+    app, purges = t.pick_app(), t.chance("purge", 6)
+    del t.model.apps[app.name]
+    if not purges:
+        t.model.trash.append(Entry("app", app.name, app.owner, app))
+    t.send(["apps", "destroy", app.name, *["--purge"] * purges],
+           Request("DELETE", f"apps/{app.name}", {"purge": purges}), t.user == app.owner)
+
+
+@operation(weight=2)
+def restart_node(t):
+    name, how = t.pick("node", t.cluster.names), t.pick("signal", ["SIGKILL", "SIGTERM"])
+    t.log(f"# the node {name} gets {how}, and starts again")
+    t.cluster.restart(name, how)

@@ -1,0 +1,106 @@
+"""Backups, which an admin makes and restores."""
+import sys
+from copy import deepcopy
+from pathlib import Path
+
+from failure import Violation
+from model import Backup
+from registry import output_of
+from turn import operation
+
+DEFAULTS = {"every": "24h", "keep-last": 3, "keep-daily": 7, "keep-weekly": 4, "keep-monthly": 6}
+CHOICES = {"every": ["12h", "48h"], "keep-last": [200, 300], "keep-daily": [0, 10], "keep-weekly": [0, 9]}
+
+
+@operation(weight=1)
+def set_up_backups(t):
+    """No backup is ever old enough for pruning."""
+    t.user, t.explicit, repository = "admin", True, t.cluster.directory / "repository"
+    is_first = not t.model.backup_settings
+    option = "keep-last" if is_first else t.pick("option", CHOICES)
+    value = t.pick("value", CHOICES[option])
+    t.model.backup_settings = (t.model.backup_settings or DEFAULTS) | {option: value}
+    names_repository = is_first or t.chance("names_repository", 2)
+    if is_first:
+        output_of(sys.executable, Path(__file__).parents[2] / "e2e/quick_repository.py", repository, "hush-restic")
+    t.send(["backup", "setup", *[repository] * names_repository, f"--{option}", value])
+    if is_first:  # otherwise the schedule would begin one in the middle of a later step
+        save(t)
+
+
+def save(t):
+    made = t.send(["backup", "now"]).value["backup"]
+    t.model.backups.append(Backup(deepcopy(t.model.apps), deepcopy(t.model.volumes), t.step["id"], made))
+
+
+@operation(weight=1)
+def back_up(t):
+    t.user = "admin"
+    if t.model.backup_settings:
+        save(t)
+    else:
+        set_up_backups(t)
+
+
+def pick_backup(t):
+    t.user = "admin"
+    backups = {backup.step: backup for backup in t.model.backups}
+    return deepcopy(backups[t.pick("backup_of_step", backups)])
+
+
+def restore_volume_from(t, backup, name):
+    """No volume shrinks."""
+    present, saved = t.model.volumes.get(name), backup.volumes[name]
+    if present:
+        saved.size = present.size and max(present.size, saved.size)
+    t.model.volumes[name] = saved
+
+
+@operation(weight=1)
+def restore_volume(t):
+    backup = pick_backup(t)
+    name = t.pick("volume", backup.volumes)
+    restore_volume_from(t, backup, name)
+    t.explicit = True
+    t.send(["backup", "restore", "--volume", name, "--from", backup.id, "--yes"])
+
+
+def break_off(t, words, volume):
+    """Kills the restore when it begins to write the volume. The app must not start on a mix of two backups."""
+    trap = t.cluster.directory / "trap"
+    trap.write_text(volume + "\n")
+    t.log(f"# the restore is killed when it writes {volume}")
+    if t.command(words).code == 0:
+        raise Violation("a killed restore reports success", t.result.text)
+    trap.unlink()
+    (t.cluster.directory / "verified").rmdir()
+    if t.chance("restart", 2):
+        t.log("# the node host is killed and started again")
+        t.cluster.restart("host", "SIGKILL")
+        t.wait_for_cluster()
+    if t.command(["start", t.app.name]).code == 0:
+        raise Violation("a partly restored app starts", t.result.text)
+
+
+@operation(weight=3)
+def restore_app(t):
+    backup = pick_backup(t)
+    app = t.app = backup.apps[t.pick("app", backup.apps)]
+    live, volumes = t.model.apps.get(app.name), sorted(app.volumes() & backup.volumes.keys())
+    t.model.apps[app.name] = app
+    app.releases, app.number, app.previous_deploy = {}, 0, 0
+    for name in volumes:
+        restore_volume_from(t, backup, name)
+    if live:  # access and stops are today's decisions
+        app.collaborators, app.releases = live.collaborators, live.releases
+        app.stopped = {name for name in app.services if name in live.stopped or live.stopped == live.services.keys()}
+    elif app.collaborators:  # the history may be too short to show that they still had access
+        t.outcomes.append(deepcopy(t.model))
+        t.outcomes[-1].apps[app.name].collaborators = set()
+    words = ["backup", "restore", "--app", app.name, "--from", backup.id]
+    if len(volumes) > 1 and t.chance("break_off", 3):
+        planned = t.command([*words, "--dry-run"]).value["planned"]
+        break_off(t, [*words, "--yes"], [each.split()[1] for each in planned if each.startswith("volume ")][-1])
+        t.send([*words, "--skip-existing"])
+    else:
+        t.send([*words, "--yes"])

@@ -1,0 +1,180 @@
+"""Edits and deploys the Compose project."""
+import functools
+
+from driver import Request
+from model import SECRETS, UPLOADS, WHOLE_APP, App, Service, derived_volume
+from sources import CONFIG, PORTS, PROFILE, check_out, pack
+from turn import operation
+
+NAMES = ("web", "db", "jobs", "front", "store", "mail")
+VOLUMES = ("rows", "queue", "shared")
+
+
+def begin_deploy(t, name):
+    """Chooses who deploys the app, and returns the app, which may be new."""
+    t.require(name in t.model.owners)
+    if name in t.model.apps:
+        return t.pick_app(name)
+    t.user = t.model.owners[name]
+    t.app = t.model.apps[name] = App(name, t.user)
+    return t.app
+
+
+def add_secret(t, words, body):
+    name = t.pick("secret", [None] * 10 + list(SECRETS))
+    if name:
+        t.app.set_variable(WHOLE_APP, name, t.fresh("hush"))
+        words += ["--secret", f"{name}={t.fresh('hush')}"]
+        body["secrets"] = {name: t.fresh("hush")}
+
+
+def finish_deploy(t, words, body, files, crashes, allowed=True):
+    """`body` None: the HTTP API has no such deploy. `files` None: the source is an image."""
+    archive, number = b"", t.app.number
+    if files:
+        check_out(t.cluster.directory / t.app.name, files)
+        archive = pack(t.cluster.directory / t.app.name)
+    request = body is not None and Request("POST", "apps", {"name": t.app.name, **body,
+                                                            **({"archive_size": len(archive)} if files else {})},
+                                           archive)
+    words = ["deploy", *words, "--name", t.app.name]
+    if allowed and t.may_change() and t.chance("plan", 4):
+        t.plan = t.command([*words, "--plan"])
+        t.expect(True)
+    t.app.previous_deploy = number if differs_in_code(t.before.apps.get(t.app.name), t.app) else 0
+    t.roll_out(words, request, allowed, crashes)
+
+
+def differs_in_code(old, new):
+    def code(app):
+        return {name: (service.image, service.files, service.uploads) for name, service in app.services.items()}
+    return old is not None and code(old) != code(new)
+
+
+@operation(weight=4)
+def deploy_project(t):
+    app, words, body = begin_deploy(t, "shop"), ["shop"], {}
+    profile = t.pick("profile", [None] * 3 + [True, False] * any(s.optional for s in t.sources.services.values()))
+    if profile:
+        words, body = [*words, "--profile", PROFILE], {"profiles": [PROFILE]}
+    elif profile is False:
+        words += ["--unset", "profile"]
+    release = t.sources.project_release(app.release.profile if profile is None else profile)
+    app.replace_release(release, inactive=t.sources.services.keys() - release.services.keys())
+    add_secret(t, words, body)
+    crashing = t.pick("crashing", [None] * 25 + [name for name in app.services if app.runs(name)])
+    if crashing:
+        t.log(f"# this version of {crashing} exits at its start")
+    finish_deploy(t, words, None if profile is False else body, t.sources.project_files(crashing), bool(crashing))
+
+
+def edit(weight):
+    """Registers a function that edits the project and describes the edit. Most edits are deployed at once."""
+    def register(function):
+        @operation(weight)
+        @functools.wraps(function)
+        def edit_and_deploy(t):
+            t.require("shop" in t.model.owners)
+            t.log("# edit: " + function(t, t.sources.services))
+            if not t.chance("deploy_later", 4):
+                deploy_project(t)
+    return register
+
+
+def pick_service(t, services):
+    name = t.pick("service", services)
+    return name, services[name]
+
+
+def unused_names(services):
+    return [name for name in NAMES if name not in services]
+
+
+@edit(weight=2)
+def add_service(t, services):
+    t.require(len(services) < 3)
+    name, volume = t.pick("name", unused_names(services)), t.pick("volume", [None, *VOLUMES])
+    services[name] = Service(t.pick("image", ["plain:1", "plain:1", "store:1"]),
+                             mounts={f"/m/{volume}": f"shop_{volume}"} if volume else {})
+    return f"add the service {name}: {services[name].image}, volume {volume}"
+
+
+@edit(weight=2)
+def remove_service(t, services):
+    name, _ = pick_service(t, services)
+    del services[name]
+    t.require(not all(service.optional for service in services.values()))
+    return f"remove the service {name}"
+
+
+@edit(weight=3)
+def rename_service(t, services):
+    old, new = t.pick("service", services), t.pick("name", unused_names(services))
+    services[new] = services.pop(old)
+    return f"rename the service {old} to {new}"
+
+
+@edit(weight=1)
+def edit_profile(t, services):
+    name, service = pick_service(t, services)
+    service.optional = not service.optional
+    t.require(not all(each.optional for each in services.values()))
+    return f"{name} is {'' if service.optional else 'not '}in the profile {PROFILE}"
+
+
+@edit(weight=2)
+def edit_image(t, services):
+    name, service = pick_service(t, services)
+    repository, _, tag = service.image.partition(":")
+    service.image = f"{repository}:{3 - int(tag)}"
+    return f"{name} has the image {service.image}"
+
+
+@edit(weight=3)
+def edit_mounts(t, services):
+    name, service = pick_service(t, services)
+    path = t.pick("path", [UPLOADS, CONFIG, *(f"/m/{volume}" for volume in VOLUMES)])
+    mounts = service.files if path == CONFIG else service.mounts
+    if path in mounts:
+        del mounts[path]
+        return f"{name} does not mount {path}"
+    t.require(path != UPLOADS or not any(path in each.mounts for each in services.values()))
+    mounts[path] = derived_volume("shop_dir/uploads") if path == UPLOADS else path.replace("/m/", "shop_")
+    return f"{name} mounts {path}"
+
+
+@edit(weight=2)
+def edit_ports(t, services):
+    name, service = pick_service(t, services)
+    port, audience = t.pick("port", PORTS["shop"]), t.pick("audience", ["local", "public", None])
+    for each in services.values():
+        each.ports.pop(port, None)
+    if audience:
+        service.ports[port] = audience
+    return f"{name} publishes port {port} as {audience}" if audience else f"no service publishes port {port}"
+
+
+@edit(weight=2)
+def edit_environment(t, services):
+    name, service = pick_service(t, services)
+    service.environment = {} if t.chance("without_log", 3) else {"LOG": t.fresh("file")}
+    service.fills = t.chance("fills", 2)
+    return f"{name} has the environment {service.environment}" + " and a URL with ${TOKEN}" * service.fills
+
+
+@edit(weight=4)
+def edit_files(t, _):
+    path = t.pick("file", ["a", "b", "c", "photos/d", "config"])
+    if path == "config":
+        t.sources.config = t.fresh("config")
+        return f"./config contains {t.sources.config}"
+    t.sources.uploads[path] = t.fresh("project")
+    return f"./uploads/{path} contains {t.fresh('project')}"
+
+
+@edit(weight=3)
+def remove_files(t, _):
+    """A fresh checkout may lack all of the files."""
+    path = t.pick("file", [*t.sources.uploads, "*"])
+    t.sources.uploads = {each: text for each, text in t.sources.uploads.items() if path not in (each, "*")}
+    return f"remove ./uploads/{path}"

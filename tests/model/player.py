@@ -1,0 +1,140 @@
+"""Plays one sequence on a new cluster, inside tests/runner/isolate.
+
+Its argument is {"seed", "length"} or {"seed", "steps"}, and it prints a report. Both are JSON.
+"""
+import importlib
+import itertools
+import json
+import os
+import sys
+import traceback
+from pathlib import Path
+from random import Random
+
+from cluster import USERS, Cluster
+from driver import Driver
+from failure import NotYet, Violation, eventually
+from model import Model
+from observer import Observer
+from prediction import check_trash, learn_releases, match
+from registry import output_of
+from sources import Sources
+from turn import OPERATIONS, Skip, Turn
+
+APPS = (("shop",), ("cache", "site"), ("shop", "cache"), ("shop", "site"))
+
+
+class Player:
+    """The seed chooses the apps, their owners and the nodes, also when the steps are given."""
+
+    def __init__(self, seed, directory):
+        self.seed = seed
+        owners = {name: Random(f"{seed} {name}").choice(USERS) for name in APPS[seed % len(APPS)]}
+        self.model, self.sources = Model(owners), Sources()
+        self.cluster = Cluster(directory, separate_edge=seed % 3 == 0)
+        self.driver = Driver(self.cluster)
+        self.observer = Observer(self.driver, owners)
+        self.steps, self.lines, self.operations, self.summaries = [], [], [], 0
+        self.trash_ids = set()
+        self.last_turn = None
+
+    def log(self, line):
+        self.lines.append(line)
+
+    def wait_for_cluster(self):
+        def has_host():
+            machines = self.driver.get("admin", "machines")["machines"]
+            if not any(each.get("host") for each in machines):
+                raise NotYet("the host is not ready", json.dumps(machines))
+            self.driver.output("admin", "volume", "list")
+            self.driver.output("admin", "trash", "list")
+        eventually(has_host, 60)
+
+    def play(self, step, random=None):
+        """Returns whether the step has applied."""
+        t, line_count = Turn(self, step, random), len(self.lines)
+        self.last_turn = t
+        self.steps.append(step)
+        try:
+            OPERATIONS[step["op"]][0](t)
+        except Skip:
+            del self.steps[-1], self.lines[line_count:]
+            return False
+        self.sources = t.sources
+        if t.result or step["op"] == "restart_node":
+            self.operations.append(step["op"])
+            self.check(t)
+        return True
+
+    def check(self, t):
+        def look():
+            self.cluster.check()
+            seen = self.observer.observe()
+            return seen, match(t, seen)
+        if self.cluster.restarted:
+            self.wait_for_cluster()
+            self.cluster.restarted = False
+        seen, state = eventually(look)
+        check_trash(t, state, seen, self.trash_ids)
+        learn_releases(t, state, seen)
+        self.model, self.trash_ids = state, set(seen.trash)
+
+    def play_random(self, length):
+        """Each seed favours some operations, so that rare ones meet. The operations draw their own lots, so a new
+        operation changes only the steps that it wins."""
+        weights = {name: weight * Random(f"{self.seed} {name}").choice([0.3, 1, 1, 4])
+                   for name, (_, weight) in OPERATIONS.items()}
+        for number in itertools.count(1):
+            if len(self.operations) >= length:
+                return
+            randoms = {name: Random(f"{self.seed} {number} {name}") for name in weights}
+            for name in sorted(weights, key=lambda each: randoms[each].expovariate(weights[each])):
+                if self.play({"id": number, "op": name}, randoms[name]):
+                    break
+
+    def recover_all(self):
+        """Restores what is left in the trash, and starts all services, which shows their secrets."""
+        def play(op, **choices):
+            return self.play({"id": self.steps[-1]["id"] + 1, "op": op, **choices})
+
+        def start_all():
+            for app in list(self.model.apps.values()):
+                for service in [name for name, count in app.counts.items() if count == 0]:
+                    play("scale", app=app.name, service=service)
+                play("start", app=app.name)
+        start_all()
+        for entry in list(self.model.trash):
+            if entry.kind == "app":
+                play("destroy", app=entry.name, purge=True)
+            play("restore_from_trash", entry=f"{entry.kind} {entry.name} of step {entry.step}", new_name=True)
+            start_all()
+
+
+def main():
+    importlib.import_module("operations")
+    order = json.loads(sys.argv[1])
+    # Memory makes the many syncs cheap. No step cuts the power.
+    directory = Path(os.environ["TMPDIR"]) / "m"
+    directory.mkdir()
+    output_of("mount", "-t", "tmpfs", "-o", "size=6G,mode=755", "model", directory)
+    player, report = Player(order["seed"], directory), {}
+    try:
+        player.wait_for_cluster()
+        if "steps" in order:
+            report["skipped"] = [step for step in order["steps"] if not player.play(step)]
+        else:
+            player.play_random(order["length"])
+            player.recover_all()
+    except Violation as violation:
+        report.update(rule=violation.rule, details=violation.details)
+    except Exception:
+        report.update(rule="the test itself has failed", details=[traceback.format_exc()])
+    if "rule" in report:
+        result = player.last_turn and player.last_turn.result
+        report.update(output=result.text if result else "", log=player.cluster.log("host").splitlines()[-25:])
+    json.dump({**report, "seed": player.seed, "steps": player.steps, "lines": player.lines,
+               "operations": player.operations, "summaries": player.summaries}, sys.stdout)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,140 @@
+"""What an operation works with: its choices, the model that it changes, and the command that it sends."""
+import json
+import shlex
+import signal
+from copy import deepcopy
+
+from cluster import USERS
+from failure import Violation
+
+OPERATIONS = {}  # (function, weight) by name
+
+
+def operation(weight):
+    """Registers a function of a Turn. Sequences choose it in proportion to its weight."""
+    def register(function):
+        OPERATIONS[function.__name__] = function, weight
+        return function
+    return register
+
+
+class Skip(Exception):
+    """The operation does not apply to the present state."""
+
+
+class Turn:
+    """One step. An operation makes its choices, changes `model` as it expects the cluster to change, and calls `send`.
+
+    `step` records the choices. Without `random`, the turn repeats them, and takes the first option where it has none.
+    """
+
+    def __init__(self, player, step, random):
+        self.driver, self.cluster, self.log = player.driver, player.cluster, player.log
+        self.wait_for_cluster = player.wait_for_cluster
+        self.step, self.random = step, random
+        self.before, self.model, self.sources = player.model, deepcopy(player.model), deepcopy(player.sources)
+        self.outcomes = [self.model]  # the states that are right after this step
+        self.app, self.user = None, None
+        self.result = None  # of the last command
+        self.refused = False
+        self.unfinished = False  # a rollout has failed or was interrupted
+        self.explicit = False  # the command has no summary, and its arguments name all that it changes
+        self.plan = None  # the result of --plan
+        self.emptied = []  # the IDs of entries that must have left the trash
+
+    def pick(self, label, options):
+        """Options are JSON values, and the first is the plainest. Repeat an option to make it likelier."""
+        options = list(options)
+        if not options or self.step.get(label, options[0]) not in options:
+            raise Skip
+        if self.random:
+            choice = self.random.choice(options)
+            if choice or choice is not options[0]:  # a recorded step leaves out what did not happen
+                self.step[label] = choice
+        return self.step.get(label, options[0])
+
+    def chance(self, label, one_in):
+        return self.pick(label, [False] * (one_in - 1) + [True])
+
+    def require(self, condition):
+        if not condition:
+            raise Skip
+
+    def fresh(self, prefix):
+        """A value that no other step uses. Secrets begin with "hush"."""
+        return f"{prefix}-{self.step['id']}"
+
+    def pick_user(self, owner, shared=False):
+        other = next(user for user in USERS if user != owner)
+        self.user = other if self.chance("other_user", 3 if shared else 12) else owner
+
+    def pick_app(self, *names):
+        """Chooses one of the apps that exist, and who acts on it."""
+        self.app = self.model.apps[self.pick("app", [name for name in self.model.apps if name in names or not names])]
+        self.pick_user(self.app.owner, bool(self.app.collaborators))
+        return self.app
+
+    def may_change(self):
+        """A collaborator can change the app, but cannot give it another volume."""
+        before = self.before.apps.get(self.app.name)
+        return self.user == self.app.owner or (self.user in self.app.collaborators and
+                                               self.app.volumes() <= before.volumes())
+
+    def command(self, words, request=None, interruption=None):
+        """Runs the command, through HTTP if the step has chosen that. `words` follow "flyrpc"."""
+        if request and self.step.get("http"):
+            body = json.dumps(request.body) if request.body else ""
+            self.log(f"{self.user}$ {request.method} /v1/{request.path} {body}")
+            result = self.driver.request(self.user, request, interruption)
+        else:
+            self.log(f"{self.user}$ flyrpc {shlex.join(map(str, words))}")
+            result = self.driver.run(self.user, words if "--" in words else [*words, "--json"], interruption)
+        if "hush" in result.text:
+            raise Violation("a command prints a secret", result.text)
+        self.result = result
+        return result
+
+    def expect(self, succeeds):
+        if succeeds and self.result.code != 0:
+            raise Violation(f"{self.step['op']} fails", f"exit code {self.result.code}")
+        if not succeeds and self.result.code not in (1, 64, 77, 400, 403, 404, 409):
+            raise Violation(f"{self.step['op']} is not refused", f"exit code {self.result.code}")
+
+    def send(self, words, request=None, allowed=True):
+        """Sends the step's command. One that is not allowed must be refused, and must change nothing."""
+        if request:
+            self.chance("http", 3)
+        self.command(words, request)
+        self.expect(allowed)
+        if not allowed:
+            self.refused, self.outcomes = True, [deepcopy(self.before)]
+        return self.result
+
+    def roll_out(self, words, request=None, allowed=True, crashes=False):
+        """Like `send`, for a command that makes a release. The step may interrupt it."""
+        allowed = allowed and self.may_change()
+        how = self.pick("interrupt", [None] * 20 + ["SIGINT", "SIGINT", "SIGKILL", *self.cluster.names] * allowed)
+        if not allowed or not (how or crashes):
+            self.send(words, request, allowed)
+            return
+        if request and how != "SIGKILL":
+            self.chance("http", 3)
+        self.command(words, request, how and (lambda send_signal: self.interrupt(how, send_signal)))
+        if not how:
+            self.expect(False)
+        self.unfinished = self.result.code != 0
+        if crashes:
+            self.outcomes = []
+
+    def interrupt(self, how, send_signal):
+        """Waits for the rollout, so that no request is still on its way when the observer looks."""
+        app = self.driver.get(self.app.owner, f"apps/{self.app.name}", 404)
+        if not app or not app["rollout"]:
+            return False
+        if how in self.cluster.names:
+            self.log(f"# during the rollout, the node {how} is killed and started again")
+            self.cluster.restart(how, "SIGKILL")
+        else:
+            self.log(f"# during the rollout, the command gets {how}, or its change is cancelled")
+            send_signal(signal.Signals[how])
+        return True
