@@ -99,7 +99,8 @@ static void add_hint(const struct settings *settings, struct failure *failure)
     if (failure->status == FLY_UNAUTHENTICATED && settings->token[0] == '\0' &&
         settings->context[0] == '\0' && context[0] != '\0') {
         (void)snprintf(failure->hint, sizeof failure->hint,
-                       "your context %s is not used when you give an address: set FLYRPC_TOKEN too",
+                       "your context %s is not used when you give an address with a CA or without "
+                       "TLS: set FLYRPC_TOKEN too",
                        context);
     } else if (failure->status == FLY_UNAUTHENTICATED) {
         (void)fly_copy_string(

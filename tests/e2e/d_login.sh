@@ -37,6 +37,8 @@ printf '%s: %s commands, 0 files copied\n' "$script" "$typed"
 step "she finds what she has, in another shell, as herself"
 expect_exit 0 at 4 flyrpc list --json
 expect_json 'length == 1 and .[0].subject == "ada"'
+expect_exit 0 at 4 flyrpc list --json --addr 10.74.0.1
+expect_json 'length == 1 and .[0].subject == "ada"'
 run at 4 flyrpc list --addr 10.74.0.1:7401 --ca "$tmp/home1/state/tls-ca.pem"
 expect_text "$err" "is not used when you give an address"
 expect_exit 77 at 4 flyrpc invite eve

@@ -8,6 +8,7 @@
 
 #include "client/lib/config/context.h"
 #include "client/lib/config/own_node.h"
+#include "client/lib/session/address.h"
 #include "proto/base/check.h"
 #include "proto/base/small_file.h"
 #include "proto/base/text.h"
@@ -144,6 +145,43 @@ static void merge(struct settings *into, const struct settings *from)
     }
 }
 
+/* Resolves the list once and for all. False: an address would not be reached over TLS. */
+static bool resolve_to_tls(const char *list, struct settings *out)
+{
+    char urls[ADDRESS_URLS_MAX][ADDRESS_URL_SIZE];
+    char address[ADDRESS_URL_SIZE];
+    struct fly_error error;
+
+    while (address_next(&list, address)) {
+        size_t count = 0;
+        if (address_resolve(address, urls, &count, &error) != FLY_OK) {
+            return false;
+        }
+        for (size_t i = 0; i < count; i++) {
+            if (!address_url_tls(urls[i]) || !settings_add_addr(out, urls[i])) {
+                return false;
+            }
+        }
+    }
+    return out->addr[0] != '\0' && address_list_check(out->addr, &error) == FLY_OK;
+}
+
+/* An address alone selects a node of the cluster to which the user has signed in. The context's
+ * authority must vouch for that node, so the token cannot reach anyone else. */
+static void borrow_context(struct settings *out)
+{
+    struct settings context = {0};
+    struct settings borrowed = {0};
+    struct fly_error error;
+
+    if (out->ca[0] == '\0' && out->token[0] == '\0' && out->token_file[0] == '\0' &&
+        from_context(&context, &error) == FLY_OK && context.ca[0] != '\0' &&
+        resolve_to_tls(out->addr, &borrowed)) {
+        merge(&borrowed, &context);
+        *out = borrowed;
+    }
+}
+
 enum fly_status settings_resolve(const struct settings *flags, struct settings *out,
                                  struct fly_error *error)
 {
@@ -153,8 +191,9 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     struct settings user = {0};
     struct settings machine = {0};
     enum fly_status status = from_environment(&environment, error);
+    const bool names_edge = flags->addr[0] != '\0' || environment.addr[0] != '\0';
 
-    if (status == FLY_OK && flags->addr[0] == '\0' && environment.addr[0] == '\0') {
+    if (status == FLY_OK && !names_edge) {
         status = from_context(&context, error);
     }
     status = status == FLY_OK ? from_user_file(&user, error) : status;
@@ -167,6 +206,9 @@ enum fly_status settings_resolve(const struct settings *flags, struct settings *
     merge(out, &context);
     merge(out, &user);
     merge(out, &machine);
+    if (names_edge) {
+        borrow_context(out);
+    }
     /* a token that somebody gave goes only where it always went */
     if (out->addr[0] == '\0' && out->token[0] == '\0' && out->token_file[0] == '\0') {
         own_node_settings(out);

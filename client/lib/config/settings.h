@@ -1,7 +1,7 @@
 /*
  * settings - where the edge is and who we are: flag > environment > context > file > default
- * (DESIGN 11). A context (context.h) is where the user signed in. It is left out when flag or
- * environment name an edge: its token goes nowhere else.
+ * (DESIGN 11). A context (context.h) is where the user signed in. When flag or environment name
+ * an edge, it counts only over TLS, and if no other source has a token or an authority.
  *
  * Files, each optional, the first one that says a thing wins: $XDG_CONFIG_HOME/flylight/flyrpc.json
  * (~/.config without the variable), /etc/flylight/flyrpc.json. Keys: addr (a text, or a list of
