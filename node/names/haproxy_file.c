@@ -182,10 +182,11 @@ static const char not_found[] = PAGE(
     "Run <code>flyrpc apps</code> or <code>flyrpc list</code> to see what is running. Names "
     "consist of the letters a to z, digits and hyphens.</p>");
 
-static const char not_healthy[] = PAGE(
-    "The app is not responding", "<p>A VM with this name exists, but its program is stopped or did "
-                                 "not respond. Run <code>flyrpc status "
-                                 "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
+static const char not_healthy[] =
+    PAGE("The app is not responding",
+         "<p>An app or VM with this name exists, but its program is starting, "
+         "is stopped or did not respond. Run <code>flyrpc status "
+         "NAME</code> and <code>flyrpc logs NAME</code> for details.</p>");
 
 static FILE *begin(int dir, const char *name)
 {

@@ -144,6 +144,43 @@ static void remember_http2(struct ingress *i, const struct plan_copy *copies, ui
     }
 }
 
+static int by_copy_name(const void *name, const void *copy)
+{
+    return strcmp(name, ((const struct plan_copy *)copy)->name);
+}
+
+static bool should_serve(const Fly__V1__App *app)
+{
+    return !app->unmanaged && app_release_is_public(app->current) &&
+           app->current->processes[0]->count > 0 &&
+           !app_is_stopped(app, app->current->processes[0]);
+}
+
+/* An app keeps its name while it has no replica with a port, as during a failover, a move or a
+ * boot. Its visitors then get 503 instead of 404. Returns the new count. */
+static uint32_t add_vacant_names(const struct ingress *i, struct plan_copy *copies, uint32_t served)
+{
+    const struct app_source *apps = &i->config.apps;
+    uint32_t count = served;
+
+    for (size_t k = 0; k < apps->count(*apps->front); k++) {
+        const Fly__V1__App *app = apps->at(*apps->front, k);
+        if (should_serve(app) &&
+            bsearch(app->name, copies, served, sizeof *copies, by_copy_name) == NULL &&
+            (count == served || strcmp(copies[count - 1].name, app->name) != 0) &&
+            ingress_other(i, app->name, app->owner) == NULL) {
+            struct plan_copy *vacant = &copies[count++];
+            *vacant = (struct plan_copy){.local = true};
+            (void)fly_copy_string(vacant->name, sizeof vacant->name, app->name);
+            (void)fly_copy_string(vacant->subject, sizeof vacant->subject, app->owner);
+        }
+    }
+    if (count > served) {
+        qsort(copies, count, sizeof *copies, plan_compare);
+    }
+    return count;
+}
+
 /* All VMs with a port whose owner has their name, in the order of plan_compare. */
 static struct plan_copy *collect(const struct ingress *i, uint32_t *count)
 {
@@ -161,7 +198,8 @@ static struct plan_copy *collect(const struct ingress *i, uint32_t *count)
         }
     }
     qsort(vms, found, sizeof *vms, by_name);
-    struct plan_copy *copies = calloc((size_t)found + 1, sizeof *copies);
+    const size_t app_count = i->config.apps.count(*i->config.apps.front);
+    struct plan_copy *copies = calloc(found + app_count + 1, sizeof *copies);
     FLY_CHECK(copies != NULL);
     *count = 0;
     for (uint32_t k = 0; k < found; k++) {
@@ -175,6 +213,7 @@ static struct plan_copy *collect(const struct ingress *i, uint32_t *count)
         }
     }
     free(vms);
+    *count = add_vacant_names(i, copies, *count);
     return copies;
 }
 

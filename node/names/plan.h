@@ -39,15 +39,15 @@ enum {
 struct plan_copy {
     char name[FLY_NAME_SIZE];
     char subject[FLY_SUBJECT_SIZE]; /* whose it is: one user's, of all that are wanted of a name */
-    uint64_t vm;
-    char host[PLAN_HOST_SIZE]; /* "10.0.0.5", "[fd00::5]" */
-    uint16_t port;             /* of the VM */
-    uint16_t tls_port;         /* where its host passes on what comes over TLS; 0: asked directly */
-    bool healthy;              /* else only its name is known */
-    bool local;                /* it runs on this node's host */
-    bool http2;                /* it expects HTTP/2 without TLS */
-    bool suspected;            /* gossip does not consider its host's node alive */
-    uint32_t rtt_ms;           /* to that node; 0: unknown */
+    uint64_t vm;                    /* 0: an app has the name, but no replica with a port */
+    char host[PLAN_HOST_SIZE];      /* "10.0.0.5", "[fd00::5]" */
+    uint16_t port;                  /* of the VM */
+    uint16_t tls_port; /* where its host passes on what comes over TLS; 0: asked directly */
+    bool healthy;      /* else only its name is known */
+    bool local;        /* it runs on this node's host */
+    bool http2;        /* it expects HTTP/2 without TLS */
+    bool suspected;    /* gossip does not consider its host's node alive */
+    uint32_t rtt_ms;   /* to that node; 0: unknown */
 };
 
 enum plan_told { PLAN_NOTHING, PLAN_SERVES, PLAN_DRAINS };

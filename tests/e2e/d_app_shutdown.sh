@@ -74,3 +74,16 @@ open_stream
 power_off 2
 wait_for 60 "the proxy to end the stream" has_ended "$stream"
 wait_for 60 "the app to answer" answers
+
+step "an app without a replica answers 503, unless it is meant to have none"
+status_is() { [ "$(at 1 curl -s -o /dev/null -w '%{http_code}' -H 'Host: shop.localhost' http://127.0.0.1:7480/)" = "$1" ]; }
+expect_exit 0 at 1 flyrpc slice forget "$(ls "$tmp/home2/state/slices")" --yes
+wait_for 60 "the app to answer" answers
+expect_exit 0 "$root/deploy/stop-vms" "$tmp/home1/state"
+before=$(replicas)
+expect_exit 0 fly destroy "${before#*/}"
+has_successor() { [[ $(replicas) == host1/* && $(replicas) != "$before" ]]; }
+wait_for 30 "a replica that cannot start" has_successor
+status_is 503 || fail "the edge does not answer 503"
+expect_exit 0 fly scale shop 0
+wait_for 30 "the edge to answer 404" status_is 404
