@@ -97,6 +97,7 @@ struct gossip_meta {
     bool hands_over;    /* it is about to stop: others are to lead what it leads */
     bool member_learns; /* or is not known to have its vote yet */
     bool log_at_home;   /* though it says that it shares: that is told before the log moves */
+    bool suspends;      /* failover is to be suspended: the root slice's leader decides */
     struct gossip_keys keys;
 };
 

@@ -103,7 +103,8 @@ static void put_summary(const struct group_view *view, const char *did)
         (void)snprintf(text, sizeof text, "on %.63s (%.20s), updated every %g s",
                        g->standby_machine, g->state, g->interval_ms / 1000.0);
         command_put_line("standby", text);
-        (void)snprintf(text, sizeof text, "after %u s", g->failover_s);
+        (void)snprintf(text, sizeof text, "after %u s%s", g->failover_s,
+                       g->failover_suspended ? ", but suspended: see `flyrpc store`" : "");
         command_put_line("failover",
                          g->failover_s != 0 ? text : "off: use `flyrpc volume promote`");
     }

@@ -225,7 +225,7 @@ static enum verdict judge_standby(const Fly__V1__VolumeGroup *g, uint64_t epoch)
         return ABANDONED;
     }
     return strcmp(g->state, "current") == 0 && g->writable &&
-                   (g->failover_s == 0 || g->failover_armed)
+                   (g->failover_s == 0 || g->failover_armed || g->failover_suspended)
                ? ARRIVED
                : GOES_ON;
 }

@@ -6,6 +6,7 @@
 
 #include "fly/v1/app_nodes.pb-c.h"
 #include "node/apps/record.h"
+#include "node/standby/entry.h"
 
 /* A node that runs programs, or did. */
 struct app_host {
@@ -24,6 +25,7 @@ struct app_view {
     size_t host_count;
     Fly__V1__AppReplica *const *replicas; /* from hosts and from the standbys of absent hosts */
     size_t replica_count;
+    enum entry_store store;
     int64_t wall_ms;
     int64_t boot_ms;
     int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */

@@ -3,6 +3,7 @@
 #include "node/council/roster.h"
 #include "node/council/seating_parts.h"
 #include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum {
     LIST_MS = 10000,  /* when nothing is to be done */
@@ -23,6 +24,14 @@ static size_t absent(const struct directory *d)
     return count;
 }
 
+static bool root_is_orphan(const struct seating *s)
+{
+    const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
+    const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
+
+    return (host == NULL || host->state == GOSSIP_DEAD) && leader != NULL && leader != host;
+}
+
 static struct council_view look(struct seating *s, int64_t now_ms)
 {
     return (struct council_view){.nodes = s->nodes,
@@ -33,7 +42,9 @@ static struct council_view look(struct seating *s, int64_t now_ms)
                                  .absent = absent(s->config.directory),
                                  .now_ms = now_ms,
                                  .began_ms = s->began_ms,
-                                 .strange_ms = s->strange_ms};
+                                 .strange_ms = s->strange_ms,
+                                 .leases = seats_leases(s),
+                                 .root_is_orphan = root_is_orphan(s)};
 }
 
 /* Only once, and by the root slice's own node: nobody else does so at the same time. */
@@ -100,7 +111,16 @@ static void decide(struct seating *s, int64_t now_ms)
         fly_log_info("council.logs", F_STR("belong", together ? "to the members" : "home"));
     }
     s->together = together;
+    s->suspends = council_suspends(&v);
     act(s, next, now_ms);
+}
+
+void chair_inherit(struct seating *s, int64_t now_ms)
+{
+    if (!s->together && !s->leaves && s->config.tag == s->config.root_tag) {
+        const struct council_view v = look(s, now_ms);
+        s->together = council_inherits(&v);
+    }
 }
 
 static const struct council_member *learner(const struct seating *s)
@@ -152,24 +172,12 @@ void chair_decide(struct seating *s, int64_t now_ms)
     if (seats_era(s->config.directory) != 0 &&
         (s->listed_ms == INT64_MIN || now_ms - s->listed_ms >= LIST_MS)) {
         ask_list(s, now_ms);
-    } else if (s->config.all_know(s->config.user)) {
+    } else if (s->config.all_know(s->config.user, SOFTWARE_SEATS)) {
         decide(s, now_ms);
     }
 }
 
 /* --- the end --- */
-
-/* Nodes with slices that stay. */
-static size_t staying(struct seating *s)
-{
-    const size_t count = seats_gather(s);
-    size_t stay = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        stay += !s->nodes[i].left && !node_id_equal(&s->nodes[i].id, &s->config.node);
-    }
-    return stay;
-}
 
 /* Whether its member is still one, or was the last: that waits for this node's return. */
 static bool gives_up(struct seating *s, int64_t now_ms)
@@ -184,7 +192,8 @@ static bool gives_up(struct seating *s, int64_t now_ms)
     }
     for (size_t i = 0; i < s->member_count; i++) {
         if (council_is_node(&s->members[i].node, &s->config.node)) {
-            return false;
+            s->keeps_seat = v.leases != COUNCIL_NO_LEASES;
+            return s->keeps_seat && member_stop(s->member);
         }
     }
     s->left_ms = s->left_ms == 0 ? now_ms : s->left_ms;
@@ -196,7 +205,8 @@ static bool gives_up(struct seating *s, int64_t now_ms)
 }
 
 /* With too few others its slice comes home first, and is there when this node returns alone; else
- * another node takes it. Then its member leaves those of the others. */
+ * another node takes it. Then its member leaves those of the others, or stops while they can still
+ * reach it, so that it can hand etcd's leadership over. */
 bool seating_leaving(struct seating *s, int64_t now_ms)
 {
     struct host *host = s != NULL ? *s->config.host : NULL;
@@ -213,7 +223,11 @@ bool seating_leaving(struct seating *s, int64_t now_ms)
     if (now_ms >= s->leave_until_ms || seats_at(s->config.directory, 0) == NULL) {
         return false;
     }
-    s->hands_over = staying(s) >= COUNCIL_LEAST;
+    if (s->keeps_seat) {
+        return member_stop(s->member);
+    }
+    const struct council_view v = look(s, now_ms);
+    s->hands_over = council_hands_over(&v, &s->config.node);
     host_want(host, !s->hands_over);
     if (!s->hands_over && (host_shares(host) || host_owner(host) == NULL)) {
         host_share(host, false);

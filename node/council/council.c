@@ -110,6 +110,12 @@ static bool has_majority(const struct council_view *v)
     return voters(v, true) > voters(v, false) / 2;
 }
 
+/* Two votes of three survive no more failures than two of two, but the third is back sooner. */
+static bool keeps_seats(const struct council_view *v)
+{
+    return v->leases != COUNCIL_NO_LEASES && voters(v, false) == COUNCIL_LEAST;
+}
+
 /* The quickest disk is given a seat first, then who lives longest. */
 static bool comes_before(const struct council_node *a, const struct council_node *b)
 {
@@ -134,13 +140,16 @@ static const struct council_node *candidate(const struct council_view *v)
     return best;
 }
 
-/* Nodes that are there, or will be again. */
-static size_t nodes(const struct council_view *v, int64_t left_ms)
+/* Nodes that are there, or will be again. With leases, only an admin can say that one will not. */
+static size_t nodes(const struct council_view *v)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < v->node_count; i++) {
-        count += !v->nodes[i].left || !for_long(v, v->nodes[i].since_ms, left_ms);
+        const struct council_node *n = &v->nodes[i];
+        const bool awaited = !n->left || v->leases != COUNCIL_NO_LEASES ||
+                             !for_long(v, n->since_ms, COUNCIL_HOME_MS);
+        count += n->lives || (awaited && !n->forgotten);
     }
     return count;
 }
@@ -223,10 +232,10 @@ struct council_step council_next(const struct council_view *v)
         }
         lost = is_lost(v, m) ? m : lost;
     }
-    /* only a dead one may return with its member: it is waited for unless another can follow it */
+    /* a node that may return with its member is waited for, unless another can follow it */
     const struct council_node *loser = lost != NULL ? node_of(v, lost) : NULL;
-    if (lost != NULL && has_majority(v) &&
-        (next != NULL || (loser != NULL && (loser->left || loser->lives)))) {
+    const bool final = loser != NULL && (loser->lives || (loser->left && !keeps_seats(v)));
+    if (lost != NULL && has_majority(v) && (next != NULL || final)) {
         return step(COUNCIL_REMOVES, loser, lost);
     }
     if (next != NULL && voters(v, false) < v->wanted &&
@@ -246,34 +255,92 @@ struct council_step council_next(const struct council_view *v)
 
 struct council_step council_leave(const struct council_view *v, const struct node_id *leaver)
 {
+    const bool leased = v->leases != COUNCIL_NO_LEASES;
     const struct council_member *own = NULL;
     const struct council_member *silent = NULL;
+    size_t votes = 0; /* that stay */
 
     for (size_t i = 0; i < v->member_count; i++) {
         const struct council_member *m = &v->members[i];
         if (council_is_node(&m->node, leaver)) {
             own = m;
-        } else if (!runs(v, m)) {
+        } else if (!runs(v, m) || (leased && node_of(v, m)->stops)) {
             silent = m;
+        } else {
+            votes += !m->learns;
         }
     }
     if (own == NULL || (!own->learns && voters(v, false) == 1)) { /* the last vote */
         return step(COUNCIL_WAITS, NULL, NULL);
     }
+    if (leased && !own->learns &&
+        (votes == 0 || !has_majority(v) || (keeps_seats(v) && votes > COUNCIL_LEAST / 2))) {
+        return step(COUNCIL_WAITS, NULL, NULL);
+    }
     /* without this node's vote the others must still be more than half */
-    const bool stays = voters(v, true) - !own->learns > (voters(v, false) - !own->learns) / 2;
+    const bool stays = votes > (voters(v, false) - !own->learns) / 2;
     return step(COUNCIL_REMOVES, NULL, stays || silent == NULL ? own : silent);
+}
+
+bool council_hands_over(const struct council_view *v, const struct node_id *leaver)
+{
+    size_t staying = 0;
+
+    for (size_t i = 0; i < v->node_count; i++) {
+        staying += !v->nodes[i].left && !council_is_node(&v->nodes[i].id, leaver);
+    }
+    return staying >= COUNCIL_LEAST || v->leases != COUNCIL_NO_LEASES || v->root_is_orphan;
+}
+
+/* --- where logs belong --- */
+
+enum council_leases council_leases(bool volumes, bool replicas, bool together)
+{
+    return volumes                ? COUNCIL_VOLUME_LEASES
+           : replicas && together ? COUNCIL_REPLICA_LEASES
+                                  : COUNCIL_NO_LEASES;
+}
+
+/* After all were off, nodes and slices are known only little by little. */
+static bool are_few(const struct council_view *v, size_t count)
+{
+    return count < COUNCIL_LEAST && for_long(v, v->began_ms, COUNCIL_HOME_MS);
+}
+
+static bool wants_home(const struct council_view *v)
+{
+    return v->wanted == 0 || (are_few(v, nodes(v) + v->absent) && !v->root_is_orphan);
+}
+
+bool council_suspends(const struct council_view *v)
+{
+    return v->wanted == 0 || are_few(v, nodes(v));
+}
+
+bool council_inherits(const struct council_view *v)
+{
+    for (size_t i = 0; i < v->node_count && !wants_home(v); i++) {
+        if (v->nodes[i].lives && v->nodes[i].together) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool council_together(const struct council_view *v, bool was)
 {
-    /* after all were off, nodes and slices are known only little by little */
-    if (v->wanted == 0 || (nodes(v, COUNCIL_HOME_MS) + v->absent < COUNCIL_LEAST &&
-                           for_long(v, v->began_ms, COUNCIL_HOME_MS))) {
-        return false;
+    if (wants_home(v)) {
+        return was && v->leases == COUNCIL_VOLUME_LEASES;
     }
     return was || (voters(v, true) >= COUNCIL_LEAST && voters(v, true) == voters(v, false));
 }
+
+bool council_follows(bool was, enum council_leases leases, bool together, bool suspends)
+{
+    return together || (was && leases != COUNCIL_NO_LEASES && !suspends);
+}
+
+/* --- disks --- */
 
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count)
 {

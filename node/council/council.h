@@ -9,6 +9,9 @@
  *   a member's disk is slow, and a node with a quick one has none ─▶ the same
  *   2 nodes are left, the others stopped in order ─▶ logs go home
  *
+ * While an app has failover, its hosts need etcd to keep running it. A node that stops then leaves
+ * its slice in etcd and keeps its member, and logs go home only after failover is suspended.
+ *
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
  * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
  * Pure.
@@ -45,6 +48,9 @@ struct council_node {
     bool fails;       /* that member keeps ending, or is stopped */
     int64_t since_ms; /* … all this is so, the seat apart: it lives, it is dead */
     uint32_t sync_ms; /* of its disk; 0: quick */
+    bool stops;       /* it lives, but has begun to stop and hands its slices over */
+    bool together;    /* it says that logs belong together */
+    bool forgotten;   /* an admin declared its slice lost */
 };
 
 /* A member as etcd lists it. */
@@ -54,6 +60,16 @@ struct council_member {
     uint32_t seat;
     bool learns; /* has no vote yet */
 };
+
+/* What depends on etcd. */
+enum council_leases {
+    COUNCIL_NO_LEASES,
+    COUNCIL_REPLICA_LEASES, /* their failover rests as soon as their slices are at home */
+    COUNCIL_VOLUME_LEASES,  /* the coordinator must suspend their failover */
+};
+
+/* `volumes` and `replicas`: whether any app has such leases. */
+enum council_leases council_leases(bool volumes, bool replicas, bool together);
 
 struct council_view {
     const struct council_node *nodes;
@@ -65,6 +81,10 @@ struct council_view {
     int64_t now_ms;
     int64_t began_ms;   /* who decides has run since then */
     int64_t strange_ms; /* the members are as they are since then */
+    enum council_leases leases;
+    /* The root slice is in etcd, and its own node is dead or gone. Only a node whose slice is there
+     * too can lead it, and without that leader nobody decides. */
+    bool root_is_orphan;
 };
 
 enum council_act {
@@ -87,8 +107,18 @@ struct council_step council_next(const struct council_view *v);
 /* What must be done before `leaver` can stop without those who stay losing their majority. WAITS:
  * nothing more. */
 struct council_step council_leave(const struct council_view *v, const struct node_id *leaver);
+/* Whether `leaver` leaves its slice in etcd for another node to lead. Otherwise it goes home. */
+bool council_hands_over(const struct council_view *v, const struct node_id *leaver);
+/* Whether failover is to be suspended: an admin wants logs at home, or too few nodes are left. */
+bool council_suspends(const struct council_view *v);
 /* Whether logs belong together; `was`: they do. */
 bool council_together(const struct council_view *v, bool was);
+/* Whether they do because other nodes say so. The root slice's own node may start with its log at
+ * home, and must not take the others there. Needs no members in the view. */
+bool council_inherits(const struct council_view *v);
+/* The same for a node that hears what the root slice's leader has decided. A leader before 0.14.0
+ * knows nothing of leases, and never says `suspends`. */
+bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
 
 /* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count);

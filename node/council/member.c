@@ -48,6 +48,7 @@ struct member {
     char members[ROSTER_TEXT_SIZE];
     uv_process_t process;
     bool runs;
+    bool stopped; /* by member_stop */
     uv_timer_t again;
     int64_t began_ms;
     uint64_t pause_ms;
@@ -63,8 +64,6 @@ struct member {
     void (*closed)(void *user);
     void *closed_user;
 };
-
-/* --- sockets --- */
 
 void member_know(struct member *m, const struct node_id *node, uint32_t seat)
 {
@@ -147,7 +146,7 @@ static void on_process_closed(uv_handle_t *process)
     m->pause_ms = now_ms - m->began_ms > GOOD_MS || m->pause_ms == 0 ? PAUSE_MIN_MS
                   : 2 * m->pause_ms < PAUSE_MAX_MS                   ? 2 * m->pause_ms
                                                                      : PAUSE_MAX_MS;
-    if (m->seat != 0) {
+    if (m->seat != 0 && !m->stopped) {
         FLY_CHECK(uv_timer_start(&m->again, on_again, m->pause_ms, 0) == 0);
     }
 }
@@ -156,7 +155,7 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
 {
     struct member *m = process->data;
 
-    if (!m->closing && m->seat != 0) {
+    if (!m->stopped && m->seat != 0) {
         m->lived_ms = (int64_t)uv_now(m->config.loop) - m->began_ms;
         m->ends = m->lived_ms < GOOD_MS ? m->ends + 1 : 0;
         fly_log_warn("member.ended", F_I64("status", status), F_I64("signal", signal),
@@ -165,17 +164,15 @@ static void on_ended(uv_process_t *process, int64_t status, int signal)
     uv_close((uv_handle_t *)process, on_process_closed);
 }
 
-/* What other seats have left goes first: they are none any more. A member ends with its node, and
- * at once: one that took its time would remove the sockets of the next. It would take
- * ETCD_NAME for an order, and http_proxy for its way to the others. GOGC limits garbage to half of
- * the live heap. */
+/* What other seats have left goes first. A member ends at once with its node, which must still run:
+ * a slow one would remove the sockets of the next. etcd would obey ETCD_NAME and http_proxy. GOGC
+ * limits garbage to half of the live heap. */
 static const char script[] =
     "for old in *-*/; do old=${old%/}\n"
     "    [ \"$old\" = \"$1\" ] || rm -rf -- \"$old\" \"$old:1\" \"client-$old:1\"; done\n"
     "node=$2; shift 2\n"
     "[ $# -eq 0 ] || exec env -i PATH=\"$PATH\" GOGC=50 setpriv --pdeathsig KILL \\\n"
-    "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n"; /* the node still runs
-                                                                             */
+    "    sh -c '[ \"$PPID\" = \"$0\" ] && exec \"$@\"' \"$node\" \"$@\"\n";
 
 /* The disk is its only quota: etcd's own one raises an alarm that only a person can take back. */
 static int run(struct member *m, int log)
@@ -235,6 +232,7 @@ static void start(struct member *m)
     m->began_ms = (int64_t)uv_now(m->config.loop);
     m->process.data = m;
     m->runs = true;
+    m->stopped = false;
     (void)uv_timer_stop(&m->again); /* a new seat may come during a pause */
     m->open++;
     const int wrong = run(m, log);
@@ -287,6 +285,15 @@ void member_restart(struct member *m)
     m->running_election_ms = m->election_ms;
     m->founds_slowly = false;
     end(m);
+}
+
+bool member_stop(struct member *m)
+{
+    if (m->runs && !m->stopped) {
+        end(m);
+    }
+    m->stopped = true;
+    return m->runs;
 }
 
 /* --- seats --- */
@@ -486,9 +493,7 @@ void member_close(struct member *m, void (*closed)(void *user), void *user)
     m->closed = closed;
     m->closed_user = user;
     doors_close(m->doors, on_doors_closed, m);
-    if (m->runs) {
-        end(m);
-    } else {
+    if (!member_stop(m)) {
         uv_close((uv_handle_t *)&m->again, on_timer_closed);
     }
 }

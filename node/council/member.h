@@ -65,6 +65,8 @@ uint32_t member_sync_ms(const struct member *m);
 bool member_wait(struct member *m, uint32_t election_ms);
 /* If it leads, it hands that over first. */
 void member_restart(struct member *m);
+/* Ends its process until the node starts again, and keeps its data. True: it still runs. */
+bool member_stop(struct member *m);
 /* Whoever has a seat is reached through this node. */
 void member_know(struct member *m, const struct node_id *node, uint32_t seat);
 /* A connected socket; -1: it does not listen. */

@@ -7,12 +7,13 @@
 #include <string.h>
 
 #include "fly/v1/council.pb-c.h"
+#include "node/apps/leases.h"
 #include "node/council/seating_parts.h"
 #include "node/links/answer.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
-enum { NAMES_SIZE = 200 };
+enum { NAMES_SIZE = 200, APPS_MAX = 64 };
 
 struct replicas_message {
     Fly__V1__ReplicasReply pb;
@@ -158,10 +159,39 @@ static struct replicas_message *gather(const struct directory *directory)
     return m;
 }
 
-void replicas_show(const struct directory *directory, struct rpc_call *call)
+enum { ACTIVE = 1, SUSPENDED = 2 };
+
+/* Names the apps whose failover is in one of these states. `together`: slices are in etcd. */
+static size_t name_apps(const struct app_source *apps, bool together, unsigned states,
+                        char *out[static APPS_MAX])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < apps->count(*apps->front) && count < APPS_MAX; i++) {
+        const Fly__V1__App *app = apps->at(*apps->front, i);
+        const unsigned state = leases_are_suspended(app)  ? SUSPENDED
+                               : leases_on_volumes(app)   ? ACTIVE
+                               : !leases_on_replicas(app) ? 0
+                               : together                 ? ACTIVE
+                                                          : SUSPENDED;
+        if ((state & states) != 0) {
+            out[count++] = app->name;
+        }
+    }
+    return count;
+}
+
+void replicas_show(const struct directory *directory, const struct app_source *apps,
+                   struct rpc_call *call)
 {
     struct replicas_message *m = gather(directory);
+    char *active[APPS_MAX];
+    char *suspended[APPS_MAX];
 
+    m->pb.failover_apps = active;
+    m->pb.n_failover_apps = name_apps(apps, m->together > 0, ACTIVE, active);
+    m->pb.suspended_apps = suspended;
+    m->pb.n_suspended_apps = name_apps(apps, m->together > 0, SUSPENDED, suspended);
     rpc_call_reply(call, &m->pb.base);
     free(m);
 }
@@ -191,18 +221,30 @@ const char *seating_note(const struct gossip_member *m)
 void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call)
 {
     const Fly__V1__SettleRequest *q = (const Fly__V1__SettleRequest *)rpc_call_request(call);
-    const Fly__V1__SettleReply reply = FLY__V1__SETTLE_REPLY__INIT;
+    Fly__V1__SettleReply reply = FLY__V1__SETTLE_REPLY__INIT;
+    char *names[APPS_MAX];
     char url[DIRECTORY_URL_SIZE] = "";
     struct fly_error error;
     struct refusal r;
 
     if (s != NULL && s->member != NULL && s->config.tag == s->config.root_tag &&
         s->config.leads_root(s->config.user)) {
-        if (member_set_home(s->member, q->home, &error) == FLY_OK) {
+        if (q->home && seats_leases(s) == COUNCIL_VOLUME_LEASES &&
+            !s->config.all_know(s->config.user, SOFTWARE_PROTECTION)) {
+            refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, false,
+                        "upgrade all nodes, or run `flyrpc volume standby NAME --no-failover`",
+                        "a volume has failover, which needs etcd; nodes before 0.14.0 cannot "
+                        "suspend it");
+        } else if (member_set_home(s->member, q->home, &error) == FLY_OK) {
+            reply.failover_apps = names;
+            reply.n_failover_apps =
+                name_apps(&s->config.apps, s->together, ACTIVE | SUSPENDED, names);
             rpc_call_reply(call, &reply.base);
             return;
+        } else {
+            refusal_set(&r, error.status, FLY__V1__REASON__REASON_NONE, true, NULL, "%s",
+                        error.text);
         }
-        refusal_set(&r, error.status, FLY__V1__REASON__REASON_NONE, true, NULL, "%s", error.text);
     } else {
         if (root != NULL) {
             directory_rpc_url(root, url);

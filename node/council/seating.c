@@ -164,7 +164,9 @@ static void hear(struct seating *s)
     const struct gossip_member *root = directory_owner(s->config.directory, s->config.root_tag);
 
     if (root != NULL && !root->self && seats_lives(root) && root->meta.serving) {
-        s->together = root->meta.logs_together;
+        s->suspends = root->meta.suspends;
+        s->together =
+            council_follows(s->together, seats_leases(s), root->meta.logs_together, s->suspends);
     }
 }
 
@@ -233,6 +235,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
         }
         s->era = seats_era(s->config.directory);
     }
+    chair_inherit(s, now_ms);
     if (!serving || chair_settles(s, now_ms)) {
         return;
     }
@@ -269,6 +272,7 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->sync_ms = (uint16_t)member_sync_ms(s->member);
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
+        meta->suspends = s->suspends;
         meta->shares = meta->shares || s->together;
         meta->log_at_home = s->together && host != NULL && !host_shares(host);
     }
@@ -303,12 +307,12 @@ static void sit(struct seating *s, struct rpc_call *call)
 }
 
 bool seating_call(struct seating *s, const struct directory *directory, uint32_t root_tag,
-                  struct rpc_call *call)
+                  const struct app_source *apps, struct rpc_call *call)
 {
     const struct rpc_method *method = rpc_call_method(call);
 
     if (method == &rpc_council_replicas) {
-        replicas_show(directory, call);
+        replicas_show(directory, apps, call);
     } else if (method == &rpc_council_settle) {
         replicas_settle(s, directory_host(directory, root_tag), call);
     } else if (method == &rpc_council_rescue) {

@@ -8,10 +8,12 @@
 #ifndef FLY_COUNCIL_SEATING_H
 #define FLY_COUNCIL_SEATING_H
 
+#include "node/catalog/seen.h"
 #include "node/etcd/etcd.h"
 #include "node/host/host.h"
 #include "node/links/directory.h"
 #include "node/links/links.h"
+#include "node/names/app_source.h"
 #include "proto/rpc/server.h"
 
 struct seating;
@@ -27,12 +29,14 @@ struct seating_config {
     const struct directory *directory;
     struct links *links;
     struct host *const *host; /* of the slice here */
+    struct app_source apps;
+    const struct seen *seen;
     /* This node leads the root slice. */
     bool (*leads_root)(void *user);
     /* The members began anew: logs there may end earlier than they did. */
     void (*read_again)(void *user);
-    /* All nodes know of this. */
-    bool (*all_know)(void *user);
+    /* All nodes run at least this version. */
+    bool (*all_know)(void *user, uint32_t software);
     /* Any thread: has seating_rung called soon, on the loop's. */
     void (*ring)(void *user);
     void *user;
@@ -48,7 +52,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms);
 void seating_rung(struct seating *s);
 /* NULL: this node has no part in it. False: not one of its methods. */
 bool seating_call(struct seating *s, const struct directory *directory, uint32_t root_tag,
-                  struct rpc_call *call);
+                  const struct app_source *apps, struct rpc_call *call);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
 /* For people: what may die, and what is in the way; empty with only one peer. */

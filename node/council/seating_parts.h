@@ -27,6 +27,11 @@ struct seating {
     int64_t unfit_ms;    /* its disk took no seat: it asks for none until then */
     bool together;       /* logs belong there: decided here, or heard */
     int64_t together_ms; /* since then; 0: they do not */
+    bool suspends;       /* failover is to be suspended: decided here, or heard */
+    /* seats.c */
+    uint64_t apps_version; /* plus 1, of the next two */
+    bool volume_leases;
+    bool replica_leases;
     /* ask.c */
     enum seating_asks asks;
     int64_t asks_until_ms;
@@ -44,6 +49,7 @@ struct seating {
     struct council_node nodes[SEATING_NODES_MAX];
     bool leaves;
     bool hands_over; /* its slices, to others */
+    bool keeps_seat; /* its member stops, and is one again when the node returns */
     int64_t leave_until_ms;
     int64_t left_ms; /* its member is none any more since then; 0: it is one */
 };
@@ -59,6 +65,8 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at);
 
 /* All that may have a seat, into s->nodes. */
 size_t seats_gather(struct seating *s);
+/* By this node's app records. */
+enum council_leases seats_leases(struct seating *s);
 
 /* pace.c. Often. */
 void pace_turn(struct seating *s, int64_t now_ms);
@@ -73,11 +81,14 @@ void ask_give_up(struct seating *s, int64_t now_ms);
 
 /* chair.c: a member that went on alone learns its new name; true while that is under way. */
 bool chair_settles(struct seating *s, int64_t now_ms);
+/* The root slice's own node learns from the others that logs belong together. */
+void chair_inherit(struct seating *s, int64_t now_ms);
 /* The next step for all. */
 void chair_decide(struct seating *s, int64_t now_ms);
 
 /* replicas.c: what people ask. */
-void replicas_show(const struct directory *directory, struct rpc_call *call);
+void replicas_show(const struct directory *directory, const struct app_source *apps,
+                   struct rpc_call *call);
 /* `root`: the node whose slice is the root; NULL: nobody knows. */
 void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call);
 void replicas_rescue(struct seating *s, struct rpc_call *call);

@@ -1,4 +1,5 @@
 /* seats - what nodes say of their members. */
+#include "node/apps/leases.h"
 #include "node/council/seating_parts.h"
 
 bool seats_count(const struct gossip_member *m)
@@ -47,7 +48,9 @@ size_t seats_gather(struct seating *s)
 
     for (uint32_t i = 0; i < d->member_count && count < SEATING_NODES_MAX; i++) {
         const struct gossip_member *m = &d->members[i];
+        bool forgotten = false;
         if (seats_count(m)) {
+            (void)seen_find(s->config.seen, m->credential.slice_tag, NULL, NULL, &forgotten);
             s->nodes[count++] = (struct council_node){.id = m->credential.id,
                                                       .lives = seats_lives(m),
                                                       .left = m->state == GOSSIP_LEFT,
@@ -55,8 +58,27 @@ size_t seats_gather(struct seating *s)
                                                       .seat = m->meta.seat,
                                                       .fails = m->meta.member_fails,
                                                       .since_ms = m->since_ms,
-                                                      .sync_ms = m->meta.sync_ms};
+                                                      .sync_ms = m->meta.sync_ms,
+                                                      .stops = m->meta.hands_over,
+                                                      .together = m->meta.logs_together,
+                                                      .forgotten = forgotten};
         }
     }
     return count;
+}
+
+enum council_leases seats_leases(struct seating *s)
+{
+    const struct app_source *apps = &s->config.apps;
+    const struct front *f = *apps->front;
+
+    if (s->apps_version != apps->version(f) + 1) {
+        s->apps_version = apps->version(f) + 1;
+        s->volume_leases = s->replica_leases = false;
+        for (size_t i = 0; i < apps->count(f); i++) {
+            s->volume_leases = s->volume_leases || leases_on_volumes(apps->at(f, i));
+            s->replica_leases = s->replica_leases || leases_on_replicas(apps->at(f, i));
+        }
+    }
+    return council_leases(s->volume_leases, s->replica_leases, s->together);
 }

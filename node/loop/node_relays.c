@@ -7,8 +7,9 @@
 static void store(struct front *f, const struct front_request *in)
 {
     struct node *n = f->config.agent_user;
+    const struct app_source apps = node_app_source(n);
 
-    (void)seating_call(n->seating, &n->directory, n->identity.record.root_tag, in->call);
+    (void)seating_call(n->seating, &n->directory, n->identity.record.root_tag, &apps, in->call);
 }
 
 static void dial(struct front *f, const struct front_request *in)

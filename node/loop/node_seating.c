@@ -3,7 +3,6 @@
 
 #include "node/front/core/front_parts.h"
 #include "node/loop/node_parts.h"
-#include "proto/model/software.h"
 
 static bool leads_root(void *user)
 {
@@ -26,11 +25,11 @@ static void read_again(void *user)
     }
 }
 
-static bool all_know(void *user)
+static bool all_know(void *user, uint32_t software)
 {
     const struct node *n = user;
 
-    return front_older_than(n->front, SOFTWARE_SEATS) == NULL;
+    return front_older_than(n->front, software) == NULL;
 }
 
 static void on_ring(void *user)
@@ -54,6 +53,8 @@ enum fly_status node_make_seating(struct node *n, struct fly_error *error)
                                           .directory = &n->directory,
                                           .links = n->links,
                                           .host = &n->host,
+                                          .apps = node_app_source(n),
+                                          .seen = n->seen,
                                           .leads_root = leads_root,
                                           .read_again = read_again,
                                           .all_know = all_know,

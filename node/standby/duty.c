@@ -85,7 +85,7 @@ bool duty_needs_proof(const struct duty *d, const struct duty_facts *f)
         return false;
     }
     return d->confirmed_epoch != f->entry->epoch ||
-           (f->entry->failover_s != 0 &&
+           (entry_failover_s(f->entry) != 0 &&
             (d->proof_epoch != f->entry->epoch || f->now_ms - d->proof_ms >= DUTY_PROOF_MS));
 }
 
@@ -105,7 +105,7 @@ int64_t duty_lease_ms(const struct duty *d, const struct duty_facts *f)
         duty_is_deposed(d, f) || (f->copy != NULL && f->copy->epoch > e->epoch)) {
         return 0;
     }
-    if (e->failover_s == 0) {
+    if (entry_failover_s(e) == 0) {
         return STANDBY_NO_LEASE;
     }
     const int64_t until_ms = d->proof_ms + failover_lease_ms(e->failover_s);

@@ -24,7 +24,7 @@ struct duty_facts {
     uint32_t self;
     const Fly__V1__AppStandby *entry; /* NULL: the record has none */
     const Fly__V1__StandbyCopy *copy; /* NULL: the host has none */
-    bool quorum;                      /* the cluster keeps its records in etcd */
+    bool quorum;                      /* changes of this record go through etcd */
     bool synced;                      /* the node has compared its records with the live peers' */
     int64_t now_ms;                   /* by the boot clock */
     int64_t wall_ms;

@@ -34,6 +34,7 @@ void entry_turn_off(Fly__V1__AppStandby *entry)
 {
     entry->interval_ms = 0;
     entry->failover_s = 0;
+    entry->suspended = false;
     entry->armed = false;
     entry->fence = 0;
     entry_end_move(entry, "");
@@ -45,9 +46,20 @@ bool entry_can_promote(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyR
            report->primary == entry->primary;
 }
 
+uint32_t entry_failover_s(const Fly__V1__AppStandby *entry)
+{
+    return entry->suspended ? 0 : entry->failover_s;
+}
+
+bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store)
+{
+    return entry->suspended ? store != ENTRY_STORE_LASTS
+                            : store != ENTRY_STORE_ENDS || entry->failover_s == 0;
+}
+
 static bool arms(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
 {
-    return !entry->armed && entry->failover_s != 0 && report->lease_s == entry->failover_s &&
+    return !entry->armed && entry_failover_s(entry) != 0 && report->lease_s == entry->failover_s &&
            report->epoch == entry->epoch;
 }
 
@@ -73,9 +85,10 @@ bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away)
     return entry->fence == 0 && !(entry->armed && primary_away);
 }
 
-static enum entry_change hear(Fly__V1__AppStandby *entry, const struct entry_witness *witness)
+static enum entry_change hear(Fly__V1__AppStandby *entry, const struct entry_witness *witness,
+                              bool in_etcd)
 {
-    if (witness->slice == entry->standby && outlasts_lease(entry, witness->report)) {
+    if (in_etcd && witness->slice == entry->standby && outlasts_lease(entry, witness->report)) {
         entry_promote(entry, witness->slice);
         return ENTRY_PROMOTED;
     }
@@ -90,10 +103,23 @@ static enum entry_change hear(Fly__V1__AppStandby *entry, const struct entry_wit
     return ENTRY_UNCHANGED;
 }
 
+static enum entry_change follow_store(Fly__V1__AppStandby *entry, enum entry_store store)
+{
+    if (entry_suits_store(entry, store)) {
+        return ENTRY_UNCHANGED;
+    }
+    entry->suspended = !entry->suspended;
+    entry->armed = false;
+    entry->fence = 0;
+    return entry->suspended ? ENTRY_SUSPENDED : ENTRY_RESUMED;
+}
+
 enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view *view)
 {
+    const bool in_etcd = view->store != ENTRY_STORE_ABSENT;
     const Fly__V1__StandbyReport *latest = NULL;
     bool promotable = false;
+    bool stale = false;
 
     for (size_t i = 0; i < view->count; i++) {
         const Fly__V1__StandbyReport *report = view->witnesses[i].report;
@@ -102,6 +128,7 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
             latest = report;
         }
         promotable = promotable || entry_can_promote(entry, report);
+        stale = stale || report->stale;
     }
     if (latest != NULL) { /* a handover, or a promotion that another change has superseded */
         set_primary(entry, latest->primary, latest->epoch);
@@ -112,14 +139,15 @@ enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view
         return ENTRY_ADJUSTED;
     }
     for (size_t i = 0; i < view->count; i++) {
-        const enum entry_change change = hear(entry, &view->witnesses[i]);
+        const enum entry_change change = hear(entry, &view->witnesses[i], in_etcd);
         if (change != ENTRY_UNCHANGED) {
             return change;
         }
     }
-    if (entry->armed && entry->fence == 0 && view->primary_away && promotable) {
+    const bool fails_over = in_etcd && entry->armed && view->primary_away && promotable;
+    if (fails_over && entry->fence == 0) {
         entry->fence = view->random;
         return ENTRY_ADJUSTED;
     }
-    return ENTRY_UNCHANGED;
+    return fails_over && !stale ? ENTRY_UNCHANGED : follow_store(entry, view->store);
 }

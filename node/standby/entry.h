@@ -5,6 +5,9 @@
  * A move ends when the primary reports that it has handed over; the record only follows. A failover
  * takes two changes. The first sets a fence, after which the primary cannot renew its lease. The
  * second promotes the standby, once that has known the fence for longer than any lease lasts.
+ *
+ * Leases need etcd, so the coordinator suspends failover before the cluster leaves etcd. That
+ * change goes through etcd too, and therefore no promotion can follow it.
  */
 #ifndef FLY_NODE_STANDBY_ENTRY_H
 #define FLY_NODE_STANDBY_ENTRY_H
@@ -30,16 +33,27 @@ struct entry_witness {
     const Fly__V1__StandbyReport *report;
 };
 
+/* What the cluster's use of etcd means for failover. */
+enum entry_store {
+    ENTRY_STORE_UNDECIDED,
+    ENTRY_STORE_LASTS,  /* suspended failover resumes */
+    ENTRY_STORE_ENDS,   /* failover is to be suspended */
+    ENTRY_STORE_ABSENT, /* this change does not go through etcd, so it cannot end a lease */
+};
+
 struct entry_view {
     const struct entry_witness *witnesses;
     size_t count;
     bool primary_away; /* by membership */
     uint64_t random;   /* not 0 */
+    enum entry_store store;
 };
 
 enum entry_change {
     ENTRY_UNCHANGED,
     ENTRY_ADJUSTED,
+    ENTRY_SUSPENDED,
+    ENTRY_RESUMED,
     ENTRY_MOVE_FAILED,
     ENTRY_MOVED, /* the last two change the primary */
     ENTRY_PROMOTED,
@@ -49,6 +63,10 @@ enum entry_change {
 enum entry_change entry_plan(Fly__V1__AppStandby *entry, const struct entry_view *view);
 /* Whether membership alone shows that the entry needs no decision. */
 bool entry_is_steady(const Fly__V1__AppStandby *entry, bool primary_away);
+/* Whether failover is neither to be suspended nor to resume. */
+bool entry_suits_store(const Fly__V1__AppStandby *entry, enum entry_store store);
+/* The failover time that is in force; 0: the primary needs no lease. */
+uint32_t entry_failover_s(const Fly__V1__AppStandby *entry);
 /* Whether the report calls for a decision. */
 bool entry_needs_decision(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
 /* Whether the report is of a complete copy that may be promoted. */

@@ -6,6 +6,7 @@
 #include "client/cli/print.h"
 #include "client/command/auth/key_change.h"
 #include "client/lib/output/shape.h"
+#include "client/standby/suspension.h"
 #include "fly/v1/admin.rpc.h"
 #include "proto/base/check.h"
 
@@ -107,6 +108,7 @@ COMMAND_MAIN(command_members_revoke)
     const int code = key_change_run(&command, &change);
     if (code == EXIT_DONE) {
         say_orphaned_slices(&command);
+        suspension_warn(&command, change.node);
         report_revoked(&command, &change);
     }
     key_change_fini(&change);

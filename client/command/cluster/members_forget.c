@@ -9,6 +9,7 @@
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
+#include "client/standby/suspension.h"
 #include "fly/v1/admin.rpc.h"
 
 static bool has_role(const Fly__V1__Member *member, const char *role)
@@ -114,6 +115,7 @@ static int forget(struct command *command, const Fly__V1__MembersReply *members,
     if ((goes_on && ask_others(command, members, request)) || status == FLY_OK) {
         command_did(command, "node %s was forgotten", request->name);
         say_slices(command, members, request->name);
+        suspension_warn(command, request->name);
         put_forgotten(command, request->name);
     } else {
         command_explain_old(command, &failure);

@@ -9,6 +9,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_reply.h"
 #include "client/lib/output/text.h"
+#include "client/standby/suspension.h"
 #include "fly/v1/council.rpc.h"
 #include "proto/base/check.h"
 
@@ -37,6 +38,11 @@ static void put_table(const Fly__V1__ReplicasReply *reply)
         }
     }
     (void)puts(reply->summary);
+    if (reply->n_suspended_apps > 0) {
+        suspension_names(reply->suspended_apps, reply->n_suspended_apps, line);
+        (void)printf("The failover of %s is suspended until three nodes replicate their slices.\n",
+                     line);
+    }
 }
 
 static int list(int argc, char **argv)
@@ -67,12 +73,32 @@ static int list(int argc, char **argv)
     return command_end(&command, code);
 }
 
+static void put_settled(const struct command *command, const Fly__V1__SettleReply *reply, bool home)
+{
+    char names[SUSPENSION_NAMES_SIZE];
+
+    suspension_names(reply->failover_apps, reply->n_failover_apps, names);
+    if (reply->n_failover_apps > 0) {
+        command_say(command,
+                    home ? "the failover of %s is suspended first, until `flyrpc store together`"
+                         : "the failover of %s resumes once the slices are replicated",
+                    names);
+    }
+    if (command->json) {
+        command_put_json(json_pack("{s:b}", "together", !home));
+    } else {
+        (void)puts(home ? "each slice moves back to its own node"
+                        : "slices are replicated when there are three or more nodes");
+    }
+}
+
 static int settle(int argc, char **argv, bool home)
 {
     const struct command_spec spec = {
         .name = home ? "flyrpc store local" : "flyrpc store together",
         .doc = home ? "Moves each slice back to its own node, regardless of cluster size.\v"
-                      "Launches continue during the move. Needs a token with scope admin.\n"
+                      "Launches continue during the move. The failover of apps is suspended until "
+                      "`flyrpc store together`. Needs a token with scope admin.\n"
                       "Alias: flyrpc replicas local"
                     : "Replicates slices in etcd again when the cluster has three or more nodes.\v"
                       "Needs a token with scope admin.\nAlias: flyrpc replicas together",
@@ -86,12 +112,7 @@ static int settle(int argc, char **argv, bool home)
     request.home = home;
     if (command_call(&command, &rpc_council_settle, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, home ? "replication was turned off" : "replication was turned on");
-        if (command.json) {
-            command_put_json(json_pack("{s:b}", "together", !home));
-        } else {
-            (void)puts(home ? "each slice moves back to its own node"
-                            : "slices are replicated when there are three or more nodes");
-        }
+        put_settled(&command, (const Fly__V1__SettleReply *)reply.message, home);
     }
     rpc_reply_fini(&reply);
     return command_end(&command, code);

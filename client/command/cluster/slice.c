@@ -9,6 +9,7 @@
 #include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
+#include "client/standby/suspension.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -268,6 +269,7 @@ static int forget(int argc, char **argv)
     if (command_call(&command, &rpc_admin_forget_slice, &request.base, true, &reply, &code) ==
         FLY_OK) {
         command_did(&command, "slice %s was declared lost", slice);
+        suspension_warn(&command, slice);
         if (command.json) {
             command_put_json(json_pack("{s:o,s:b}", "slice", shape_text(slice), "forgotten", true));
         } else {

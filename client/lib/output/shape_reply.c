@@ -82,6 +82,8 @@ json_t *shape_store(const ProtobufCMessage *message)
     const Fly__V1__ReplicasReply *reply = (const Fly__V1__ReplicasReply *)message;
     json_t *members = json_array();
     json_t *slices = json_array();
+    json_t *active = json_array();
+    json_t *suspended = json_array();
 
     for (size_t i = 0; i < reply->n_replicas; i++) {
         const Fly__V1__Replica *r = reply->replicas[i];
@@ -92,6 +94,13 @@ json_t *shape_store(const ProtobufCMessage *message)
         append(&slices, json_pack("{s:o,s:o,s:b}", "slice", shape_text(s->slice), "node",
                                   shape_text(s->node), "together", s->together));
     }
-    return json_pack("{s:o,s:o,s:o}", "replicas", members, "slices", slices, "summary",
-                     shape_text(reply->summary));
+    for (size_t i = 0; i < reply->n_failover_apps; i++) {
+        append(&active, shape_text(reply->failover_apps[i]));
+    }
+    for (size_t i = 0; i < reply->n_suspended_apps; i++) {
+        append(&suspended, shape_text(reply->suspended_apps[i]));
+    }
+    return json_pack("{s:o,s:o,s:o,s:o,s:o}", "replicas", members, "slices", slices, "summary",
+                     shape_text(reply->summary), "failover_apps", active, "suspended_apps",
+                     suspended);
 }

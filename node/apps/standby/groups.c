@@ -84,7 +84,7 @@ bool groups_stand_by(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint
 
 bool groups_evacuate(const Fly__V1__AppStandby *entry)
 {
-    return entry->armed && entry->failure[0] == '\0';
+    return entry->armed;
 }
 
 bool groups_delay_shutdown(const Fly__V1__App *app, uint32_t slice, bool undecided)

@@ -1,10 +1,15 @@
 #include "node/apps/standby/standbys.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "node/apps/services/services.h"
 #include "node/apps/standby/groups.h"
 #include "node/standby/entry.h"
 
-enum { WITNESSES_MAX = 16 };
+#define ABANDONED "abandoned the move of volume %s: "
+
+enum { WITNESSES_MAX = 16, EVACUATION_TRIES = 3, EVACUATION_MS = 120000 };
 
 static bool is_away(const struct app_view *v, uint32_t slice)
 {
@@ -16,7 +21,8 @@ static bool is_away(const struct app_view *v, uint32_t slice)
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (!entry_is_steady(app->standbys[i], is_away(v, app->standbys[i]->primary))) {
+        if (!entry_is_steady(app->standbys[i], is_away(v, app->standbys[i]->primary)) ||
+            !entry_suits_store(app->standbys[i], v->store)) {
             return false;
         }
     }
@@ -66,6 +72,20 @@ void standbys_repoint(struct app_draft *d, const Fly__V1__AppStandby *entry)
     d->changed = true;
 }
 
+static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
+                              const Fly__V1__AppStandby *entry)
+{
+    char prefix[APP_TEXT_SIZE];
+    size_t count = 0;
+
+    (void)snprintf(prefix, sizeof prefix, ABANDONED, entry->volumes[0]);
+    for (size_t i = 0; i < app->n_history; i++) {
+        count += app->history[i]->time_ms > v->wall_ms - EVACUATION_MS &&
+                 strncmp(app->history[i]->text, prefix, strlen(prefix)) == 0;
+    }
+    return count;
+}
+
 /* A failover would lose the last interval, so a primary that shuts down hands over first. */
 static bool evacuates(const struct app_draft *d, const struct app_view *v,
                       const Fly__V1__AppStandby *entry)
@@ -76,14 +96,17 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
 
     return groups_evacuate(entry) && entry->move == 0 && d->app.rollout == NULL &&
            primary != NULL && primary->evacuating && standby->up != NULL &&
-           !standby->up->evacuating && report != NULL && entry_can_promote(entry, report);
+           !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
+           recent_failures(&d->app, v, entry) < EVACUATION_TRIES;
 }
 
 static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
 {
     struct entry_witness witnesses[WITNESSES_MAX];
-    struct entry_view view = {
-        .witnesses = witnesses, .primary_away = is_away(v, entry->primary), .random = v->step_id};
+    struct entry_view view = {.witnesses = witnesses,
+                              .primary_away = is_away(v, entry->primary),
+                              .random = v->step_id,
+                              .store = v->store};
     const char *from = view_host(v, entry->primary)->name;
 
     for (size_t i = 0; i < v->host_count && view.count < WITNESSES_MAX; i++) {
@@ -102,9 +125,15 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           "began to move volume %s, because %s is shutting down", entry->volumes[0],
                           from);
+    } else if (change == ENTRY_SUSPENDED || change == ENTRY_RESUMED) {
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          change == ENTRY_RESUMED
+                              ? "resumed the failover of volume %s"
+                              : "suspended the failover of volume %s, until three nodes use etcd",
+                          entry->volumes[0]);
     } else if (change == ENTRY_MOVE_FAILED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
-                          "abandoned the move of volume %s: %s", entry->volumes[0], entry->failure);
+                          ABANDONED "%s", entry->volumes[0], entry->failure);
     } else if (change == ENTRY_MOVED || change == ENTRY_PROMOTED) {
         standbys_repoint(d, entry);
         (void)draft_event(

@@ -6,6 +6,7 @@
 #include "node/front/core/forward.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/report.h"
+#include "node/front/reconcile/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/model/software.h"
@@ -273,6 +274,7 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
         }
     }
     v.hosts = hosts;
+    v.store = store_outlook(r, app);
     take_replicas(g, app, &v);
     return v;
 }

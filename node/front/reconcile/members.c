@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/decide/host.h"
+#include "node/front/reconcile/store.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
@@ -95,6 +96,7 @@ void members_look(struct reconciler *r, int64_t now_ms)
     const struct directory *d = f->config.directory;
     const size_t before = r->host_count;
     const bool coordinates = members_coordinates(r);
+    const unsigned outlook = store_outlook_key(r);
 
     if (f->config.links == NULL && f->config.logs != NULL) {
         (void)known(r, f->config.tag, now_ms);
@@ -107,7 +109,9 @@ void members_look(struct reconciler *r, int64_t now_ms)
     for (size_t i = 0; i < r->host_count; i++) {
         look_at(r, &r->hosts[i], now_ms);
     }
-    r->members_version += before != r->host_count || coordinates != r->coordinates;
+    r->members_version +=
+        before != r->host_count || coordinates != r->coordinates || outlook != r->outlook;
+    r->outlook = outlook;
     r->coordinates = coordinates;
     r->members_ms = now_ms + LOOK_MS;
 }

@@ -218,11 +218,12 @@ static void commit(struct operation *op, const struct app_draft *d)
         fly_log_info("app.event", F_STR("app", op->name), F_STR("owner", op->owner),
                      F_STR("text", d->events[i].text));
     }
-    if (!store_is_used(r) && op->request != NULL) {
+    const bool guarded = store_guards(r, apps_find(r->f, op->owner, op->name));
+    if (!guarded && op->request != NULL) {
         offer(op, record);
         return;
     }
-    if (!store_is_used(r)) {
+    if (!guarded) {
         (void)table_merge(&r->table, record);
         push(op);
         return;

@@ -89,6 +89,7 @@ struct reconciler {
     uint64_t members_version; /* changes when a decision could */
     int64_t members_ms;       /* of the next look */
     bool coordinates;
+    unsigned outlook; /* the last store_outlook_key */
 
     struct led_slice *led;
     size_t led_count;

@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "kv.pb-c.h"
+#include "node/apps/leases.h"
 #include "node/etcd/etcd.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
-enum { KEY_SIZE = 256, PAGE_KEYS = 12, POLL_MS = 10000 };
+enum { KEY_SIZE = 256, PAGE_KEYS = 12, POLL_MS = 10000, LATE_MS = 1000 };
 
 static struct etcd *etcd_of(const struct reconciler *r)
 {
@@ -19,6 +21,44 @@ static struct etcd *etcd_of(const struct reconciler *r)
 bool store_is_used(const struct reconciler *r)
 {
     return etcd_of(r) != NULL && r->f->host != NULL && host_shares(r->f->host);
+}
+
+bool store_guards(const struct reconciler *r, const Fly__V1__App *app)
+{
+    const struct directory *d = r->f->config.directory;
+    bool guards = store_is_used(r);
+
+    if (!guards && etcd_of(r) != NULL && leases_on_volumes(app)) {
+        for (uint32_t i = 0; i < d->member_count; i++) {
+            guards = guards || d->members[i].meta.seat != 0;
+        }
+    }
+    return guards;
+}
+
+static enum entry_store cluster_outlook(const struct reconciler *r)
+{
+    const struct front *f = r->f;
+    const struct gossip_member *root = directory_leader(f->config.directory, f->config.root_tag);
+
+    if (root == NULL || !directory_serves(root)) {
+        return ENTRY_STORE_UNDECIDED;
+    }
+    if (root->meta.suspends) {
+        return front_older_than(f, SOFTWARE_PROTECTION) == NULL ? ENTRY_STORE_ENDS
+                                                                : ENTRY_STORE_UNDECIDED;
+    }
+    return root->meta.shares ? ENTRY_STORE_LASTS : ENTRY_STORE_UNDECIDED;
+}
+
+enum entry_store store_outlook(const struct reconciler *r, const Fly__V1__App *app)
+{
+    return store_guards(r, app) ? cluster_outlook(r) : ENTRY_STORE_ABSENT;
+}
+
+unsigned store_outlook_key(const struct reconciler *r)
+{
+    return 2 * (unsigned)cluster_outlook(r) + store_is_used(r);
 }
 
 bool store_is_silent(const struct reconciler *r)
@@ -163,7 +203,16 @@ void store_read_app(struct store_read *read, const char *name, const char *owner
     op.request_range = &range;
     txn.success = ops;
     txn.n_success = 1;
+    read->press_ms = fly_clock_boot_ms() + LATE_MS;
     send_txn(read->r, &txn, on_read, read);
+}
+
+void store_press_read(struct store_read *read, int64_t now_ms)
+{
+    if (now_ms >= read->press_ms && etcd_of(read->r) != NULL) {
+        read->press_ms = now_ms + LATE_MS;
+        etcd_doubt(etcd_of(read->r), read, 1);
+    }
 }
 
 void store_give_up_read(struct store_read *read)

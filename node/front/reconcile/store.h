@@ -8,6 +8,13 @@
 
 /* Whether changes must go through etcd. */
 bool store_is_used(const struct reconciler *r);
+/* The same for one record, which may be NULL. A record with a lease stays in etcd even while this
+ * node's slice is not there. */
+bool store_guards(const struct reconciler *r, const Fly__V1__App *app);
+/* What the root slice's leader has decided, as the view of `app` needs it. */
+enum entry_store store_outlook(const struct reconciler *r, const Fly__V1__App *app);
+/* Changes whenever the cluster's decision does, or this node's use of etcd. */
+unsigned store_outlook_key(const struct reconciler *r);
 
 /* Whether this node has lost contact with a quorum, as its own slice shows. */
 bool store_is_silent(const struct reconciler *r);
@@ -30,9 +37,12 @@ struct store_read {
     struct reconciler *r;
     /* `ok`: the table has every version that was committed before the read began. */
     void (*done)(struct store_read *read, bool ok);
+    int64_t press_ms;
 };
 
 void store_read_app(struct store_read *read, const char *name, const char *owner);
+/* Call it often during a read. It asks again, or asks another member, if the answer is late. */
+void store_press_read(struct store_read *read, int64_t now_ms);
 /* `done` will not run. */
 void store_give_up_read(struct store_read *read);
 

@@ -8,6 +8,7 @@
 #include "node/apps/services/services.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/operation.h"
+#include "node/front/reconcile/store.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/id.h"
@@ -94,7 +95,7 @@ void watch_attend(struct reconciler *r, Fly__V1__AppKey *const *keys, size_t cou
 static bool is_steady(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
 {
     struct pool pool = {0};
-    struct app_view view = {.boot_ms = now_ms};
+    struct app_view view = {.store = store_outlook(r, app), .boot_ms = now_ms};
 
     view.hosts = members_hosts(r, app, now_ms, &pool, &view.host_count);
     const bool steady = app_is_steady(app, &view);

@@ -31,7 +31,7 @@ static const char *cause_of(struct group *g, struct pool *pool)
         (facts.copy == NULL && facts.entry->standby == 0) || duty_lease_ms(&g->duty, &facts) != 0) {
         return g->cause;
     }
-    if (facts.quorum || facts.entry->failover_s != 0) {
+    if (facts.quorum || entry_failover_s(facts.entry) != 0) {
         return "the host waits for a quorum to confirm that it is still the primary";
     }
     (void)snprintf(text, sizeof text,

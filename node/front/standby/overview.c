@@ -116,6 +116,7 @@ static void describe(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
         g->interval_ms = entry->interval_ms;
         g->failover_s = entry->failover_s;
         g->failover_armed = entry->armed;
+        g->failover_suspended = entry->suspended && entry->failover_s != 0;
         g->epoch = entry->epoch;
         g->move_failure = entry->failure;
     }

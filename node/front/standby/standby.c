@@ -145,7 +145,7 @@ static void permit(struct group *g, const struct duty_facts *facts)
     order.verb = STANDBY_VERB(PERMIT);
     order.until_ms =
         duty_is_deposed(&g->duty, facts) ? LEASE_OVER_MS : duty_lease_ms(&g->duty, facts);
-    const uint32_t lease_s = order.until_ms > LEASE_OVER_MS ? facts->entry->failover_s : 0;
+    const uint32_t lease_s = order.until_ms > LEASE_OVER_MS ? entry_failover_s(facts->entry) : 0;
     const bool repeats =
         order.until_ms == g->permitted_ms &&
         (copy->permitted || copy->sealed || g->permitted_list == g->standby->lists_done);
@@ -173,6 +173,8 @@ static void group_turn(struct group *g)
         g->proof_ms = facts.now_ms;
         g->proof = (struct store_read){.r = s->front->reconciler, .done = on_proved};
         store_read_app(&g->proof, g->app, g->owner);
+    } else if (g->proof_ms != 0) {
+        store_press_read(&g->proof, facts.now_ms);
     }
     permit(g, &facts);
     if (g->step == DUTY_WAIT && s->lists_done >= g->needed_list) {

@@ -52,10 +52,11 @@ void group_free(struct group *g)
 struct duty_facts group_facts(struct group *g)
 {
     const struct front *f = g->standby->front;
+    const Fly__V1__App *app = apps_find(f, g->owner, g->app);
     const struct duty_facts facts = {.self = f->config.tag,
-                                     .entry = groups_entry(apps_find(f, g->owner, g->app), g->id),
+                                     .entry = groups_entry(app, g->id),
                                      .copy = g->copy,
-                                     .quorum = store_is_used(f->reconciler),
+                                     .quorum = store_guards(f->reconciler, app),
                                      .synced = apps_synced(f),
                                      .now_ms = fly_clock_boot_ms(),
                                      .wall_ms = fly_clock_wall_ms()};

@@ -3,9 +3,11 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
+#include "node/apps/decide/plan.h"
 #include "tests/unit/apps/fixture.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name
@@ -158,6 +160,64 @@ static void test_failover(void **state)
     assert_string_equal(spread(), "010");
 }
 
+static void test_suspension(void **state)
+{
+    (void)state;
+    arm();
+    x.view.store = ENTRY_STORE_ENDS;
+    assert_false(app_is_steady(x.app, &x.view));
+    assert_true(plan());
+    assert_false(x.app->standbys[0]->armed);
+    assert_int_equal(entry_failover_s(x.app->standbys[0]), 0);
+    assert_non_null(strstr(x.app->history[0]->text, "suspended the failover of volume data"));
+    x.view.store = ENTRY_STORE_ABSENT;
+    assert_true(app_is_steady(x.app, &x.view));
+    x.view.store = ENTRY_STORE_LASTS;
+    assert_false(app_is_steady(x.app, &x.view));
+    assert_true(plan());
+    assert_int_equal(entry_failover_s(x.app->standbys[0]), 10);
+    assert_false(x.app->standbys[0]->armed);
+}
+
+static void test_no_failover_without_etcd(void **state)
+{
+    (void)state;
+    arm();
+    lose_host(1, 1000);
+    x.view.store = ENTRY_STORE_ABSENT;
+    (void)plan();
+    assert_int_equal(x.app->standbys[0]->fence, 0);
+    x.view.store = ENTRY_STORE_ENDS;
+    assert_true(plan());
+    report.fence = x.app->standbys[0]->fence;
+    x.view.store = ENTRY_STORE_ABSENT;
+    (void)plan();
+    assert_string_equal(spread(), "100");
+    x.view.store = ENTRY_STORE_ENDS; /* a failover comes before the suspension */
+    assert_true(plan());
+    assert_string_equal(spread(), "010");
+}
+
+static void test_shutdown_tries_three_moves(void **state)
+{
+    (void)state;
+    arm();
+    x.up[0].evacuating = true;
+    for (int i = 0; i < 3; i++) {
+        report_from(2, 1, 1, 500);
+        assert_true(plan());
+        assert_int_not_equal(x.app->standbys[0]->move, 0);
+        report_from(1, 1, 1, 0);
+        report.failed_move = x.app->standbys[0]->move;
+        report.failure = TEXT("the standby's disk is full");
+        assert_true(plan());
+    }
+    report_from(2, 1, 1, 500);
+    assert_false(plan());
+    x.view.wall_ms += 3600000; /* the next shutdown */
+    assert_true(plan());
+}
+
 static void test_shutdown_and_destroy(void **state)
 {
     (void)state;
@@ -179,6 +239,9 @@ int main(void)
         cmocka_unit_test(test_move),
         cmocka_unit_test(test_promotion),
         cmocka_unit_test(test_failover),
+        cmocka_unit_test(test_suspension),
+        cmocka_unit_test(test_no_failover_without_etcd),
+        cmocka_unit_test(test_shutdown_tries_three_moves),
         cmocka_unit_test(test_shutdown_and_destroy),
     };
 

@@ -186,12 +186,14 @@ static void test_seat(void **state)
         claim.meta.member_fails = full != 0;
         claim.meta.hands_over = full == 0;
         claim.meta.log_at_home = full == 1;
+        claim.meta.suspends = full == 1;
         claim.meta.member_learns = full == 1;
         size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
         assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
         assert_int_equal(back.meta.member_fails, full != 0);
         assert_int_equal(back.meta.hands_over, full == 0);
         assert_int_equal(back.meta.log_at_home, full == 1);
+        assert_int_equal(back.meta.suspends, full == 1);
         assert_int_equal(back.meta.member_learns, full == 1);
     }
 }

@@ -59,6 +59,7 @@ static struct world {
     int64_t strange_ms;
     uint32_t seats; /* given */
     bool together;
+    enum council_leases leases;
     size_t most;
 } w;
 
@@ -70,7 +71,8 @@ static struct council_view view(void)
                                  .member_count = w.member_count,
                                  .wanted = 3,
                                  .now_ms = w.now_ms,
-                                 .strange_ms = w.strange_ms};
+                                 .strange_ms = w.strange_ms,
+                                 .leases = w.leases};
 }
 
 static struct council_node *node_at(const struct council_member *m)
@@ -279,6 +281,55 @@ static void test_switched_off(void **state)
     assert_true(w.together);
 }
 
+/* With leases, a node that is off keeps its member and still counts, until an admin gives it up. */
+static void test_switched_off_with_leases(void **state)
+{
+    (void)state;
+    three_nodes();
+    seconds(80);
+    w.leases = COUNCIL_VOLUME_LEASES;
+    const struct council_view before = view();
+    assert_true(council_hands_over(&before, &w.nodes[1].id));
+    assert_int_equal(council_leave(&before, &w.nodes[1].id).act, COUNCIL_WAITS);
+    change(&w.nodes[1], false, true);
+    for (unsigned i = 3; i < NODES; i++) {
+        w.nodes[i].forgotten = true;
+    }
+    seconds(500);
+    assert_int_equal(w.member_count, 3);
+    const struct council_view off = view();
+    assert_false(council_suspends(&off));
+    assert_int_equal(council_leave(&off, &w.nodes[2].id).act, COUNCIL_REMOVES);
+    w.nodes[1].forgotten = true;
+    assert_true(council_suspends(&off));
+    seconds(60);
+    assert_true(w.together);
+    w.leases = COUNCIL_NO_LEASES;
+    second();
+    assert_false(w.together);
+}
+
+static void test_who_follows_home(void **state)
+{
+    static const struct {
+        const char *what;
+        enum council_leases leases;
+        bool suspends;
+        bool stays;
+    } rows[] = {
+        {"no leases", COUNCIL_NO_LEASES, false, false},
+        {"a first node that knows nothing of leases", COUNCIL_VOLUME_LEASES, false, true},
+        {"one that has suspended failover", COUNCIL_REPLICA_LEASES, true, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (council_follows(true, rows[i].leases, false, rows[i].suspends) != rows[i].stays) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 /* One of three is dead: it is waited for, and the next one that stops takes it along. */
 static void test_dead_then_off(void **state)
 {
@@ -370,6 +421,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
                                        cmocka_unit_test(test_switched_off),
+                                       cmocka_unit_test(test_switched_off_with_leases),
+                                       cmocka_unit_test(test_who_follows_home),
                                        cmocka_unit_test(test_dead_then_off),
                                        cmocka_unit_test(test_clusters),
                                        cmocka_unit_test(test_alive_without_a_member),
