@@ -23,7 +23,7 @@ struct duty_facts facts_of(struct world *w, struct host *h)
     const struct duty_facts facts = {.self = h->slice,
                                      .entry = &h->disk.record.entry,
                                      .copy = h->disk.has_copy ? copy : NULL,
-                                     .quorum = w->quorum,
+                                     .quorum = uses_etcd(w, h),
                                      .synced = true,
                                      .now_ms = w->now_ms,
                                      .wall_ms = w->now_ms};

@@ -130,6 +130,7 @@ static void run(uint64_t seed, struct counts *counts)
     w->now_ms = BUSY_MS;
     w->count = seed % 3 == 0 ? 2 : 3;
     w->quorum = w->count == 3;
+    w->slow_per_mille = 20;
     fly_rng_seed(&w->rng, seed);
     fly__v1__app_standby__init(&w->stored.entry);
     w->stored.entry.epoch = w->stored.entry.primary = 1;

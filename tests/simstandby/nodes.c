@@ -1,13 +1,13 @@
 /* nodes - drives each host's duty as node/front/standby does, with delays and lost messages. */
 #include "tests/simstandby/world.h"
 
-enum { DELAY_MS = 400, SLOW_MS = 12000, SLOW_PER_MILLE = 20 };
+enum { DELAY_MS = 400, SLOW_MS = 12000 };
 
 static void delay(struct world *w, struct node *n)
 {
-    n->due_ms = w->now_ms + (int64_t)fly_rng_below(&w->rng, fly_rng_chance(&w->rng, SLOW_PER_MILLE)
-                                                                ? SLOW_MS
-                                                                : DELAY_MS);
+    n->due_ms =
+        w->now_ms + (int64_t)fly_rng_below(
+                        &w->rng, fly_rng_chance(&w->rng, w->slow_per_mille) ? SLOW_MS : DELAY_MS);
 }
 
 static void end_step(struct world *w, struct host *h, bool ok)
@@ -152,7 +152,7 @@ static void permit(struct world *w, struct host *h)
         h->machine.lease_ms = until_ms;
         n->permitted = until_ms > 1 && h->disk.live &&
                        (n->step == DUTY_WAIT || n->step == DUTY_ROUND || n->step == DUTY_ASK);
-        n->duty.lease_s = n->permitted ? facts.entry->failover_s : 0;
+        n->duty.lease_s = n->permitted ? entry_failover_s(facts.entry) : 0;
     }
 }
 

@@ -37,6 +37,12 @@ bool has_quorum(const struct world *w, const struct host *h)
     return w->quorum && 2 * reached > w->count;
 }
 
+bool uses_etcd(const struct world *w, const struct host *h)
+{
+    (void)h;
+    return w->quorum;
+}
+
 struct host *host_of(struct world *w, uint32_t slice)
 {
     return slice != 0 ? &w->hosts[slice - 1] : NULL;

@@ -11,7 +11,7 @@
 #include "node/standby/duty.h"
 #include "proto/base/rng.h"
 
-enum { HOSTS_MAX = 3, BLOCKS = 6, OLD_MAX = 256, TICK_MS = 100 };
+enum { HOSTS_MAX = 4, BLOCKS = 6, OLD_MAX = 256, TICK_MS = 100 };
 
 struct image {
     uint64_t blocks[BLOCKS];
@@ -95,6 +95,7 @@ struct world {
     int64_t now_ms;
     size_t count;
     bool quorum;
+    unsigned slow_per_mille; /* of a node's steps take seconds */
     struct host hosts[HOSTS_MAX];
     bool cut[HOSTS_MAX][HOSTS_MAX];
     struct record stored; /* in etcd */
@@ -105,10 +106,13 @@ struct world {
     struct counts *counts;
 };
 
+/* world.c. sim_failover has its own, and shares disk.c and nodes.c. */
 __attribute__((format(printf, 3, 4))) void check(const struct world *w, bool ok, const char *format,
                                                  ...);
 bool reaches(const struct world *w, const struct host *from, const struct host *to);
 bool has_quorum(const struct world *w, const struct host *h);
+/* Whether the host expects the record in etcd, reachable or not. */
+bool uses_etcd(const struct world *w, const struct host *h);
 /* NULL: the slice is 0. */
 struct host *host_of(struct world *w, uint32_t slice);
 uint64_t random_id(struct world *w);
