@@ -151,8 +151,10 @@ static bool changes_settings(const Fly__V1__DomainRecord *r, const Fly__V1__Chan
     if (q->method == METHOD(DEFAULT)) {
         return false;
     }
+    /* The same provider without variables keeps its credentials. */
     bool same = q->method == r->method && q->method != METHOD(CUSTOM) &&
-                strcmp(q->dns_provider, r->dns_provider) == 0 && q->n_dns_env == r->n_dns_env;
+                strcmp(q->dns_provider, r->dns_provider) == 0 &&
+                (q->n_dns_env == 0 || q->n_dns_env == r->n_dns_env);
     for (size_t i = 0; same && i < q->n_dns_env; i++) {
         same = strcmp(q->dns_env[i], r->dns_env[i]) == 0;
     }

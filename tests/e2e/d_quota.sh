@@ -44,6 +44,8 @@ step "what is destroyed makes room; several at once are all, none, or what fits"
 expect_exit 0 flyrpc destroy "$first"
 expect_exit 2 launch --cores 12
 as_admin quota set ada --vms 14
+wait_for 20 "the limit that was not mentioned" has '.vms_max == 14 and .cores_max == 20'
+as_admin quota set ada --cores any
 wait_for 20 "more room" has '.vms == 9 and .vms_max == 14 and .cores_max == null'
 expect_exit 2 launch --count 6
 has '.vms == 9' || fail "a launch that was refused left VMs"

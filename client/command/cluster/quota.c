@@ -118,11 +118,16 @@ static const struct argp_option options[] = {
     {0},
 };
 
+static bool given[KEY_MEMORY + 1];
+
 static void take(int key, const char *value, void *user)
 {
     Fly__V1__Use *max = user;
 
-    if (key == KEY_MEMORY) {
+    given[key] = true;
+    if (strcmp(value, "any") == 0) {
+        *(key == KEY_VMS ? &max->vms : key == KEY_CORES ? &max->cores : &max->memory_bytes) = 0;
+    } else if (key == KEY_MEMORY) {
         if (!fly_size_parse(value, &max->memory_bytes) || max->memory_bytes == 0) {
             command_usage("--memory: '%.40s' is not a size such as 64 (GB), 512MB or 4GiB", value);
         }
@@ -132,6 +137,38 @@ static void take(int key, const char *value, void *user)
     } else {
         *(key == KEY_VMS ? &max->vms : &max->cores) = command_number(value, 9);
     }
+}
+
+/* Completes `max` with the user's present limits. Returns an exit code. */
+static int keep_limits(struct command *command, const char *subject, Fly__V1__Use *max)
+{
+    const Fly__V1__QuotasRequest request = FLY__V1__QUOTAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+    int code = EXIT_DONE;
+
+    if (given[KEY_VMS] && given[KEY_CORES] && given[KEY_MEMORY]) {
+        return code;
+    }
+    const enum fly_status status =
+        command_try(command, &rpc_edge_quotas, &request.base, &reply, &failure);
+    const Fly__V1__QuotasReply *all = (const Fly__V1__QuotasReply *)reply.message;
+    for (size_t i = 0; status == FLY_OK && i < all->n_quotas; i++) {
+        const Fly__V1__Use *now = all->quotas[i]->max;
+        if (now != NULL && strcmp(all->quotas[i]->subject, subject) == 0) {
+            max->vms = given[KEY_VMS] ? max->vms : now->vms;
+            max->cores = given[KEY_CORES] ? max->cores : now->cores;
+            max->memory_bytes = given[KEY_MEMORY] ? max->memory_bytes : now->memory_bytes;
+        }
+    }
+    if (status == FLY_PERMISSION_DENIED) {
+        command_say(command, "without the scope read, limits that you omit are lifted");
+    } else if (status != FLY_OK) {
+        code = command_fail(command, &failure);
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    return code;
 }
 
 static int change(int argc, char **argv, struct command_spec spec)
@@ -148,13 +185,16 @@ static int change(int argc, char **argv, struct command_spec spec)
     spec.words_min = spec.words_max = 1;
     spec.user = &max;
     command_begin(&command, &spec, argc, argv);
-    if (sets && max.vms == 0 && max.cores == 0 && max.memory_bytes == 0) {
+    if (sets && !given[KEY_VMS] && !given[KEY_CORES] && !given[KEY_MEMORY]) {
         command_usage("specify --vms, --cores or --memory");
     }
     quota.subject = (char *)(uintptr_t)command.words[0];
     quota.max = &max;
     request.quota = &quota;
-    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) &&
+    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &code) && sets) {
+        code = keep_limits(&command, quota.subject, &max);
+    }
+    if (code == EXIT_DONE &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &code) == FLY_OK) {
         command_did(&command, "the quota of %s was %s", quota.subject, sets ? "set" : "removed");
         if (command.json) {
@@ -171,14 +211,15 @@ static int change(int argc, char **argv, struct command_spec spec)
 
 static int set(int argc, char **argv)
 {
-    return change(argc, argv,
-                  (struct command_spec){.name = "flyrpc quota set",
-                                        .doc =
-                                            "Limits a user's resources across the cluster.\v"
-                                            "A resource that you omit is unlimited. Existing VMs "
-                                            "are not affected. Needs a token with scope admin.",
-                                        .options = options,
-                                        .take = take});
+    return change(
+        argc, argv,
+        (struct command_spec){
+            .name = "flyrpc quota set",
+            .doc = "Limits a user's resources across the cluster.\v"
+                   "A limit that you omit stays, and the value 'any' lifts one. Existing VMs "
+                   "are not affected. Needs a token with scope admin.",
+            .options = options,
+            .take = take});
 }
 
 static int take_away(int argc, char **argv)

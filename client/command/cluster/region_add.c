@@ -1,6 +1,7 @@
 /* flyrpc region add - a site of one's own, or other words about a region. */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/command.h"
@@ -49,14 +50,52 @@ static void take(int key, const char *value, void *user)
     }
 }
 
+/* Completes `region` from the one that has its code, and borrows from `reply`. Returns an exit
+ * code. */
+static int keep_settings(struct command *command, Fly__V1__Region *region, struct rpc_reply *reply)
+{
+    const Fly__V1__RegionsRequest request = FLY__V1__REGIONS_REQUEST__INIT;
+    struct failure failure = {0};
+    const enum fly_status status =
+        command_try(command, &rpc_edge_regions, &request.base, reply, &failure);
+    const Fly__V1__RegionsReply *all = (const Fly__V1__RegionsReply *)reply->message;
+    int code = EXIT_DONE;
+
+    for (size_t i = 0; status == FLY_OK && i < all->n_regions; i++) {
+        const Fly__V1__Region *now = all->regions[i];
+        if (strcasecmp(now->code, region->code) != 0) {
+            continue;
+        }
+        region->country = region->country != NULL ? region->country : now->country;
+        region->status =
+            region->status != NULL || now->city[0] == '\0' ? region->status : now->status;
+        if (!region->has_position) {
+            region->has_position = now->has_position;
+            region->latitude = now->latitude;
+            region->longitude = now->longitude;
+        }
+    }
+    if (status == FLY_PERMISSION_DENIED) {
+        command_say(command,
+                    "without the scope regions, settings that you omit get their defaults");
+    } else if (status != FLY_OK) {
+        code = command_fail(command, &failure);
+    }
+    region->country = region->country != NULL ? region->country : (char *)(uintptr_t) "";
+    region->status = region->status != NULL ? region->status : (char *)(uintptr_t) "operational";
+    failure_fini(&failure);
+    return code;
+}
+
 static int add(int argc, char **argv)
 {
     Fly__V1__Region region = FLY__V1__REGION__INIT;
     const struct command_spec spec = {
         .name = "flyrpc region add",
         .args_doc = "CODE NAME",
-        .doc = "Adds a custom region to the cluster.\v"
-               "If the region exists, replaces its settings. Needs a token with scope admin.",
+        .doc =
+            "Adds a custom region to the cluster.\v"
+            "An existing region keeps the settings that you omit. Needs a token with scope admin.",
         .words_min = 2,
         .words_max = 2,
         .options = options,
@@ -65,17 +104,21 @@ static int add(int argc, char **argv)
     };
     Fly__V1__SetRequest request = FLY__V1__SET_REQUEST__INIT;
     char code[REGION_WORD_SIZE];
+    struct rpc_reply present = {0};
     struct rpc_reply reply = {0};
     struct command command;
     int exit_code = EXIT_DONE;
 
-    region.status = (char *)(uintptr_t) "operational";
+    region.country = region.status = NULL;
     command_begin(&command, &spec, argc, argv);
     command_region(command.words[0], code, sizeof code);
     region.code = code;
     region.city = (char *)(uintptr_t)command.words[1];
     request.region = &region;
-    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &exit_code) &&
+    if (command_need(&command, SOFTWARE_SETTINGS >> 8, &exit_code)) {
+        exit_code = keep_settings(&command, &region, &present);
+    }
+    if (exit_code == EXIT_DONE &&
         command_call(&command, &rpc_edge_set, &request.base, true, &reply, &exit_code) == FLY_OK) {
         command_did(&command, "region %s was added", code);
         if (command.json) {
@@ -86,6 +129,7 @@ static int add(int argc, char **argv)
                         code);
         }
     }
+    rpc_reply_fini(&present);
     rpc_reply_fini(&reply);
     return command_end(&command, exit_code);
 }

@@ -130,6 +130,33 @@ static Fly__V1__DomainRecord record_of(char *name, char *owner)
     return r;
 }
 
+static void adding_a_domain_again_keeps_its_credentials(void **state)
+{
+    Fly__V1__DomainRecord stored = record_of("shop.example.org", "ada");
+    Fly__V1__ChangeDomainRequest q = FLY__V1__CHANGE_DOMAIN_REQUEST__INIT;
+    Fly__V1__App app = FLY__V1__APP__INIT;
+    Fly__V1__DomainRecord next;
+    char *credentials[] = {"HETZNER_API_KEY=k"};
+    struct domain_entry entry = {.record = &stored, .live = true};
+    const struct domain_set set = {.entries = &entry, .count = 1};
+    const struct domain_request request = {.q = &q, .name = stored.name, .app = &app, .wall_ms = 1};
+    struct domain_refusal why;
+
+    (void)state;
+    app.name = app.owner = "ada";
+    q.change = FLY__V1__DOMAIN_CHANGE__DOMAIN_CHANGE_ADD;
+    q.id = 1;
+    q.method = stored.method = FLY__V1__DOMAIN_METHOD__DOMAIN_METHOD_DNS;
+    q.dns_provider = stored.dns_provider = "hetzner";
+    stored.dns_env = credentials;
+    stored.n_dns_env = 1;
+    assert_true(domain_change(&set, &request, &next, &why));
+    assert_int_equal(next.n_dns_env, 1);
+    q.dns_provider = "gandi";
+    assert_true(domain_change(&set, &request, &next, &why));
+    assert_int_equal(next.n_dns_env, 0);
+}
+
 static void another_user_cannot_add_a_related_name(void **state)
 {
     static const struct {
@@ -259,6 +286,7 @@ int main(void)
         cmocka_unit_test(only_an_apps_own_name_lies_in_the_clusters_domain),
         cmocka_unit_test(users_give_only_credentials),
         cmocka_unit_test(the_last_message_hides_credentials),
+        cmocka_unit_test(adding_a_domain_again_keeps_its_credentials),
         cmocka_unit_test(another_user_cannot_add_a_related_name),
         cmocka_unit_test(the_older_claim_wins_after_a_partition),
         cmocka_unit_test(failures_back_off_and_success_resets),
