@@ -157,9 +157,11 @@ static void put_published(const Fly__V1__AppRelease *release, const char *host)
         const Fly__V1__AppProcess *process = release->processes[i];
         for (size_t k = 0; k < process->n_publish; k++) {
             const Fly__V1__PublishedPort *port = process->publish[k];
-            (void)snprintf(line, sizeof line, "%s:%u/%s -> %u%s%.32s", host, port->port,
+            (void)snprintf(line, sizeof line, "%s:%u/%s -> %u%s%.32s%s",
+                           port->loopback ? "127.0.0.1" : host, port->port,
                            published_protocol(port->udp), port->target, i > 0 ? " of " : "",
-                           i > 0 ? process->name : "");
+                           i > 0 ? process->name : "",
+                           port->loopback ? ", only from an edge's own machine" : "");
             command_put_line("published", line);
         }
     }

@@ -4,6 +4,8 @@
 #include "client/cli/arguments.h"
 #include "client/cli/confirm.h"
 #include "client/cli/print.h"
+#include "client/cli/summary_print.h"
+#include "client/lib/app_snapshot.h"
 #include "client/spec/cluster_version.h"
 #include "client/trash/deletion.h"
 #include "fly/v1/edge.rpc.h"
@@ -18,16 +20,6 @@ static bool replicas_are_gone(void *user, const Fly__V1__AppStatus *status)
     }
     app_say_stopping(user, status);
     return false;
-}
-
-static void say_kept_volumes(const struct command *command, const Fly__V1__AppRelease *release)
-{
-    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
-        for (size_t k = 0; k < release->processes[i]->n_volumes; k++) {
-            command_say(command, "the volume %s is kept: see 'flyrpc volume list'",
-                        release->processes[i]->volumes[k]);
-        }
-    }
 }
 
 static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *before)
@@ -54,7 +46,7 @@ static int wait_for_replicas(struct command *command, const Fly__V1__AppStatus *
 }
 
 static int destroy_record(struct command *command, const Fly__V1__AppStatus *status,
-                          struct deletion *deletion)
+                          struct deletion *deletion, json_t **summary)
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
     struct rpc_reply reply = {0};
@@ -62,6 +54,8 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }
+    struct app_snapshot *before = app_snapshot_create(status->app);
+    app_snapshot_read(before, &command->session);
     request.name = status->app->name;
     request.owner = status->app->owner;
     request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY;
@@ -71,12 +65,14 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
     if (code == EXIT_DONE) {
         const Fly__V1__App *destroyed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
         command_did(command, "the app %s is destroyed", status->app->name);
-        say_kept_volumes(command, status->app->current);
+        *summary = app_snapshot_compare_destroyed(before, destroyed);
+        summary_say(command, *summary);
         code = wait_for_replicas(command, status);
         if (code == EXIT_DONE && destroyed != NULL) {
             deletion_report_app(command, deletion, destroyed);
         }
     }
+    app_snapshot_destroy(before);
     rpc_reply_fini(&reply);
     return code;
 }
@@ -139,22 +135,25 @@ int apps_destroy_main(int argc, char **argv)
     };
     struct command command;
     struct app_view view = {0};
+    json_t *summary = NULL;
 
     command_begin(&command, &spec, argc, argv);
     const char *name = command_plain(command.words[0]);
     int code = app_get(&command, "", name, &view);
     if (code == EXIT_DONE && app_exists(view.app)) {
-        code = destroy_record(&command, view.status, &deletion);
+        code = destroy_record(&command, view.status, &deletion, &summary);
     } else if (code == EXIT_DONE) {
         code = view.app->revision == 0 ? destroy_releases(&command, name, &deletion)
                                        : app_fail_missing(&command, name);
     }
     if (code == EXIT_DONE && command.json) {
-        command_put_json(deletion_shape(&deletion, json_pack("{s:s,s:i}", "name", name, "destroyed",
-                                                             (int)view.status->n_replicas)));
+        json_t *result =
+            json_pack("{s:s,s:i}", "name", name, "destroyed", (int)view.status->n_replicas);
+        command_put_json(shape_summary_into(deletion_shape(&deletion, result), summary));
     } else if (code == EXIT_DONE) {
         command_put_line("destroyed", name);
     }
+    json_decref(summary);
     app_view_fini(&view);
     return command_end(&command, code);
 }

@@ -6,12 +6,15 @@
 #include "client/apps/app_print.h"
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
+#include "client/cli/summary_print.h"
 #include "client/lib/output/shape.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 
-static void put(const struct command *command, const Fly__V1__App *app)
+/* `summary` NULL: nothing was to change. */
+static void put(const struct command *command, const Fly__V1__App *app, json_t *summary)
 {
+    summary_say(command, summary);
     if (!command->json) {
         command_put_line("app", app->name);
         command_put_line("owner", app->owner);
@@ -22,8 +25,9 @@ static void put(const struct command *command, const Fly__V1__App *app)
     for (size_t i = 0; i < app->n_collaborators; i++) {
         FLY_CHECK(json_array_append_new(users, shape_text(app->collaborators[i])) == 0);
     }
-    command_put_json(json_pack("{s:o,s:o,s:o}", "name", shape_text(app->name), "owner",
-                               shape_text(app->owner), "collaborators", users));
+    json_t *result = json_pack("{s:o,s:o,s:o}", "name", shape_text(app->name), "owner",
+                               shape_text(app->owner), "collaborators", users);
+    command_put_json(summary != NULL ? shape_summary_into(result, summary) : result);
 }
 
 static bool collaborates(const Fly__V1__App *app, const char *user)
@@ -52,7 +56,10 @@ static int change(struct command *command, const Fly__V1__App *app, char **users
     const int code = app_change(command, &request, &reply);
     if (code == EXIT_DONE) {
         command_did(command, "the collaborators of %s were changed", app->name);
-        put(command, ((const Fly__V1__ChangeAppReply *)reply.message)->app);
+        const Fly__V1__App *changed = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        json_t *summary = shape_summary_of_records(app, changed);
+        put(command, changed, summary);
+        json_decref(summary);
         for (size_t i = 0; i < request.n_remove; i++) {
             if (!collaborates(app, users[i])) {
                 command_say(command, "%s was not a collaborator of %s", users[i], app->name);
@@ -85,7 +92,7 @@ static int run(const struct command_spec *spec, int argc, char **argv, bool adds
     } else if (code == EXIT_DONE && count > 0) {
         code = change(&command, view.app, users, count, adds);
     } else if (code == EXIT_DONE) {
-        put(&command, view.app);
+        put(&command, view.app, NULL);
     }
     app_view_fini(&view);
     return command_end(&command, code);

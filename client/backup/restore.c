@@ -258,6 +258,7 @@ bool backup_restore(struct backup_job *job)
         return false;
     }
     describe_plan(&r);
+    restore_summarise(&r);
     const json_t *existing = json_object_get(job->result, "existing");
     const size_t count = json_array_size(existing);
     if (q->dry_run) {

@@ -10,6 +10,7 @@
 
 #include "client/backup/repository.h"
 #include "fly/v1/standby.pb-c.h"
+#include "proto/model/summary/stored.h"
 
 /* An app whose volumes the restore writes. */
 struct restore_hold {
@@ -38,7 +39,8 @@ struct restoring {
     Fly__V1__VolumesReply placed; /* the volumes that this restore has written */
     struct restore_hold **holds;
     size_t n_holds;
-    json_t *restored; /* arrays of texts */
+    struct summary_stored *summaries; /* for each app of the plan */
+    json_t *restored;                 /* arrays of texts */
     json_t *problems;
 };
 
@@ -124,6 +126,11 @@ bool restore_volume(struct restoring *r, size_t index, uint32_t slice);
 /* Sends each process whose host was given up to the host that now has all of its volumes. This is
  * for the apps that the request concerns and that the plan does not replace. Notes the outcome. */
 void restore_rehome(struct restoring *r);
+
+/* restore_summary.c. Shows what the plan changes, and adds that to the result. */
+void restore_summarise(struct restoring *r);
+/* For the history of an app of the plan. */
+Fly__V1__AppSummary *restore_summary_of(const struct restoring *r, const Fly__V1__SavedApp *saved);
 
 /* restore_apps.c. With its volumes. Notes the outcome. */
 void restore_app(struct restoring *r, const Fly__V1__SavedApp *saved);

@@ -143,6 +143,7 @@ static const Fly__V1__ChangeAppReply *submit(struct app_restore *a, bool dry_run
     settings.stopped = settings.stopped || a->lost != NULL;
     a->rollout.release = a->app->current;
     a->rollout.what = backup_text(a->r->job, "restored from backup %s", a->r->backup->id);
+    a->rollout.summary = restore_summary_of(a->r, a->saved);
     a->request.name = a->app->name;
     a->request.owner = a->app->owner;
     a->request.change = FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;

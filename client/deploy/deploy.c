@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/summary_print.h"
 #include "client/compose/compose.h"
 #include "client/deploy/deploy_options.h"
 #include "client/deploy/deploy_packages.h"
@@ -72,12 +73,17 @@ static void doubt_failover(struct command *command)
     rpc_reply_fini(&reply);
 }
 
-void deploy_choose_failover(struct deploy *d)
+void deploy_take_failover(struct deploy *d)
 {
     if (d->failover_given) {
         d->target.failover = d->failover;
         d->target.failover_s = d->failover_s;
     }
+}
+
+void deploy_choose_failover(struct deploy *d)
+{
+    deploy_take_failover(d);
     if (d->target.failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
         doubt_failover(&d->command);
     }
@@ -183,10 +189,47 @@ static bool is_project(const struct deploy *d)
     return false;
 }
 
+json_t *deploy_summary_unknown(void)
+{
+    json_t *summary = shape_summary_empty();
+
+    shape_summary_limit(summary, "the app was not read, so it is not known what a deploy changes");
+    return summary;
+}
+
+/* A plan reads no values. */
+static void assume_secrets(struct deploy *d)
+{
+    for (size_t i = 0; i < d->secret_count; i++) {
+        Fly__V1__Variable secret = FLY__V1__VARIABLE__INIT;
+        const size_t size = strcspn(d->secrets[i], "=");
+        secret.name = memcpy(deploy_allocate(size + 1), d->secrets[i], size);
+        secret.value = (char *)(uintptr_t) "<secret>";
+        secret.secret = true;
+        variables_replace(&d->plan.input.program.variables, &secret);
+    }
+}
+
+static json_t *summarise_plan(struct deploy *d)
+{
+    struct deploy_target *t = &d->target;
+
+    assume_secrets(d);
+    deploy_plan_take_variables(&d->plan, &d->command);
+    deploy_processes_outline(t, &d->plan);
+    deploy_inherit_variables(&d->inherit);
+    (void)fly_copy_string(t->of.region, sizeof t->of.region, d->plan.input.region);
+    deploy_take_failover(d);
+    json_t *summary = deploy_target_summarise_plan(t, deploy_processes_complete, &d->plan);
+    shape_summary_extend(summary, t->ignored);
+    return summary;
+}
+
 /* It works without a cluster too. */
 static int show_plan(struct deploy *d)
 {
-    (void)deploy_look_up(d);
+    const bool found = deploy_look_up(d);
+
     if (is_project(d)) {
         return DEPLOY_OTHER_KIND;
     }
@@ -195,15 +238,19 @@ static int show_plan(struct deploy *d)
     if (code != EXIT_DONE) {
         return code;
     }
-    deploy_inherit_variables(&d->inherit);
     deploy_volumes_say_plan(&d->target);
+    json_t *summary = found ? summarise_plan(d) : deploy_summary_unknown();
     if ((d->plan.app.kind == APP_IMAGE || d->plan.app.kind == APP_BUILD) &&
         d->target.live == NULL) {
         command_say(&d->command, "a plan does not read the image: any VOLUME path of it %s",
                     d->plan.input.count > 1 ? "is temporary, because of the several replicas"
                                             : "gets a volume");
     }
-    deploy_plan_put(&d->plan, &d->command);
+    deploy_plan_put(&d->plan, &d->command, summary);
+    if (!d->command.json && d->target.live != NULL) {
+        summary_put(summary);
+    }
+    json_decref(summary);
     return EXIT_DONE;
 }
 
@@ -324,7 +371,6 @@ static void reset_plan(struct deploy *d, const struct initial *initial)
     *plan = initial->plan;
     plan->options = json_deep_copy(initial->plan.options);
     plan->kept = json_array();
-    plan->dropped = json_array();
     variables_copy(&plan->input.program.variables, &initial->plan.input.program.variables);
     app_init(&plan->app);
     deploy_plan_detect(plan);

@@ -260,6 +260,30 @@ void deploy_inherit_image_command(struct deploy_inherit *in)
 
 /* --- environment variables --- */
 
+/* The variables of the app's files that `flyrpc env set` overrides. */
+static void note_overridden(const struct deploy_inherit *in)
+{
+    struct deploy_target *t = in->target;
+    const struct variables *before = &t->previous->variables;
+    char text[RPC_TEXT_SIZE];
+    const char *name = NULL;
+    const json_t *value = NULL;
+
+    json_object_foreach(t->current != NULL ? in->plan->app.env : NULL, name, value)
+    {
+        const Fly__V1__Variable *set = variables_get(before, name);
+        if (set != NULL && !set->secret && persistent_has(before, name) &&
+            strcmp(set->value, json_string_value(value)) != 0) {
+            (void)snprintf(text, sizeof text,
+                           "the value of %s from `flyrpc env set` takes precedence over the one in "
+                           "the app's files",
+                           name);
+            command_say(t->command, "%s", text);
+            deploy_target_ignore(t, "variable", name, text);
+        }
+    }
+}
+
 int deploy_inherit_secrets(struct deploy_inherit *in)
 {
     static struct secrets_process live[DEPLOY_PROCESSES_MAX];
@@ -291,10 +315,15 @@ int deploy_inherit_secrets(struct deploy_inherit *in)
                         "ordinary variable, which the next deploy drops; --secret keeps it secret",
                         name);
         } else if (in_file != NULL && strcmp(in_file, json_string_value(value)) != 0) {
-            command_say(t->command,
-                        "the secret %s takes precedence over its value in the app's files", name);
+            char text[RPC_TEXT_SIZE];
+            (void)snprintf(text, sizeof text,
+                           "the secret %s takes precedence over its value in the app's files",
+                           name);
+            command_say(t->command, "%s", text);
+            deploy_target_ignore(t, "variable", name, text);
         }
     }
+    note_overridden(in);
     for (size_t i = 0; i < json_array_size(change.notes); i++) {
         command_say(t->command, "%s", json_string_value(json_array_get(change.notes, i)));
     }
@@ -307,9 +336,6 @@ void deploy_inherit_variables(struct deploy_inherit *in)
     struct deploy_target *r = in->target;
     struct variables *now = &plan->input.program.variables;
     const struct variables *before = &r->previous->variables;
-    /* --plan does not read the image, which may set a variable */
-    const bool unread =
-        in->only_plan && (plan->app.kind == APP_IMAGE || plan->app.kind == APP_BUILD);
 
     for (size_t i = 0; i < now->count; i++) {
         const Fly__V1__Variable *old = variables_get(before, now->list[i]->name);
@@ -325,17 +351,4 @@ void deploy_inherit_variables(struct deploy_inherit *in)
     }
     const struct secrets_process first = {.name = "", .program = &plan->input.program};
     (void)service_secrets_write(&in->secrets, &first, 1);
-    for (size_t i = 0; r->current != NULL && i < before->count; i++) {
-        const char *name = before->list[i]->name;
-        if (!unread && variables_get(now, name) == NULL &&
-            json_object_get(plan->app.env, name) == NULL && !persistent_is_internal(name)) {
-            (void)json_array_append_new(plan->dropped, json_string(name));
-            command_say(r->command, "the new release drops the environment variable %s", name);
-        }
-    }
-    if (json_array_size(plan->dropped) > 0) {
-        command_say(
-            r->command,
-            "hint: --env applies to one release only; `flyrpc env set`, [env] and secrets persist");
-    }
 }

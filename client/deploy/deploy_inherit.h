@@ -32,8 +32,7 @@ void deploy_inherit_image_command(struct deploy_inherit *in);
 /* Before deploy_inherit_variables: says which secrets the deploy replaces or sets aside. Returns an
  * exit code, and has shown any failure. */
 int deploy_inherit_secrets(struct deploy_inherit *in);
-/* Adds the app's persistent variables to each process, and names the environment variables that the
- * new release drops. */
+/* Adds the app's persistent variables to each process. */
 void deploy_inherit_variables(struct deploy_inherit *in);
 
 #endif

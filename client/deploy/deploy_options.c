@@ -307,7 +307,6 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
     d->compose = json_object();
     d->plan.options = json_object();
     d->plan.kept = json_array();
-    d->plan.dropped = json_array();
     d->inherit = (struct deploy_inherit){.plan = &d->plan,
                                          .target = &d->target,
                                          .unset = json_object(),

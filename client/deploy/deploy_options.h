@@ -37,7 +37,10 @@ int deploy_app(struct deploy *d);
 bool deploy_look_up(struct deploy *d);
 /* Starts d->target.of anew, with the source and the region. */
 void deploy_describe_source(struct deploy *d);
-/* Applies --failover. */
+/* Both apply --failover. The second also warns if the cluster cannot fail over yet. */
+void deploy_take_failover(struct deploy *d);
 void deploy_choose_failover(struct deploy *d);
+/* The summary of a plan for which the app could not be read. The caller owns it. */
+json_t *deploy_summary_unknown(void);
 
 #endif

@@ -11,6 +11,7 @@
 #include "client/deploy/deploy_target.h"
 #include "client/deploy/packages/plan_lines.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/lib/scratch.h"
 #include "client/redeploy/file_settings.h"
 #include "client/redeploy/publishing.h"
@@ -153,7 +154,7 @@ static void put_lines(const char *label, json_t *lines)
     json_decref(lines);
 }
 
-static void put_plan_json(const struct deploy_plan *plan)
+static void put_plan_json(const struct deploy_plan *plan, json_t *summary)
 {
     const struct launch_input *input = &plan->input;
     const struct app *app = &plan->app;
@@ -166,7 +167,7 @@ static void put_plan_json(const struct deploy_plan *plan)
         FLY_CHECK(json_array_append_new(names, json_string(name)) == 0);
     }
     json_t *all = json_pack(
-        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:O,s:o,s:o,s:"
+        "{s:s,s:s,s:s?,s:s?,s:s?,s:s?,s:s?,s:i,s:i,s:s?,s:s,s:i,s:I,s:i,s:o,s:O,s:O,s:o,s:o,s:o,s:"
         "O,s:i,s:o,s:b}",
         "name", input->name, "found", app->why, "start", app->start[0] != '\0' ? app->start : NULL,
         "site", app->kind == APP_SITE ? app->site : NULL, "image",
@@ -177,15 +178,15 @@ static void put_plan_json(const struct deploy_plan *plan)
         input->program.workload.health[0] != '\0' ? input->program.workload.health : NULL, "region",
         input->region, "cores", (int)input->cores, "memory_bytes", (json_int_t)input->memory_bytes,
         "count", (int)input->count, "variables", names, "notes", app->notes, "kept", plan->kept,
-        "dropped_variables", plan->dropped, "mounts", describe_mounts(&input->program.volumes),
-        "links", describe_links(&input->program.links), "processes", plan->processes, "sleep_ms",
-        (int)input->program.workload.sleep_ms, "publish",
+        "dropped_variables", shape_summary_names(summary, SUMMARY_REMOVED, "variable"), "mounts",
+        describe_mounts(&input->program.volumes), "links", describe_links(&input->program.links),
+        "processes", plan->processes, "sleep_ms", (int)input->program.workload.sleep_ms, "publish",
         publishing_list_of(&input->program.workload), "private",
         input->program.workload.unpublished);
     (void)json_object_set_new(all, "file_settings", file_settings_describe(app));
     (void)shape_reservation(all, VM_SIZE_RESERVATION(input));
     deploy_source_put_plan(&plan->source, all);
-    command_put_json(all);
+    command_put_json(shape_summary_into(all, summary));
 }
 
 static void put_process(const json_t *process)
@@ -224,7 +225,7 @@ static void put_replicas(const struct launch_input *input)
     command_put_line("replicas", text);
 }
 
-void deploy_plan_put(const struct deploy_plan *plan, const struct command *command)
+void deploy_plan_put(const struct deploy_plan *plan, const struct command *command, json_t *summary)
 {
     const struct app *app = &plan->app;
     char text[COMMAND_SIZE_TEXT + 64];
@@ -232,7 +233,7 @@ void deploy_plan_put(const struct deploy_plan *plan, const struct command *comma
     json_t *entry = NULL;
 
     if (command->json) {
-        put_plan_json(plan);
+        put_plan_json(plan, summary);
         return;
     }
     command_put_line("name", plan->input.name);

@@ -10,17 +10,16 @@
 #include "client/spec/launch_options.h"
 
 struct deploy_plan {
-    struct launch_input input; /* begins with what the command line says */
-    const char *branch;        /* of the repository; NULL: not told */
-    bool isolated;             /* somebody else wrote what it is made of */
-    const char *source_kind;   /* if isolated: "directory" or "image"; NULL: a git URL */
-    json_t *options;           /* given explicitly, now or earlier (client/redeploy/record.h) */
-    json_t *build_args;        /* of --build-arg; NULL: none */
-    json_t *kept;              /* array: what the previous release contributes, for people */
-    json_t *dropped;   /* array: the names of environment variables that the new release lacks */
-    json_t *processes; /* array: the other processes, as --plan --json shows them */
-    bool named;        /* by --name or by a file, and not after its source */
-    bool renamed;      /* --name differs from the name that it would have had */
+    struct launch_input input;   /* begins with what the command line says */
+    const char *branch;          /* of the repository; NULL: not told */
+    bool isolated;               /* somebody else wrote what it is made of */
+    const char *source_kind;     /* if isolated: "directory" or "image"; NULL: a git URL */
+    json_t *options;             /* given explicitly, now or earlier (client/redeploy/record.h) */
+    json_t *build_args;          /* of --build-arg; NULL: none */
+    json_t *kept;                /* array: what the previous release contributes, for people */
+    json_t *processes;           /* array: the other processes, as --plan --json shows them */
+    bool named;                  /* by --name or by a file, and not after its source */
+    bool renamed;                /* --name differs from the name that it would have had */
     struct fly_error undetected; /* why the files give no way to start it */
     int64_t worker_after_ms;     /* as in deploy_target.h */
     struct deploy_source source;
@@ -44,8 +43,9 @@ void deploy_plan_mount(struct deploy_plan *plan);
 /* Fills the rest, once `options` is complete. `first`: the app has no release yet. Calls
  * command_usage if there is nothing to start. */
 void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool first);
-/* Shows it on stdout. */
-void deploy_plan_put(const struct deploy_plan *plan, const struct command *command);
+/* Shows it on stdout. With --json it includes the summary (client/lib/output/shape_summary.h). */
+void deploy_plan_put(const struct deploy_plan *plan, const struct command *command,
+                     json_t *summary);
 /* Adds the variables of [env] and [cron] to the program's. */
 void deploy_plan_take_variables(struct deploy_plan *plan, const struct command *command);
 /* A command as the arguments of an image's entry point. `words` has room for WORKLOAD_WORDS_MAX.

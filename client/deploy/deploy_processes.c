@@ -2,9 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "client/deploy/deploy_volumes.h"
 #include "client/lib/output/shape_size.h"
+#include "client/redeploy/outline.h"
 #include "client/redeploy/publishing.h"
 #include "proto/base/check.h"
 
@@ -88,10 +89,6 @@ static void plan_other(struct deploy_target *t, const struct deploy_plan *plan, 
     FLY_CHECK(json_object_set_new(complete, "publish", publishing_list(&tables.published)) == 0);
     FLY_CHECK(json_array_append_new(plan->processes, complete) == 0);
     app_fini(&tables);
-    if (live == NULL && t->live != NULL) {
-        command_say(t->command, "the process %s is new, and gets %u replica%s", name, p->count,
-                    p->count == 1 ? "" : "s");
-    }
 }
 
 /* The default memory limit of an image that the app does not run yet. As for a Compose service, it
@@ -136,13 +133,6 @@ int deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan)
     json_object_foreach(plan->app.processes, name, declared)
     {
         plan_other(t, plan, name, declared, image_limit);
-    }
-    for (size_t i = 1; t->live != NULL && i < t->live->n_processes; i++) {
-        name = t->live->processes[i]->name;
-        if (json_object_get(plan->app.processes, name) == NULL &&
-            strcmp(name, t->processes[0].name) != 0) {
-            command_say(t->command, "the new release removes the process %s", name);
-        }
     }
     return code;
 }
@@ -269,7 +259,6 @@ static void pack_image(struct deploy_target *t, const struct deploy_plan *plan,
 static void mount(const struct deploy_target *t, const struct deploy_process *p,
                   const json_t *mounts, struct program *program)
 {
-    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
     struct vm_volumes *volumes = &program->volumes;
 
     for (size_t i = 0; i < json_array_size(mounts); i++) {
@@ -283,16 +272,6 @@ static void mount(const struct deploy_target *t, const struct deploy_process *p,
     }
     program->workload.volumes = volumes->list;
     program->workload.n_volumes = volumes->count;
-    for (size_t i = 0; live != NULL && i < live->n_volumes; i++) {
-        bool stays = deploy_volumes_is_for_image(t, p, live->volumes[i]);
-        for (size_t k = 0; k < volumes->count; k++) {
-            stays = stays || strcmp(volumes->list[k]->name, live->volumes[i]) == 0;
-        }
-        if (!stays) {
-            command_say(t->command, "the process %s no longer mounts volume '%s'; its data stays",
-                        p->name, live->volumes[i]);
-        }
-    }
 }
 
 static void write_scripts(struct deploy_target *t, const struct deploy_plan *plan, bool installs)
@@ -340,6 +319,63 @@ void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan)
                        json_object_get(json_array_get(plan->processes, i - 1), "publish"));
     }
     write_scripts(t, plan, true);
+}
+
+void deploy_processes_outline(struct deploy_target *t, struct deploy_plan *plan)
+{
+    struct program *first = &plan->input.program;
+
+    first->workload.links = first->links.list;
+    first->workload.n_links = first->links.count;
+    for (size_t i = 1; i < t->process_count; i++) {
+        struct deploy_process *p = &t->processes[i];
+        const json_t *declared = json_array_get(plan->processes, i - 1);
+        p->program = p->files = derive(first);
+        mount(t, p, json_object_get(declared, "mounts"), p->program);
+        if (!first->workload.unpublished) {
+            publishing_set(&p->program->workload, json_object_get(declared, "publish"));
+        }
+    }
+}
+
+/* A further process gets the volumes of its image's paths again. */
+static void keep_image_volumes(Fly__V1__Workload *w, const Fly__V1__Workload *live)
+{
+    Fly__V1__Volume **list = deploy_allocate((w->n_volumes + live->n_volumes + 1) * sizeof(void *));
+    size_t count = 0;
+
+    for (; count < w->n_volumes; count++) {
+        list[count] = w->volumes[count];
+    }
+    for (size_t i = 0; i < live->n_volumes; i++) {
+        if (image_volume_is(live, live->volumes[i]) &&
+            image_volume_covering(w, live->volumes[i]->path) == NULL) {
+            list[count++] = live->volumes[i];
+        }
+    }
+    w->volumes = list;
+    w->n_volumes = count;
+}
+
+void deploy_processes_complete(void *user, size_t index, struct summary_process *planned,
+                               const struct summary_process *live, json_t *limits)
+{
+    const struct deploy_plan *plan = user;
+    const struct app *app = &plan->app;
+    const char *own =
+        index > 0 ? string_of(json_array_get(plan->processes, index - 1), "image") : NULL;
+    const char *name = own != NULL ? own : app->kind == APP_IMAGE ? app->image : NULL;
+    const struct outline_image image = {
+        name != NULL || app->kind == APP_BUILD,
+        name != NULL && strchr("./", name[0]) == NULL && access(name, F_OK) != 0 ? name : NULL};
+    struct outline *o = deploy_allocate(sizeof *o);
+
+    outline_program(o, planned, live, image, limits);
+    if (index > 0) {
+        keep_image_volumes(&o->workload, live->workload);
+    } else if (o->workload.port == 0 && !app->worker) { /* the image or the site has it */
+        o->workload.port = live->workload->port;
+    }
 }
 
 void deploy_processes_add_release_command(struct deploy_target *t, const struct deploy_plan *plan)

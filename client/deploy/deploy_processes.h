@@ -14,6 +14,10 @@
 int deploy_processes_plan(struct deploy_target *t, struct deploy_plan *plan);
 /* Packs the programs of all processes, and builds their images. May call command_usage. */
 void deploy_processes_pack(struct deploy_target *t, struct deploy_plan *plan);
+/* For a plan, instead: gives each process what the files say without an image or an archive. */
+void deploy_processes_outline(struct deploy_target *t, struct deploy_plan *plan);
+/* Completes such a process. `user` is the plan. */
+deploy_outline deploy_processes_complete;
 /* Adds the release command, once the main process has all its variables. */
 void deploy_processes_add_release_command(struct deploy_target *t, const struct deploy_plan *plan);
 /* Writes the start scripts again, after t->installs has changed. */

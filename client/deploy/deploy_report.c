@@ -6,10 +6,13 @@
 
 #include "client/apps/app_address.h"
 #include "client/cli/print.h"
+#include "client/cli/summary_print.h"
 #include "client/command/vm/launch_wait.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_app.h"
+#include "client/spec/cluster_version.h"
 #include "proto/base/clock.h"
+#include "proto/model/software.h"
 
 enum {
     ROUTE_MS = 5000, /* for the edge to hear that replicas have started or ended */
@@ -67,6 +70,77 @@ static bool was_started(const struct deploy_target *t, const Fly__V1__Vm *vm)
     const Fly__V1__Vm *before = is_healthy(vm) ? find(t->view.status, vm->id) : NULL;
 
     return is_healthy(vm) && (before == NULL || before->turn != vm->turn);
+}
+
+/* --- the summary --- */
+
+void deploy_report_summary(const struct deploy_target *t)
+{
+    if (t->live == NULL) {
+        return;
+    }
+    json_t *dropped = shape_summary_names(t->summary, SUMMARY_REMOVED, "variable");
+    summary_say(t->command, t->summary);
+    if (json_array_size(dropped) > 0 && t->what[0] == '\0' && !app_service_is_project(t->live)) {
+        command_say(
+            t->command,
+            "hint: --env applies to one release only; `flyrpc env set`, [env] and secrets persist");
+    }
+    json_decref(dropped);
+}
+
+/* The caller owns it. */
+static json_t *whole_summary(const struct deploy_target *t)
+{
+    json_t *whole = shape_summary_empty();
+
+    shape_summary_extend(whole, t->summary);
+    shape_summary_extend(whole, t->ignored);
+    return whole;
+}
+
+/* A cluster that is older than 0.14.0 has no summaries in its history, and refuses this. */
+static void complete_history(const struct deploy_target *t)
+{
+    Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
+    struct summary_stored *stored = deploy_allocate(sizeof *stored);
+    json_t *whole = whole_summary(t);
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    shape_summary_store(whole, stored);
+    request.name = (char *)(uintptr_t)t->name;
+    request.owner = (char *)(uintptr_t)t->owner;
+    request.change = FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY;
+    request.any_revision = true;
+    request.number = t->of.number;
+    request.summary = &stored->pb;
+    if (!cluster_version_below(t->command, SOFTWARE_DATA_SAFETY) &&
+        app_try_change(t->command, &request, &reply, &failure) != FLY_OK) {
+        command_say(t->command, "the app's history does not name these files: %s", failure.message);
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
+    json_decref(whole);
+}
+
+/* Returns whether the summary has got more entries. */
+static bool report_files(struct deploy_target *t)
+{
+    const json_t *entries = json_object_get(t->summary, SUMMARY_KEY);
+    const size_t before = json_array_size(entries);
+
+    if (t->merges != NULL) {
+        const struct merges_target merges = deploy_target_merges(t);
+        merges_report(&merges, t->merges, t->detaches, t->summary);
+        t->merges = NULL;
+    }
+    return json_array_size(entries) > before;
+}
+
+void deploy_report_files(struct deploy_target *t)
+{
+    (void)report_files(t);
 }
 
 /* --- success --- */
@@ -167,7 +241,9 @@ static void put_json(const struct deploy_target *t, const Fly__V1__AppStatus *no
     if (t->detaches) {
         (void)json_object_set_new(result, "detached", json_true());
     }
-    command_put_json(result);
+    json_t *summary = whole_summary(t);
+    command_put_json(shape_summary_into(result, summary));
+    json_decref(summary);
 }
 
 static void put_replicas(const struct deploy_target *t, const Fly__V1__AppStatus *now)
@@ -220,6 +296,9 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     t->name);
     }
     t->detaches = false; /* the change has ended */
+    if (report_files(t)) {
+        complete_history(t);
+    }
     const Fly__V1__AppStatus *named = wait_for_name(t->command, now, &later);
     app_address(t->command, named, address);
     app_say_address_warnings(t->command, named);
@@ -240,10 +319,11 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
     app_view_fini(&later);
 }
 
-void deploy_report_detached(const struct deploy_target *t, uint32_t number)
+void deploy_report_detached(struct deploy_target *t, uint32_t number)
 {
     char text[64];
 
+    deploy_report_files(t);
     if (t->command->json) {
         put_json(t, NULL, number, "", 0, 0);
         return;

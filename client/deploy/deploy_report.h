@@ -11,10 +11,14 @@ bool deploy_report_has_exited(const Fly__V1__Vm *vm);
 /* The id of a replica that is stopping on a reachable host; NULL: there is none. */
 const char *deploy_report_find_stopping(const Fly__V1__AppStatus *now);
 
+/* Shows t->summary, unless the whole app is new. */
+void deploy_report_summary(const struct deploy_target *t);
+/* Once for each rollout: shows what it did with mounted files, and adds that to t->summary. */
+void deploy_report_files(struct deploy_target *t);
 /* Waits until the edge routes to the new replicas and not to the old ones, and prints the result.
  */
 void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, uint32_t number);
-void deploy_report_detached(const struct deploy_target *t, uint32_t number);
+void deploy_report_detached(struct deploy_target *t, uint32_t number);
 /* These two show the cause with the end of a replica's log, and return the exit code. */
 int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *failed,
                           bool command_output_shown);

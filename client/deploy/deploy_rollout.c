@@ -3,13 +3,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/summary_print.h"
 #include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_stage.h"
 #include "client/deploy/deploy_volumes.h"
 #include "client/deploy/deploy_watch.h"
+#include "client/redeploy/persistent.h"
+#include "client/spec/cluster_version.h"
 #include "client/trash/databases.h"
-#include "client/trash/merges.h"
+#include "proto/model/software.h"
 
 enum { CONFLICT_PAUSE_MS = 100 };
 
@@ -72,6 +75,33 @@ static bool has_completed_service(const struct deploy_target *t)
     return false;
 }
 
+/* Only a deploy from the source starts a service that the user has stopped, and that the change
+ * leaves as it is. */
+static bool stays_stopped(const struct deploy_target *t, const struct deploy_process *p)
+{
+    const Fly__V1__AppProcess *live = deploy_target_live(t, p->name);
+
+    return t->what[0] != '\0' && t->service == NULL && live != NULL && live->stopped &&
+           p->program != NULL && strcmp(live->digest, p->digest) == 0;
+}
+
+/* A request for no particular service would start every stopped and completed one. */
+static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
+{
+    char **names = (char **)deploy_allocate(t->process_count * sizeof(char *));
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->process_count; i++) {
+        if (!t->processes[i].rests && !stays_stopped(t, &t->processes[i])) {
+            names[count++] = t->processes[i].name;
+        }
+    }
+    if (count < t->process_count) {
+        request->services = names;
+        request->n_services = count;
+    }
+}
+
 static int scale(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_START);
@@ -97,6 +127,8 @@ static int scale(struct deploy_target *t)
     if (request.n_counts > 0 && app_service_is_project(t->live)) {
         request.services = scaled;
         request.n_services = request.n_counts;
+    } else {
+        leave_out_resting(t, &request);
     }
     /* With nothing to do, the cluster only confirms the revision, and adds no event. */
     request.dry_run = request.n_counts == 0 && request.revision != 0 && !t->view.app->unmanaged &&
@@ -110,6 +142,8 @@ static int scale(struct deploy_target *t)
         deploy_report_done(t, t->view.status, t->live->number);
     } else if (code == EXIT_DONE) {
         Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
+        t->summary = persistent_hold(shape_summary_of_records(t->view.app, app));
+        deploy_report_summary(t);
         databases_warn(t->command, &databases, t->live, app->current);
         code = deploy_watch_scale(t, app);
     }
@@ -153,6 +187,7 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
     int code = place_and_stage(t, request, &staged);
 
     if (code == EXIT_DONE) {
+        deploy_report_summary(t);
         request->dry_run = false;
         request->id = 0;
         request->staged = staged.slices;
@@ -179,78 +214,42 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
     return code;
 }
 
-static void say_changed_services(const struct deploy_target *t)
+static void summarise(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
 {
-    char names[RPC_TEXT_SIZE] = "";
+    struct summary_stored *stored = deploy_allocate(sizeof *stored);
+    json_t *whole = shape_summary_empty();
 
-    for (size_t i = 0; i < t->process_count; i++) {
-        const Fly__V1__AppProcess *live = deploy_target_live(t, t->processes[i].name);
-        const size_t used = strlen(names);
-        if (live == NULL || strcmp(live->digest, t->processes[i].digest) != 0) {
-            (void)snprintf(names + used, sizeof names - used, "%s%s", used > 0 ? ", " : "",
-                           t->processes[i].name);
-        }
+    t->summary = persistent_hold(deploy_target_summarise(t, request));
+    shape_summary_extend(whole, t->summary);
+    shape_summary_extend(whole, t->ignored);
+    shape_summary_store(whole, stored);
+    json_decref(whole);
+    /* An older node would show it to every user. */
+    if (!cluster_version_below(t->command, SOFTWARE_DATA_SAFETY)) {
+        request->rollout->summary = &stored->pb;
     }
-    command_say(t->command, "new or changed services: %s", names[0] != '\0' ? names : "none");
-}
-
-/* A request for no particular service would run every completed one again. */
-static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
-{
-    char **names = (char **)deploy_allocate(t->process_count * sizeof(char *));
-    size_t count = 0;
-
-    for (size_t i = 0; i < t->process_count; i++) {
-        if (!t->processes[i].rests) {
-            names[count++] = t->processes[i].name;
-        }
-    }
-    if (count < t->process_count) {
-        request->services = names;
-        request->n_services = count;
-    }
-}
-
-static struct merges_target describe_merges(const struct deploy_target *t)
-{
-    struct merges_process *processes = deploy_allocate(t->process_count * sizeof *processes);
-
-    for (size_t i = 0; i < t->process_count; i++) {
-        const struct deploy_process *p = &t->processes[i];
-        processes[i] = (struct merges_process){p->name, &p->program->workload, p->slice};
-    }
-    return (struct merges_target){.command = t->command,
-                                  .name = t->name,
-                                  .owner = t->owner,
-                                  .processes = processes,
-                                  .process_count = t->process_count,
-                                  .is_new = t->live == NULL};
 }
 
 static int deploy(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY);
-    struct merges_target merges = {.process_count = 0};
-    json_t *reports = NULL;
     int code = deploy_volumes_locate(t);
 
     code = code == EXIT_DONE && t->build != NULL ? t->build(t->user) : code;
     if (code == EXIT_DONE) {
+        const struct merges_target merges = deploy_target_merges(t);
         request.rollout = deploy_spec_rollout(t);
         request.recreate = t->recreates;
         leave_out_resting(t, &request);
-        if (app_service_is_project(request.rollout->release) && t->live != NULL) {
-            say_changed_services(t);
-        }
-        merges = describe_merges(t);
-        reports = merges_before(&merges);
+        summarise(t, &request);
+        t->merges = persistent_hold(merges_before(&merges));
         code = start(t, &request);
     }
     if (code == EXIT_DONE) {
         code = deploy_watch_rollout(t, request.id);
-        merges_report(&merges, reports, t->detaches);
+        deploy_report_files(t);
     }
-    json_decref(reports);
+    t->merges = NULL;
     return code;
 }
 
@@ -315,9 +314,7 @@ int deploy_rollout_run(struct deploy_target *t)
     }
     refuse_volume_conflicts(t);
     t->command->session.patient = true; /* an edge that is gone may be restarting */
-    if (t->live != NULL && t->view.app->stopped) {
-        command_say(t->command, "%s is stopped, and this command starts it", t->name);
-    }
+    t->summary = NULL;
     const int code = is_live(t) ? scale(t) : deploy(t);
     if (code != DEPLOY_CONFLICT) {
         return code;

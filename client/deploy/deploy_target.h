@@ -11,6 +11,8 @@
 #include "client/deploy/deploy_releases.h"
 #include "client/redeploy/image_volumes.h"
 #include "client/redeploy/service_secrets.h"
+#include "client/trash/merges.h"
+#include "proto/model/summary/summary.h"
 
 enum {
     DEPLOY_START_MS = 60000, /* until a replica must be healthy, without --timeout */
@@ -20,7 +22,7 @@ enum {
 
 /* A service's environment variable that stands for its folder in its digest. The folder may also
  * have data that only seeds a new volume, and whose absence must not restart the service. */
-#define DEPLOY_FILES_VARIABLE "FLYLIGHT_FILES"
+#define DEPLOY_FILES_VARIABLE SUMMARY_FILES_VARIABLE
 
 struct deploy_process {
     char name[DEPLOY_PROCESS_NAME_SIZE];
@@ -81,6 +83,11 @@ struct deploy_target {
      * rollout sets `is_worker` and shows no failure. */
     int64_t worker_after_ms;
     bool is_worker;
+
+    /* Summaries, as in client/lib/output/shape_summary.h. Each may be NULL. */
+    json_t *ignored; /* edits without effect, which the command has already mentioned */
+    json_t *summary; /* of the change that the cluster was given */
+    json_t *merges;  /* from merges_before, until the rollout's files are reported */
 };
 
 #define DEPLOY_SINGLE_HOST_OPTION(key)                                                             \
@@ -135,5 +142,17 @@ int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *
                                struct secrets_process live[static DEPLOY_PROCESSES_MAX]);
 /* A process of the live release; NULL: it has none of this name. */
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
+
+/* The wanted release, for merges.h. */
+struct merges_target deploy_target_merges(const struct deploy_target *t);
+/* Notes an edit that has no effect on the main process. */
+void deploy_target_ignore(struct deploy_target *t, const char *kind, const char *name,
+                          const char *text);
+/* These two return summaries, which the caller owns. The first is that of a DEPLOY request. */
+json_t *deploy_target_summarise(struct deploy_target *t, const Fly__V1__ChangeAppRequest *request);
+/* Completes the process with this index from its live version (client/redeploy/outline.h). */
+typedef void deploy_outline(void *user, size_t index, struct summary_process *planned,
+                            const struct summary_process *live, json_t *limits);
+json_t *deploy_target_summarise_plan(struct deploy_target *t, deploy_outline *outline, void *user);
 
 #endif

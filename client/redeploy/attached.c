@@ -74,15 +74,15 @@ static void keep_volumes(const struct attached *a, struct vm_volumes *volumes,
         } else if (same < given) {
             Fly__V1__Volume *volume = volumes->list[same];
             volume->size_bytes = volume->size_bytes != 0 ? volume->size_bytes : old->size_bytes;
-            if (same >= a->flag_volumes) { /* only --volume changes the mode */
+            if (same >= a->flag_volumes || !vm_volumes_states_mode(volumes->given[same])) {
                 volume->read_only = old->read_only;
             }
         } else if (unmounted[i] || other < a->flag_volumes) {
             (void)json_array_append_new(
                 a->notes,
-                json_sprintf("the new release does not mount volume '%s' at %s; its data stays: to "
-                             "undo this, run `flyrpc rollback %s` or deploy with --volume %s:%s",
-                             old->name, old->path, a->app, old->name, old->path));
+                json_sprintf("to mount volume '%s' again, run `flyrpc rollback %s` or deploy with "
+                             "--volume %s:%s",
+                             old->name, a->app, old->name, old->path));
         } else if (other < given) {
             command_usage("[mounts] puts volume '%s' at %s, where the app has volume '%s': add "
                           "--unmount %s to replace it",

@@ -10,6 +10,7 @@
  *   files             the names that the content of mounted secrets and configs refers to
  *   later             other names whose references only a deploy can fill
  *   image             what identifies an image that the project builds
+ *   from_image        " PATH LANG ": the variables that only the image sets, for plans
  *   ends              the first release in which the service was seen to run to completion
  */
 #ifndef FLY_CLIENT_REDEPLOY_FILLED_H
@@ -18,6 +19,8 @@
 #include <jansson.h>
 
 #include "client/spec/launch_options.h"
+
+#define FILLED_FROM_IMAGE "from_image"
 
 /* JSON values that these functions return last until the process ends. */
 

@@ -146,7 +146,7 @@ static int by_port(const void *a, const void *b)
 }
 
 /* The workload borrows memory that lasts until the process ends. */
-static void set_ports(Fly__V1__Workload *workload, const struct published *list)
+void publishing_set_ports(Fly__V1__Workload *workload, const struct published *list)
 {
     static struct stored {
         struct stored *next;
@@ -200,7 +200,7 @@ void publishing_apply(json_t *options, struct app *app, Fly__V1__Workload *workl
             app->notes, json_string("the app is private, so the ports of its services are not "
                                     "published"));
     }
-    set_ports(workload, &list);
+    publishing_set_ports(workload, &list);
 }
 
 bool publishing_port_is_unknown(const json_t *options, const struct app *app,
@@ -245,7 +245,7 @@ void publishing_set(Fly__V1__Workload *workload, const json_t *list)
     for (size_t i = 0; i < json_array_size(list); i++) {
         add_text(&ports, "publish", json_string_value(json_array_get(list, i)));
     }
-    set_ports(workload, &ports);
+    publishing_set_ports(workload, &ports);
 }
 
 uint32_t publishing_first_target(const Fly__V1__Workload *workload)

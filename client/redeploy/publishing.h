@@ -28,6 +28,8 @@ bool publishing_port_is_unknown(const json_t *options, const struct app *app,
 /* The ports as an array of texts, which the caller frees. */
 json_t *publishing_list(const struct published *ports);
 json_t *publishing_list_of(const Fly__V1__Workload *workload);
+/* Copies the ports into the workload, with who may reach them. */
+void publishing_set_ports(Fly__V1__Workload *workload, const struct published *list);
 /* Sets the published ports of another process from such an array. */
 void publishing_set(Fly__V1__Workload *workload, const json_t *list);
 

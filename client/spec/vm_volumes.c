@@ -108,6 +108,17 @@ void vm_volumes_take(struct vm_volumes *volumes, const char *value)
     volumes->list[volumes->count++] = volume;
 }
 
+bool vm_volumes_states_mode(const char *value)
+{
+    for (const char *at = strchr(value, ':'); at != NULL; at = strchr(at + 1, ':')) {
+        if (strcspn(at + 1, ":") == 2 &&
+            (strncmp(at, ":ro", 3) == 0 || strncmp(at, ":rw", 3) == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void vm_volumes_put_options(const struct vm_volumes *volumes)
 {
     for (size_t i = 0; i < volumes->count; i++) {

@@ -24,5 +24,7 @@ struct vm_volumes {
 void vm_volumes_take(struct vm_volumes *volumes, const char *value);
 /* The options, on stderr, for a launch that is to be run again. */
 void vm_volumes_put_options(const struct vm_volumes *volumes);
+/* Whether a valid value of --volume has :ro or :rw. */
+bool vm_volumes_states_mode(const char *value);
 
 #endif

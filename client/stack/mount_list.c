@@ -51,12 +51,19 @@ static json_t *add_volume(const struct stack_service *service, const char *text,
     return add(service, "volume", name, target, read_only);
 }
 
-/* Its name stays the same from one deploy to the next. */
+/* The name stays the same from one deploy to the next. */
+const char *mount_list_anonymous(const struct stack_service *service, const char *target)
+{
+    char name[VOLUME_NAME_SIZE];
+
+    volume_name_from(stack_format("%s_%s_%s", service->stack->app, service->name, target), name);
+    return stack_format("%s", name);
+}
+
 static json_t *add_anonymous(const struct stack_service *service, const char *target,
                              bool read_only)
 {
-    return add_volume(service, stack_format("%s_%s_%s", service->stack->app, service->name, target),
-                      target, read_only);
+    return add(service, "volume", mount_list_anonymous(service, target), target, read_only);
 }
 
 /* An absolute path inside the project, as ${PWD} gives it, is the project's too. */

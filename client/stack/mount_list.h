@@ -17,6 +17,8 @@
 void mount_list_all(const struct stack *stack);
 /* Whether one of the service's mounts has this target. */
 bool mount_list_has(const struct stack_service *service, const char *target);
+/* The name of the volume that the service gets for a mount without a source. */
+const char *mount_list_anonymous(const struct stack_service *service, const char *target);
 /* The part of a clean path below a clean directory: "" for the directory itself, and NULL for a
  * path outside it. */
 const char *mount_path_below(const char *path, const char *directory);

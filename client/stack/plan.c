@@ -4,6 +4,7 @@
 
 #include "client/cli/print.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/redeploy/publishing.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
@@ -113,7 +114,8 @@ static void put_service(const struct stack_service *service)
     json_decref(described);
 }
 
-static void put_json(const struct stack *stack, const char *found, const char *region, json_t *kept)
+static void put_json(const struct stack *stack, const char *found, const char *region, json_t *kept,
+                     json_t *summary)
 {
     json_t *services = json_array();
     json_t *notes = json_copy(stack->notes);
@@ -122,15 +124,16 @@ static void put_json(const struct stack *stack, const char *found, const char *r
         FLY_CHECK(json_array_append_new(services, describe_service(&stack->services[i])) == 0);
     }
     FLY_CHECK(json_array_extend(notes, stack->missing) == 0);
-    command_put_json(json_pack("{s:s,s:s,s:s,s:o,s:O,s:O,s:o,s:O,s:O,s:o}", "name", stack->app,
-                               "found", found, "region", region, "services", services,
-                               "unsupported", stack->unsupported, "missing", stack->missing,
-                               "notes", notes, "host_access", stack->host_access, "kept", kept,
-                               "compose", compose_printable(&stack->project)));
+    command_put_json(shape_summary_into(
+        json_pack("{s:s,s:s,s:s,s:o,s:O,s:O,s:o,s:O,s:O,s:o}", "name", stack->app, "found", found,
+                  "region", region, "services", services, "unsupported", stack->unsupported,
+                  "missing", stack->missing, "notes", notes, "host_access", stack->host_access,
+                  "kept", kept, "compose", compose_printable(&stack->project)),
+        summary));
 }
 
 void stack_plan_put(const struct stack *stack, const struct command *command, const char *region,
-                    json_t *kept)
+                    json_t *kept, json_t *summary)
 {
     const char *found = value_text(json_array_get(stack->project.files, 0));
 
@@ -138,7 +141,7 @@ void stack_plan_put(const struct stack *stack, const struct command *command, co
         found = stack_format("%s, %s", found, value_text(json_array_get(stack->project.files, i)));
     }
     if (command->json) {
-        put_json(stack, found, region, kept);
+        put_json(stack, found, region, kept, summary);
         return;
     }
     command_put_line("name", stack->app);

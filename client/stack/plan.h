@@ -6,6 +6,6 @@
 
 /* `kept` is an array of the settings that come from earlier deploys. */
 void stack_plan_put(const struct stack *stack, const struct command *command, const char *region,
-                    json_t *kept);
+                    json_t *kept, json_t *summary);
 
 #endif

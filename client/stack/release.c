@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/output/shape_summary.h"
 #include "client/redeploy/record.h"
 #include "client/stack/secrets.h"
 #include "client/stack/values.h"
@@ -118,35 +119,6 @@ static void write_record(const struct stack *stack, struct deploy *d, const json
     json_decref(names);
 }
 
-static bool is_mounted(const struct stack *stack, const char *volume)
-{
-    for (size_t i = 0; i < stack->count; i++) {
-        const Fly__V1__Workload *w = stack_workload(&stack->services[i]);
-        for (size_t k = 0; k < w->n_volumes; k++) {
-            if (strcmp(w->volumes[k]->name, volume) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-static void say_removals(const struct stack *stack, const struct deploy_target *t)
-{
-    for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
-        const Fly__V1__AppProcess *live = t->live->processes[i];
-        if (stack_find(stack, live->name) == NULL) {
-            command_say(t->command, "the new release removes the service %s", live->name);
-        }
-        for (size_t k = 0; k < live->n_volumes; k++) {
-            if (!is_mounted(stack, live->volumes[k])) {
-                command_say(t->command, "%s no longer mounts volume '%s'; its data stays",
-                            live->name, live->volumes[k]);
-            }
-        }
-    }
-}
-
 int release_make(const struct stack *stack, struct deploy *d, const json_t *selection)
 {
     struct deploy_target *t = &d->target;
@@ -160,6 +132,6 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
         t->processes[i] = stack->services[i].process;
     }
     deploy_choose_failover(d);
-    say_removals(stack, t);
+    shape_summary_extend(t->ignored, stack->ignored);
     return EXIT_DONE;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/lib/input/template.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/redeploy/filled.h"
 #include "client/redeploy/persistent.h"
 #include "client/stack/values.h"
@@ -12,6 +13,7 @@
 
 /* Beyond this size, a service stores only the templates that a secret fills now. */
 enum { TEMPLATES_BYTES_MAX = 16 << 10 };
+enum { FROM_IMAGE_BYTES_MAX = 2 << 10 };
 
 struct stack_secrets {
     bool was_read;
@@ -155,6 +157,12 @@ static bool check_override(const struct filling *f, const char *name)
         (value[0] != '\0' || (!secret && template != NULL && !template_is_empty(template)))) {
         stack_note(key, "has no effect: the %s takes precedence",
                    secret ? "secret of this name" : "value from `flyrpc env set`");
+        (void)shape_summary_add(
+            key.stack->ignored,
+            (struct summary_entry){SUMMARY_IGNORED, "variable", f->service->name, name,
+                                   .text = NULL},
+            "%s does not get the file's value of %s, because %s takes precedence", f->service->name,
+            name, secret ? "the secret" : "the value from `flyrpc env set`");
     }
     return kept != NULL;
 }
@@ -277,6 +285,20 @@ static void take_given(struct stack *stack, json_t *given)
     }
 }
 
+/* The names of the variables that only the image sets, with a space on both sides of each. */
+static const char *list_from_image(const struct stack_service *service)
+{
+    const struct variables *all = &service->process.program->variables;
+    const char *names = " ";
+
+    for (size_t i = 0; i < all->count && strlen(names) <= FROM_IMAGE_BYTES_MAX; i++) {
+        if (stack_get(SERVICE_KEY(service, "environment", all->list[i]->name)) == NULL) {
+            names = stack_format("%s%s ", names, all->list[i]->name);
+        }
+    }
+    return strlen(names) <= FROM_IMAGE_BYTES_MAX ? names : NULL;
+}
+
 static json_t *make_record(struct stack_service *service, const struct secrets_process *p)
 {
     struct filling f = {.service = service,
@@ -296,6 +318,10 @@ static json_t *make_record(struct stack_service *service, const struct secrets_p
     if (service->image != NULL &&
         strcmp(service_secrets_image(service->image->name), p->image) != 0) {
         (void)json_object_set_new(f.record, "image", json_string(p->image));
+    }
+    if (service->image != NULL) {
+        (void)json_object_set_new(f.record, FILLED_FROM_IMAGE,
+                                  json_string(list_from_image(service)));
     }
     return f.record;
 }
@@ -347,8 +373,10 @@ static bool compare_with_live(const struct stack_secrets *s, const struct deploy
         const json_int_t ends = json_integer_value(json_object_get(before, "ends"));
         (void)json_object_del(before, "ends");
         (void)json_object_del(before, "image");
+        (void)json_object_del(before, FILLED_FROM_IMAGE);
         json_t *templates = persistent_hold(json_copy(now));
         (void)json_object_del(templates, "image");
+        (void)json_object_del(templates, FILLED_FROM_IMAGE);
         if (t->live->processes[i]->completed) {
             (void)json_object_set_new(now, "ends", json_integer(ends > 0 ? ends : t->live->number));
             filled_write(&p->program->variables, now);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/context/context.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/stack/attributes.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
@@ -108,6 +109,25 @@ static void report(json_t *findings, const struct stack_source *source, const ch
     stack_add_finding(findings, stack_format("%s: %s %s", source->origin, source->shown, text));
 }
 
+/* Several services may mount the source, and it gets one entry. */
+static void note_ignored(const struct stack *stack, const struct stack_source *source,
+                         const char *why)
+{
+    json_t *noted = shape_summary_names(stack->ignored, SUMMARY_IGNORED, "file");
+    const struct summary_entry entry = {SUMMARY_IGNORED, "file", "", source->shown, .text = NULL};
+    bool known = false;
+
+    for (size_t i = 0; i < json_array_size(noted); i++) {
+        known = known || strcmp(value_text(json_array_get(noted, i)), source->shown) == 0;
+    }
+    if (!known) {
+        (void)shape_summary_add(stack->ignored, entry,
+                                "%s is not uploaded (%s), and volume %s keeps its own files",
+                                source->shown, why, source->volume);
+    }
+    json_decref(noted);
+}
+
 /* A failed deploy leaves its volumes. If the project ran under Docker since then, the host would
  * keep the older database. */
 static void check_left_over(const struct stack *stack, const struct stack_source *source,
@@ -143,6 +163,7 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
         report(stack->notes, source,
                stack_format("is not uploaded (%s), and volume %s keeps its own files",
                             s.problem != NULL ? s.problem : "it is a database", volume));
+        note_ignored(stack, source, s.problem != NULL ? s.problem : "it is a database");
         return OMIT;
     }
     if (s.problem != NULL) {
@@ -173,18 +194,20 @@ static enum use choose_use(const struct stack *stack, const struct stack_source 
     return volume == NULL || s.has_files ? FOLLOW : exists ? OMIT : ONCE;
 }
 
-void sources_check(const struct stack_service *service, const Fly__V1__AppRelease *live)
-{
-    for (size_t i = 0; i < service->source_count; i++) {
-        (void)choose_use(service->stack, &service->sources[i], live);
-    }
-}
-
 static void remove_seed(const Fly__V1__Workload *w, const char *volume)
 {
     for (size_t i = 0; volume != NULL && i < w->n_volumes; i++) {
         if (strcmp(w->volumes[i]->name, volume) == 0) {
             w->volumes[i]->seed = stack_format("%s", "");
+        }
+    }
+}
+
+void sources_check(const struct stack_service *service, const Fly__V1__AppRelease *live)
+{
+    for (size_t i = 0; i < service->source_count; i++) {
+        if (choose_use(service->stack, &service->sources[i], live) == OMIT) {
+            remove_seed(stack_workload(service), service->sources[i].volume);
         }
     }
 }

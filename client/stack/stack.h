@@ -56,6 +56,7 @@ struct stack {
     json_t *missing;     /* local files whose absence prevents the deploy, but not the plan */
     json_t *notes;       /* has no effect, or another effect than under Docker */
     json_t *host_access; /* needs a host's permission */
+    json_t *ignored;     /* a summary (shape_summary.h) of the notes about edits without effect */
 };
 
 /* The path of a key in the project. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/summary_print.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/redeploy/record.h"
 #include "client/stack/cluster.h"
@@ -12,6 +13,7 @@
 #include "client/stack/release.h"
 #include "client/stack/secrets.h"
 #include "client/stack/sources.h"
+#include "client/stack/summary.h"
 #include "client/stack/translate.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
@@ -177,9 +179,14 @@ static void show_plan(struct job *job)
         sources_check(&job->stack.services[i], d->target.live);
     }
     secrets_choose(&job->stack, d);
+    json_t *summary = job->looked_up ? stack_summarise(&job->stack, d) : deploy_summary_unknown();
     secrets_mask(&job->stack);
     d->command.json = json;
-    stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept);
+    stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept, summary);
+    if (!json && d->target.live != NULL) {
+        summary_put(summary);
+    }
+    json_decref(summary);
 }
 
 static void say_all(const struct command *command, const char *prefix, const json_t *sentences)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/output/shape_summary.h"
 #include "client/stack/keys.h"
 #include "client/stack/mount_list.h"
 #include "client/stack/translate_parts.h"
@@ -19,6 +20,8 @@ static void reset_findings(struct stack *stack)
         json_decref(*lists[i]);
         *lists[i] = json_array();
     }
+    json_decref(stack->ignored);
+    stack->ignored = shape_summary_empty();
     (void)json_array_extend(stack->notes, stack->project.warnings);
 }
 

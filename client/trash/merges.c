@@ -1,7 +1,12 @@
 #include "client/trash/merges.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "client/cli/summary_print.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/trash/calls.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -94,6 +99,59 @@ static const char *locate(const struct merges_target *t, const char *volume, con
     return service;
 }
 
+/* An entry about a path of the volume, or with `path` NULL about `count` further files. */
+static void add_file(const struct merges_target *t, json_t *summary, enum summary_action action,
+                     const char *volume, const char *path, size_t count, const char *remark)
+{
+    char seen[PATH_SIZE];
+    char files[PATH_SIZE];
+    const char *service = locate(t, volume, path != NULL ? path : "", seen);
+    const struct summary_entry entry = {
+        .action = action, .kind = "file", .service = service != NULL ? service : "", .name = seen};
+
+    (void)snprintf(files, sizeof files, "%zu more files", count);
+    json_t *added = shape_summary_add(
+        summary, entry, "%s %s %s (volume %s)%s", service != NULL ? service : "the app",
+        action == SUMMARY_REMOVED ? "loses" : "does not get the project's version of",
+        path != NULL ? seen : files, volume, remark);
+    (void)json_object_update_new(added, json_pack("{s:s,s:I}", "volume", volume, "count",
+                                                  (json_int_t)(path != NULL ? 1 : count)));
+}
+
+static const char *cause_of(const Fly__V1__UnusedEdit *edit)
+{
+    return edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_CONFLICT
+               ? ", because the service has changed the file too"
+           : edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_DATABASE
+               ? ", because a deploy never changes a database"
+               : ", because the service's files are in the way";
+}
+
+static void add_merge(const struct merges_target *t, const char *volume,
+                      const Fly__V1__VolumeMerge *merge, json_t *summary)
+{
+    char remark[PATH_SIZE] = ", which the trash could not keep";
+
+    if (merge->trash_id[0] != '\0') {
+        (void)snprintf(remark, sizeof remark, ", which the trash keeps as %s", merge->trash_id);
+    }
+    for (size_t i = 0; i < merge->n_removed; i++) {
+        add_file(t, summary, SUMMARY_REMOVED, volume, merge->removed[i], 1, remark);
+    }
+    if (merge->removed_count > merge->n_removed) {
+        add_file(t, summary, SUMMARY_REMOVED, volume, NULL, merge->removed_count - merge->n_removed,
+                 remark);
+    }
+    for (size_t i = 0; i < merge->n_unused; i++) {
+        add_file(t, summary, SUMMARY_IGNORED, volume, merge->unused[i]->path, 1,
+                 cause_of(merge->unused[i]));
+    }
+    if (merge->unused_count > merge->n_unused) {
+        add_file(t, summary, SUMMARY_IGNORED, volume, NULL, merge->unused_count - merge->n_unused,
+                 "");
+    }
+}
+
 static void say_removed(const struct merges_target *t, const char *volume, const struct look *look)
 {
     const Fly__V1__VolumeMerge *merge = look->merge;
@@ -131,13 +189,8 @@ static void say_unused(const struct merges_target *t, const char *volume,
     char path[PATH_SIZE];
     const char *service = locate(t, volume, edit->path, path);
 
-    command_say(t->command,
-                "warning: the project's version of %s (volume %s) is not used, because %s", path,
-                volume,
-                conflict ? "the service has changed the file too"
-                : edit->cause == FLY__V1__UNUSED_EDIT_CAUSE__UNUSED_EDIT_CAUSE_DATABASE
-                    ? "a deploy never changes a database"
-                    : "the service's files are in the way");
+    command_say(t->command, "warning: the project's version of %s (volume %s) is not used%s", path,
+                volume, cause_of(edit));
     if (conflict && service != NULL && strchr(path, '\'') == NULL) {
         command_say(t->command,
                     "  to replace the service's version, run: flyrpc exec %s/%s -- sh -c 'cat "
@@ -164,16 +217,16 @@ static void say_merge(const struct merges_target *t, const char *volume, const s
 }
 
 /* Such a host neither keeps nor reports what it removes. */
-static void say_outdated_hosts(const struct merges_target *t)
+static void note_outdated_hosts(const struct merges_target *t, json_t *summary)
 {
     struct rpc_reply reply = {0};
     enum fly_status status = FLY_OK;
     const Fly__V1__TrashReply *told = trash_look(t->command, "", &reply, &status);
 
     if (status == FLY_UNIMPLEMENTED) {
-        command_say(t->command,
-                    "the edge is older than 0.14.0, so files that the project no longer "
-                    "has may have been removed without a trash: see the app's log");
+        shape_summary_limit(summary,
+                            "the edge is older than 0.14.0, so files that the project no longer "
+                            "has may have been removed without a trash: see the app's log");
     }
     for (size_t i = 0; told != NULL && i < told->n_outdated; i++) {
         bool has_volume = false;
@@ -182,43 +235,97 @@ static void say_outdated_hosts(const struct merges_target *t)
             has_volume = has_volume || (slice != 0 && slice == told->outdated[i]->slice);
         }
         if (has_volume) {
-            command_say(t->command,
-                        "host %s is older than 0.14.0, so it removes the files that the project no "
-                        "longer has without a trash: see the app's log",
-                        told->outdated[i]->node);
+            shape_summary_limit(
+                summary,
+                "host %s is older than 0.14.0, so it removes the files that the project no "
+                "longer has without a trash: see the app's log",
+                told->outdated[i]->node);
         }
     }
     rpc_reply_fini(&reply);
 }
 
-void merges_report(const struct merges_target *t, json_t *before, bool detached)
+static void report_volume(const struct merges_target *t, const char *volume, int64_t before_ms,
+                          json_t *summary, json_t *unknown)
 {
-    const char *volume = NULL;
-    const json_t *time = NULL;
     struct look look;
 
-    if (detached || session_interrupted()) {
-        if (json_object_size(before) > 0 && !t->is_new) {
-            command_say(t->command,
-                        "if the rollout removes files from a mounted directory, `flyrpc "
-                        "trash list` shows them");
-        }
+    look_at(t, volume, &look);
+    if (look.silent[0] != '\0') {
+        shape_summary_limit(unknown,
+                            "%s does not answer, so it is not known which files of volume %s have "
+                            "changed: see `flyrpc trash list`",
+                            look.silent, volume);
+    } else if (look.merge != NULL && look.merge->time_ms != before_ms) {
+        say_merge(t, volume, &look);
+        add_merge(t, volume, look.merge, summary);
+    }
+    look_fini(&look);
+}
+
+void merges_report(const struct merges_target *t, json_t *before, bool detached, json_t *summary)
+{
+    const bool may_remove = json_object_size(before) > 0 && !t->is_new;
+    const bool waited = !detached && !session_interrupted();
+    json_t *unknown = shape_summary_empty();
+    const char *volume = NULL;
+    const json_t *time = NULL;
+
+    json_object_foreach(waited ? before : NULL, volume, time)
+    {
+        report_volume(t, volume, json_integer_value(time), summary, unknown);
+    }
+    if (may_remove && waited) {
+        note_outdated_hosts(t, unknown);
+    } else if (may_remove) {
+        shape_summary_limit(unknown, "if the rollout removes files from a mounted directory, "
+                                     "`flyrpc trash list` shows them");
+    }
+    summary_say(t->command, unknown);
+    shape_summary_extend(summary, unknown);
+    json_decref(unknown);
+}
+
+/* --- plans --- */
+
+static bool is_missing(const char *directory, const char *path)
+{
+    char whole[2 * PATH_MAX];
+    struct stat info;
+
+    (void)snprintf(whole, sizeof whole, "%s/%s", directory, path);
+    return lstat(whole, &info) != 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
+void merges_foresee(const struct merges_target *t, const char *volume, const char *directory,
+                    json_t *summary)
+{
+    struct look look;
+
+    shape_summary_limit(summary, "a mounted file that a service has changed keeps the service's "
+                                 "version, and only the deploy finds such files");
+    if (directory == NULL) {
         return;
     }
-    json_object_foreach(before, volume, time)
-    {
-        look_at(t, volume, &look);
-        if (look.silent[0] != '\0') {
-            command_say(t->command,
-                        "%s does not answer, so it is not known which files of volume %s have "
-                        "changed: see `flyrpc trash list`",
-                        look.silent, volume);
-        } else if (look.merge != NULL && look.merge->time_ms != json_integer_value(time)) {
-            say_merge(t, volume, &look);
+    look_at(t, volume, &look);
+    const Fly__V1__VolumeMerge *merge = look.merge;
+    for (size_t i = 0; merge != NULL && i < merge->n_followed; i++) {
+        if (is_missing(directory, merge->followed[i])) {
+            add_file(t, summary, SUMMARY_REMOVED, volume, merge->followed[i], 1,
+                     " to the trash, because the project no longer has it");
         }
-        look_fini(&look);
     }
-    if (json_object_size(before) > 0 && !t->is_new) {
-        say_outdated_hosts(t);
+    if (merge == NULL) {
+        shape_summary_limit(summary,
+                            "it is not known which files a deploy removes from volume %s: %s%s",
+                            volume, look.silent,
+                            look.silent[0] != '\0' ? " does not answer"
+                                                   : "its host has no list of the project's files");
+    } else if (merge->followed_count > merge->n_followed) {
+        shape_summary_limit(summary,
+                            "volume %s has %zu more files of the project than a plan can check, "
+                            "and a deploy removes those that the project no longer has",
+                            volume, merge->followed_count - merge->n_followed);
     }
+    look_fini(&look);
 }

@@ -26,7 +26,12 @@ struct merges_target {
 
 /* Before a rollout: notes which reports exist already. The caller owns the result. */
 json_t *merges_before(const struct merges_target *t);
-/* After it, also after a failure: shows the new reports. `detached`: the rollout still runs. */
-void merges_report(const struct merges_target *t, json_t *before, bool detached);
+/* After it, also after a failure: shows the new reports, and adds them to the summary
+ * (client/lib/output/shape_summary.h). `detached`: the rollout still runs. */
+void merges_report(const struct merges_target *t, json_t *before, bool detached, json_t *summary);
+/* For a plan: adds the files that the volume has from the project, and that the local `directory`
+ * lacks. `directory` NULL: the project has a single file there. */
+void merges_foresee(const struct merges_target *t, const char *volume, const char *directory,
+                    json_t *summary);
 
 #endif

@@ -42,7 +42,8 @@ expect_equal "$(ids web worker db cache)" "$before" "the replicas"
 before=$(ids worker db cache)
 echo "second motto" >"$shop/motto.txt"
 stack_deploy "$shop"
-expect_text "$err" "new or changed services: web"
+expect_text "$err" "web gets another version of the project's files"
+refuse_text "$err" "worker gets"
 expect_page "hello r1 second motto"
 expect_equal "$(ids worker db cache)" "$before" "the other replicas"
 

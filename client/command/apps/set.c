@@ -82,17 +82,23 @@ static bool has_port(const struct published *list, const Fly__V1__PublishedPort 
     return false;
 }
 
-/* Adds the ports of `before` that the command line neither replaces nor removes. */
+/* Adds the ports of `before` that the command line neither replaces nor removes. No option says who
+ * may reach a port, so a port on 127.0.0.1 stays there even if it is replaced. */
 static struct published merge_ports(const struct published *before)
 {
     struct published after = set.publish;
     char text[PUBLISHED_TEXT_SIZE];
 
     for (size_t i = 0; i < before->count; i++) {
-        if (!has_port(&set.publish, &before->ports[i]) &&
-            !has_port(&set.unpublish, &before->ports[i])) {
-            published_format(&before->ports[i], text);
+        const Fly__V1__PublishedPort *port = &before->ports[i];
+        if (!has_port(&set.publish, port) && !has_port(&set.unpublish, port)) {
+            published_format(port, text);
             add_ports(&after, "publish", text);
+        }
+        for (size_t k = 0; k < after.count; k++) {
+            if (after.ports[k].port == port->port && after.ports[k].udp == port->udp) {
+                after.ports[k].loopback = port->loopback;
+            }
         }
     }
     return after;
@@ -135,7 +141,8 @@ static void change_ports(struct deploy_process *p)
     Fly__V1__Workload *w = &p->program->workload;
     struct published before = {.count = 0};
 
-    if (w->unpublished && set.publish.count > 0 && p == &set.target.processes[0]) {
+    if (w->unpublished && w->service == NULL && set.publish.count > 0 &&
+        p == &set.target.processes[0]) {
         command_usage("%s is private: deploy it with --unset private to publish its ports",
                       set.target.name);
     }
@@ -152,7 +159,15 @@ static void change_ports(struct deploy_process *p)
     }
     const struct published after = merge_ports(&before);
     json_t *list = publishing_list(&after);
-    publishing_set(w, list);
+    publishing_set_ports(w, &after);
+    for (size_t i = 0; i < set.publish.count; i++) {
+        if (after.ports[i].loopback) {
+            command_say(
+                set.target.command,
+                "port %u stays on 127.0.0.1: to open it to everyone, change the Compose file",
+                after.ports[i].port);
+        }
+    }
     w->unpublished = w->unpublished && after.count == 0;
     mark("publish", p->name);
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -240,6 +255,19 @@ static size_t find_mount(Fly__V1__Volume *const *list, size_t count, const char 
     return i;
 }
 
+/* An existing mount with what the option states. */
+static Fly__V1__Volume *remount(const Fly__V1__Volume *mounted, const Fly__V1__Volume *wanted,
+                                const char *option)
+{
+    Fly__V1__Volume *volume = deploy_allocate(sizeof *volume);
+
+    *volume = *mounted;
+    volume->path = wanted->path;
+    volume->size_bytes = wanted->size_bytes != 0 ? wanted->size_bytes : mounted->size_bytes;
+    volume->read_only = vm_volumes_states_mode(option) ? wanted->read_only : mounted->read_only;
+    return volume;
+}
+
 static void change_mounts(struct deploy_process *p)
 {
     Fly__V1__Workload *w = &p->program->workload;
@@ -267,8 +295,8 @@ static void change_mounts(struct deploy_process *p)
             command_usage("volume '%s' is already mounted at %s: unmount it first",
                           list[other]->name, volume->path);
         }
-        const size_t at = find_mount(list, count, volume->name);
-        list[at] = volume;
+        const size_t at = other < count ? other : find_mount(list, count, volume->name);
+        list[at] = at < count ? remount(list[at], volume, set.volumes.given[i]) : volume;
         count += at == count;
         mark("volume", set.volumes.given[i]);
     }

@@ -11,6 +11,7 @@
 #include "client/cli/vm_word.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/check.h"
@@ -122,6 +123,23 @@ static bool wants_app_event(const struct history *h, const Fly__V1__AppEvent *ev
            (any_type || (kind < 32 && (input->app_kinds & 1U << kind) != 0));
 }
 
+/* Rows below an event. Everything about a first release is new, so its summary has no rows. */
+static void add_summary(struct history *h, const Fly__V1__AppEvent *event, const json_t *object)
+{
+    const json_t *entries = json_object_get(object, SUMMARY_KEY);
+    const json_t *limits = json_object_get(object, SUMMARY_LIMITS_KEY);
+    const size_t count = json_array_size(entries);
+    char text[SUMMARY_TEXT_SIZE + 2];
+
+    for (size_t i = 0; event->release != 1 && count > 0 && i < count + json_array_size(limits);
+         i++) {
+        const json_t *line = i < count ? json_object_get(json_array_get(entries, i), "text")
+                                       : json_array_get(limits, i - count);
+        (void)snprintf(text, sizeof text, "  %s", json_string_value(line));
+        FLY_CHECK(table_add_note(h->table, text));
+    }
+}
+
 static void add_app_events_after(struct history *h, int64_t time_ms)
 {
     char time[FLY_TIME_TEXT_SIZE];
@@ -137,6 +155,7 @@ static void add_app_events_after(struct history *h, int64_t time_ms)
         FLY_CHECK(table_add(h->table, (const char *const[]){time, event->by, event->text, event->vm,
                                                             next->app->name, "", ""}));
         json_t *object = shape_app_event(event);
+        add_summary(h, event, object);
         FLY_CHECK(json_object_set_new(object, "name", shape_text(next->app->name)) == 0 &&
                   json_object_set_new(object, "app", shape_text(next->app->name)) == 0 &&
                   json_array_append_new(h->array, object) == 0);

@@ -36,7 +36,9 @@ bool shape_address_port_url(const Fly__V1__AppStatus *status, const char *host, 
     const Fly__V1__AppProcess *first = release->processes[0];
     for (size_t i = 0; first->tcp && i < first->n_publish; i++) {
         if (first->publish[i]->target == first->port && !first->publish[i]->udp) {
-            (void)snprintf(out, max, "tcp://%s:%u", shape_address_published_host(host),
+            (void)snprintf(out, max, "tcp://%s:%u",
+                           first->publish[i]->loopback ? "127.0.0.1"
+                                                       : shape_address_published_host(host),
                            first->publish[i]->port);
             return true;
         }
@@ -56,9 +58,10 @@ static json_t *published_of(const Fly__V1__AppRelease *release)
         for (size_t k = 0; k < process->n_publish; k++) {
             const Fly__V1__PublishedPort *port = process->publish[k];
             (void)json_array_append_new(
-                list, json_pack("{s:I,s:I,s:s,s:o}", "port", (json_int_t)port->port, "target",
+                list, json_pack("{s:I,s:I,s:s,s:o,s:s}", "port", (json_int_t)port->port, "target",
                                 (json_int_t)port->target, "protocol", published_protocol(port->udp),
-                                "process", shape_text(process->name)));
+                                "process", shape_text(process->name), "audience",
+                                published_audience(port)));
         }
     }
     return list;

@@ -5,6 +5,7 @@
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_size.h"
+#include "client/lib/output/shape_summary.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 
@@ -104,12 +105,13 @@ json_t *shape_app_event(const Fly__V1__AppEvent *event)
     char time[FLY_TIME_TEXT_SIZE];
 
     fly_time_format(event->time_ms, time);
-    return json_pack("{s:s,s:s,s:o,s:o,s:o,s:s?,s:o,s:o}", "type",
-                     shape_app_event_type(event->kind), "time", time, "by", text_or_null(event->by),
-                     "text", shape_text(event->text), "release",
-                     event->release != 0 ? number(event->release) : json_null(), "failure",
-                     NAME_OF(failures, event->failure), "replica", text_or_null(event->vm),
-                     "warning", text_or_null(event->warning));
+    return merge(json_pack("{s:s,s:s,s:o,s:o,s:o,s:s?,s:o,s:o}", "type",
+                           shape_app_event_type(event->kind), "time", time, "by",
+                           text_or_null(event->by), "text", shape_text(event->text), "release",
+                           event->release != 0 ? number(event->release) : json_null(), "failure",
+                           NAME_OF(failures, event->failure), "replica", text_or_null(event->vm),
+                           "warning", text_or_null(event->warning)),
+                 shape_summary_of_stored(event->summary));
 }
 
 static json_t *events(Fly__V1__AppEvent *const *list, size_t count)

@@ -178,7 +178,7 @@ struct table {
     struct table_column columns[TABLE_COLUMNS_MAX];
     size_t widths[TABLE_COLUMNS_MAX];
     size_t column_count;
-    char **rows; /* the cells of each in one block, with a NUL behind each */
+    char **rows; /* the cells of each in one block, with a NUL behind each; a note begins with \n */
     size_t row_count;
     size_t room;
 };
@@ -197,11 +197,8 @@ struct table *table_create(const struct table_column *columns, size_t count)
     return table;
 }
 
-bool table_add(struct table *table, const char *const *cells)
+static bool add_row(struct table *table, const char *row, size_t size)
 {
-    char row[TABLE_COLUMNS_MAX * CELL_SIZE];
-    size_t size = 0;
-
     if (table->row_count == table->room) {
         size_t room = table->room == 0 ? 32 : table->room * 2;
         char **grown = realloc(table->rows, room * sizeof *grown);
@@ -211,13 +208,6 @@ bool table_add(struct table *table, const char *const *cells)
         table->rows = grown;
         table->room = room;
     }
-    for (size_t i = 0; i < table->column_count; i++) {
-        char *cell = row + size;
-        text_clean(cells[i] != NULL && cells[i][0] != '\0' ? cells[i] : "<none>", cell, CELL_SIZE);
-        size_t width = text_width(cell);
-        table->widths[i] = width > table->widths[i] ? width : table->widths[i];
-        size += strlen(cell) + 1;
-    }
     char *copy = malloc(size);
     if (copy == NULL) {
         return false;
@@ -225,6 +215,29 @@ bool table_add(struct table *table, const char *const *cells)
     memcpy(copy, row, size);
     table->rows[table->row_count++] = copy;
     return true;
+}
+
+bool table_add(struct table *table, const char *const *cells)
+{
+    char row[TABLE_COLUMNS_MAX * CELL_SIZE];
+    size_t size = 0;
+
+    for (size_t i = 0; i < table->column_count; i++) {
+        char *cell = row + size;
+        text_clean(cells[i] != NULL && cells[i][0] != '\0' ? cells[i] : "<none>", cell, CELL_SIZE);
+        size_t width = text_width(cell);
+        table->widths[i] = width > table->widths[i] ? width : table->widths[i];
+        size += strlen(cell) + 1;
+    }
+    return add_row(table, row, size);
+}
+
+bool table_add_note(struct table *table, const char *text)
+{
+    char row[TABLE_COLUMNS_MAX * CELL_SIZE] = "\n";
+
+    text_clean(text, row + 1, sizeof row - 1);
+    return add_row(table, row, strlen(row) + 1);
 }
 
 static void print_row(const struct table *table, const char *const *cells, FILE *out)
@@ -250,6 +263,10 @@ void table_print(const struct table *table, FILE *out)
     print_row(table, cells, out);
     for (size_t at = 0; at < table->row_count; at++) {
         const char *cell = table->rows[at];
+        if (cell[0] == '\n') {
+            (void)fprintf(out, "%s\n", cell + 1);
+            continue;
+        }
         for (size_t i = 0; i < table->column_count; i++) {
             cells[i] = cell;
             cell += strlen(cell) + 1;

@@ -46,6 +46,8 @@ struct table;
 struct table *table_create(const struct table_column *columns, size_t count);
 /* One text for each column, copied and cleaned; NULL or "" shows as <none>. False: no memory. */
 bool table_add(struct table *table, const char *const *cells);
+/* A line below the last row, which no column has to fit. False: no memory. */
+bool table_add_note(struct table *table, const char *text);
 /* Title row, then the rows; two spaces between columns, none at the end of a line. */
 void table_print(const struct table *table, FILE *out);
 void table_destroy(struct table *table);

@@ -239,9 +239,9 @@ static void read_diff(struct task *task, struct session *session)
 
     if (stored_open(&s, task, session) && read_release(&s, reading->from, &from) &&
         read_release(&s, reading->to, &to)) {
-        reading->result =
-            json_pack("{s:o,s:o,s:o}", "from", api_number(from.number), "to", api_number(to.number),
-                      "changes", release_view_diff(&from, &to));
+        reading->result = api_merge(
+            json_pack("{s:o,s:o}", "from", api_number(from.number), "to", api_number(to.number)),
+            release_view_diff(&from, &to));
     }
     view_free(&from);
     view_free(&to);

@@ -6,24 +6,37 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_snapshot.h"
 #include "client/lib/output/exits.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_summary.h"
+#include "dash/api/apps/edit_facts.h"
 #include "dash/api/apps/progress.h"
 #include "dash/api/apps/upgrade.h"
 #include "dash/api/task.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/deploys.rpc.h"
+#include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 enum {
     BUSY_MS = 600000,   /* for a rollout that is in the way */
     SETTLE_MS = 120000, /* for the hosts, in addition to the app's start period */
+    TRASH_MS = 5000,    /* for the hosts to put a destroyed app into their trash */
     LINES_MAX = 50,
 };
 
-enum step { STEP_READ, STEP_SEND, STEP_WATCH, STEP_DELEGATE, STEP_FOLLOW };
+enum step {
+    STEP_READ,
+    STEP_DESCRIBE,
+    STEP_SEND,
+    STEP_WATCH,
+    STEP_TRASH,
+    STEP_DELEGATE,
+    STEP_FOLLOW
+};
 
 struct edit {
     struct api *api;
@@ -36,8 +49,11 @@ struct edit {
     bool cancelled;
     int64_t began_ms;
     int64_t deadline_ms;
-    struct rpc_reply before; /* of Apps.Get */
-    uint64_t generation;     /* of the record after the change */
+    struct rpc_reply before;       /* of Apps.Get */
+    struct app_snapshot *snapshot; /* of `before`, for a destroy; else NULL */
+    json_t *summary;
+    int64_t destroyed_ms;
+    uint64_t generation; /* of the record after the change */
     uint64_t revision;
     char deploy[EDIT_ID_SIZE]; /* that carries the change out, from STEP_FOLLOW on */
 
@@ -75,6 +91,7 @@ static void end(struct edit *edit, int code, json_t *result)
                   : code == EXIT_INTERRUPTED ? FLY__V1__DEPLOY_STATE__DEPLOY_STATE_CANCELLED
                                              : FLY__V1__DEPLOY_STATE__DEPLOY_STATE_FAILED;
     edit->exit_code = code;
+    json_decref(edit->result);
     edit->result = result;
     edit->ended_ms = fly_clock_boot_ms();
     explicit_bzero(edit->token, sizeof edit->token);
@@ -115,33 +132,17 @@ static void fail_call(struct edit *edit, const struct failure *failure)
 
 /* --- watching --- */
 
-/* How many replicas of `a` are not in `b`. */
-static int count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b)
-{
-    int count = 0;
-
-    for (size_t i = 0; i < a->n_replicas; i++) {
-        const Fly__V1__Vm *vm = a->replicas[i]->vm;
-        bool shared = vm == NULL;
-        for (size_t k = 0; k < b->n_replicas && !shared; k++) {
-            shared = b->replicas[k]->vm != NULL && strcmp(b->replicas[k]->vm->id, vm->id) == 0;
-        }
-        count += !shared;
-    }
-    return count;
-}
-
 static json_t *result_of(const struct edit *edit, const Fly__V1__AppStatus *after)
 {
     const Fly__V1__AppStatus *before = status_in(&edit->before);
 
     if (edit->request->change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
-        return json_pack("{s:s,s:i}", "name", edit->request->name, "destroyed",
-                         count_only_in(before, after));
+        return json_pack("{s:s,s:i,s:n}", "name", edit->request->name, "destroyed",
+                         facts_count_only_in(before, after), "trash_id");
     }
     return api_merge(shape_app_summary(after),
-                     json_pack("{s:i,s:i,s:I}", "started", count_only_in(after, before), "ended",
-                               count_only_in(before, after), "elapsed_ms",
+                     json_pack("{s:i,s:i,s:I}", "started", facts_count_only_in(after, before),
+                               "ended", facts_count_only_in(before, after), "elapsed_ms",
                                (json_int_t)(fly_clock_boot_ms() - edit->began_ms)));
 }
 
@@ -162,6 +163,35 @@ static void give_up(struct edit *edit, int code, enum fly_status status, const c
     (void)snprintf(message, sizeof message, "the change was accepted, but is not complete: %s",
                    why);
     fail_text(edit, code, status, message);
+}
+
+static void finish(struct edit *edit, const Fly__V1__AppStatus *status)
+{
+    json_t *result = shape_summary_into(result_of(edit, status), edit->summary);
+
+    if (edit->destroyed_ms != 0) {
+        edit->result = result; /* edit_progress withholds it until the end */
+        edit->deadline_ms = fly_clock_boot_ms() + TRASH_MS;
+        edit->step = STEP_TRASH;
+    } else {
+        end(edit, EXIT_DONE, result);
+    }
+}
+
+static void on_trash(struct edit *edit, const struct task *task)
+{
+    const Fly__V1__TrashReply *told =
+        task->status == FLY_OK ? (const Fly__V1__TrashReply *)task->reply.message : NULL;
+    const char *id = facts_trash_id(told, edit->request->name, edit->destroyed_ms);
+
+    if (id != NULL) {
+        (void)json_object_set_new(edit->result, "trash_id", shape_text(id));
+    } else if (told != NULL && fly_clock_boot_ms() < edit->deadline_ms) {
+        return;
+    } else {
+        say(edit, facts_trash_lack(told));
+    }
+    end(edit, EXIT_DONE, json_incref(edit->result));
 }
 
 static void on_watched(struct edit *edit, const struct task *task)
@@ -191,12 +221,7 @@ static void on_watched(struct edit *edit, const struct task *task)
                            status->unreachable[i]);
             say(edit, line);
         }
-        if (change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY && !edit->request->purge &&
-            (status->app->trashed == NULL ||
-             status->app->trashed->destroyed_ms != status->app->destroyed_ms)) {
-            say(edit, "the app is not in the trash: GET /v1/trash names nodes older than 0.14.0");
-        }
-        end(edit, EXIT_DONE, result_of(edit, status));
+        finish(edit, status);
     } else if (late || (settled && strcmp(status->state, "failed") == 0)) {
         give_up(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, line);
     } else {
@@ -205,20 +230,6 @@ static void on_watched(struct edit *edit, const struct task *task)
 }
 
 /* --- counts that need a release --- */
-
-/* Whether the new count mounts or unmounts the volumes of an image's VOLUME paths. */
-static bool needs_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live)
-{
-    for (size_t i = 0; live != NULL && q->n_counts == 1 && i < live->n_processes; i++) {
-        const Fly__V1__AppProcess *p = live->processes[i];
-        const Fly__V1__AppCount *wanted = q->counts[0];
-        if (wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) {
-            return wanted->count > 1 ? p->n_image_paths > 0 && p->n_volumes > 0
-                                     : wanted->count == 1 && p->n_detached_paths > 0;
-        }
-    }
-    return false;
-}
 
 static struct task *next_deploy_task(const struct edit *edit, void (*ended)(struct task *task))
 {
@@ -259,15 +270,24 @@ static void on_deploy(struct edit *edit, const struct task *task)
 
 /* --- reading and sending --- */
 
-static int64_t start_period_ms(const Fly__V1__App *app)
+static void summarise(struct edit *edit, const Fly__V1__App *after)
 {
-    int64_t longest = 0;
-
-    for (size_t i = 0; app != NULL && app->current != NULL && i < app->current->n_processes; i++) {
-        const int64_t period = app->current->processes[i]->start_period_ms;
-        longest = period > longest ? period : longest;
+    if (edit->snapshot == NULL) {
+        edit->summary = shape_summary_of_records(status_in(&edit->before)->app, after);
+        return;
     }
-    return longest;
+    edit->summary = app_snapshot_compare_destroyed(edit->snapshot, after);
+    if (!edit->request->purge && facts_trash_is_asked(after)) {
+        edit->destroyed_ms = after->destroyed_ms;
+    } else if (!edit->request->purge) {
+        say(edit, "the app is not in the trash: GET /v1/trash names nodes older than 0.14.0");
+    }
+}
+
+/* On a thread of the pool. Nothing else uses the snapshot while the edit is calling. */
+static void read_workloads(struct task *task, struct session *session)
+{
+    app_snapshot_read(((struct edit *)task->user)->snapshot, session);
 }
 
 static void on_sent(struct edit *edit, const struct task *task)
@@ -276,8 +296,11 @@ static void on_sent(struct edit *edit, const struct task *task)
         const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)task->reply.message)->app;
         edit->generation = app != NULL ? app->generation : 0;
         edit->revision = app != NULL ? app->revision : 0;
-        edit->deadline_ms = fly_clock_boot_ms() + SETTLE_MS + start_period_ms(app);
+        edit->deadline_ms = fly_clock_boot_ms() + SETTLE_MS + facts_start_period_ms(app);
         edit->step = STEP_WATCH;
+        if (app != NULL) {
+            summarise(edit, app);
+        }
     } else if (task->failure.reason == FLY__V1__REASON__REASON_BUSY &&
                fly_clock_boot_ms() < edit->deadline_ms) {
         edit->step = STEP_READ;
@@ -310,7 +333,13 @@ static void on_read(struct edit *edit, struct task *task)
     } else {
         rpc_reply_fini(&edit->before);
         rpc_reply_move(&edit->before, &task->reply);
-        edit->step = needs_release(edit->request, status->app->current) ? STEP_DELEGATE : STEP_SEND;
+        edit->step =
+            facts_need_release(edit->request, status->app->current) ? STEP_DELEGATE : STEP_SEND;
+        if (change == FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY) {
+            app_snapshot_destroy(edit->snapshot);
+            edit->snapshot = app_snapshot_create(status->app);
+            edit->step = STEP_DESCRIBE;
+        }
     }
 }
 
@@ -321,6 +350,10 @@ static void on_task(struct task *task)
     edit->calling = false;
     if (edit->step == STEP_READ) {
         on_read(edit, task);
+    } else if (edit->step == STEP_DESCRIBE) {
+        edit->step = STEP_SEND;
+    } else if (edit->step == STEP_TRASH) {
+        on_trash(edit, task);
     } else if (edit->step == STEP_SEND) {
         on_sent(edit, task);
     } else if (edit->step != STEP_WATCH) {
@@ -339,6 +372,16 @@ static struct task *next_task(const struct edit *edit)
 
     if (edit->step == STEP_DELEGATE || edit->step == STEP_FOLLOW) {
         return next_deploy_task(edit, on_task);
+    }
+    if (edit->step == STEP_DESCRIBE) {
+        struct task *task = task_create_launch(edit->api, edit->token, on_task);
+        task->run = read_workloads;
+        return task;
+    }
+    if (edit->step == STEP_TRASH) {
+        Fly__V1__ListTrashRequest list = FLY__V1__LIST_TRASH_REQUEST__INIT;
+        list.subject = before->app->owner;
+        return task_create(edit->api, edit->token, &rpc_trash_list, &list.base, on_task);
     }
     get.name = change.name;
     if (before != NULL) {
@@ -400,6 +443,8 @@ void edit_destroy(struct edit *edit)
     explicit_bzero(edit->token, sizeof edit->token);
     fly__v1__change_app_request__free_unpacked(edit->request, NULL);
     rpc_reply_fini(&edit->before);
+    app_snapshot_destroy(edit->snapshot);
+    json_decref(edit->summary);
     json_decref(edit->said);
     json_decref(edit->result);
     free(edit);
@@ -428,5 +473,5 @@ int64_t edit_ended_ms(const struct edit *edit)
 json_t *edit_progress(const struct edit *edit)
 {
     return progress_json(edit->id, edit->state, edit->exit_code, json_incref(edit->said),
-                         json_incref(edit->result));
+                         edit->ended_ms != 0 ? json_incref(edit->result) : NULL);
 }

@@ -1,26 +1,22 @@
 #include "dash/api/apps/release_view.h"
 
-#include <inttypes.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
 #include "proto/base/start_script.h"
-#include "proto/base/time.h"
 #include "proto/model/app_cron.h"
 #include "proto/model/container/env_names.h"
-#include "proto/model/ports/published.h"
-#include "proto/model/workload.h"
 
 #define INTERNAL "FLYLIGHT_"
 
 /* A shorter secret, such as "true", would also match unrelated text. */
-enum { SECRET_SEARCH_MIN = 6, HASH_SIZE = 16 };
+enum { SECRET_SEARCH_MIN = 6 };
 
 static bool begins(const char *text, const char *prefix)
 {
@@ -138,19 +134,10 @@ static bool read_schedule(const Fly__V1__Variable *v, struct schedule *out)
 
 /* --- the configuration --- */
 
-/* FLYLIGHT_ENV lists the names that later releases keep, with spaces between them. */
 static bool persists(const Fly__V1__Workload *all, const char *name)
 {
-    for (size_t i = 0; i < all->n_env; i++) {
-        const char *at = strcmp(all->env[i]->name, INTERNAL "ENV") == 0 ? all->env[i]->value : "";
-        for (size_t size = 0; *at != '\0'; at += size + (at[size] != '\0')) {
-            size = strcspn(at, " ");
-            if (size == strlen(name) && strncmp(at, name, size) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return summary_persists(&(struct summary_process){.env = all->env, .env_count = all->n_env},
+                            name);
 }
 
 static json_t *process_json(const struct release_view *release, const struct release_process *p)
@@ -213,272 +200,114 @@ json_t *release_view_config(const struct release_view *release)
                      processes, "schedules", schedules);
 }
 
-/* --- facts: one process as an object that maps "KIND NAME" to [kind, name, hash, text] --- */
+/* --- differences --- */
 
-struct facts {
-    json_t *all;
+struct diff {
     const struct release_view *releases[2]; /* whose secrets stay hidden */
+    json_t *changes;
 };
 
-/* `text` is NULL if only the fact of a change may be shown. */
-static void add_data(struct facts *f, const char *kind, const char *name, const void *data,
-                     size_t size, const char *text)
+static void describe(const struct release_view *release, struct summary_app *out)
 {
-    uint8_t hash[HASH_SIZE];
-    char hex[2 * HASH_SIZE + 1];
-    char *key = NULL;
-    const bool searched = strcmp(kind, "variable") == 0 || strcmp(kind, "command") == 0 ||
-                          strcmp(kind, "schedule") == 0;
-    const bool hidden =
-        text == NULL ||
-        (searched && (reveals(f->releases[0], text) || reveals(f->releases[1], text)));
-
-    (void)crypto_generichash(hash, sizeof hash, data, size, NULL, 0);
-    (void)sodium_bin2hex(hex, sizeof hex, hash, sizeof hash);
-    /* a variable that becomes a secret is the same fact */
-    FLY_CHECK(asprintf(&key, "%s %s", strcmp(kind, "secret") == 0 ? "variable" : kind, name) >= 0);
-    (void)json_object_set_new_nocheck(f->all, key,
-                                      json_pack("[s,o,s,o]", kind, shape_text(name), hex,
-                                                hidden ? json_null() : whole_text(text)));
-    free(key);
-}
-
-static void add_text(struct facts *f, const char *kind, const char *name, const char *text)
-{
-    if (text[0] != '\0' || strcmp(kind, "variable") == 0) {
-        add_data(f, kind, name, text, strlen(text), text);
+    for (; out->count < release->count; out->count++) {
+        const struct release_process *p = &release->processes[out->count];
+        const Fly__V1__Release *of = p->workload->release;
+        struct summary_process *one = &out->processes[out->count];
+        *one = (struct summary_process){.name = p->name,
+                                        .count = 1, /* a release does not record it */
+                                        .workload = p->workload,
+                                        .env = p->variables->env,
+                                        .env_count = p->variables->n_env};
+        if (of != NULL) {
+            one->cores = of->cores;
+            one->memory_bytes = of->memory_bytes;
+            one->reservation = RESERVATION_OF(of);
+            out->region = of->region;
+        }
     }
 }
 
-static void add_variables(struct facts *f, const Fly__V1__Workload *all, bool main_process)
+static bool is(const struct summary_entry *e, const char *kind, const char *name)
 {
+    return strcmp(e->kind, kind) == 0 && (name == NULL || strcmp(e->name, name) == 0);
+}
+
+/* A value that a summary leaves out, because only those who may read the settings see it. The
+ * caller frees it. NULL: the process has none, or it is secret. */
+static char *private_value(const struct summary_entry *e, const struct summary_process *p)
+{
+    const Fly__V1__Workload all = {.env = (Fly__V1__Variable **)(uintptr_t)p->env,
+                                   .n_env = p->env_count};
+    char name[sizeof APP_CRON_VARIABLE + APP_CRON_NAME_SIZE];
     struct schedule schedule;
     char *text = NULL;
 
-    for (size_t i = 0; i < all->n_env; i++) {
-        const Fly__V1__Variable *v = all->env[i];
-        if (main_process && read_schedule(v, &schedule)) {
-            FLY_CHECK(asprintf(&text, "%s %s", schedule.times, schedule.command) >= 0);
-            add_text(f, "schedule", v->name + strlen(APP_CRON_VARIABLE), text);
-            free(text);
-        } else if (!begins(v->name, INTERNAL)) {
-            add_data(f, v->secret ? "secret" : "variable", v->name, v->value, strlen(v->value),
-                     v->secret ? NULL : v->value);
-        }
+    if (is(e, "setting", "command")) {
+        return has_secret_command(&all) || p->workload->n_command == 0 ? NULL
+                                                                       : command_text(p->workload);
     }
+    (void)snprintf(name, sizeof name, APP_CRON_VARIABLE "%s", e->name);
+    const Fly__V1__Variable *v = summary_variable(p, is(e, "schedule", NULL) ? name : e->name);
+    if (v != NULL && is(e, "variable", NULL)) {
+        FLY_CHECK(asprintf(&text, "%s", v->value) >= 0);
+    } else if (v != NULL && is(e, "schedule", NULL) && read_schedule(v, &schedule)) {
+        FLY_CHECK(asprintf(&text, "%s %s", schedule.times, schedule.command) >= 0);
+    }
+    return text;
 }
 
-static void add_code(struct facts *f, const Fly__V1__Workload *w, bool secret_command)
+static json_t *value_of(const struct diff *d, const struct summary_entry *e,
+                        const struct summary_process *p, const char *public)
 {
-    uint8_t hash[HASH_SIZE];
-    crypto_generichash_state state;
-    char *command = command_text(w);
-
-    if (command[0] != '\0') {
-        add_data(f, "command", "", command, strlen(command), secret_command ? NULL : command);
+    if (public != NULL) {
+        return whole_text(public);
     }
-    free(command);
-    if (w->folder.len > 0) {
-        add_data(f, "files", "", w->folder.data, w->folder.len, NULL);
-    }
-    if (w->image != NULL) {
-        (void)crypto_generichash_init(&state, NULL, 0, sizeof hash);
-        (void)crypto_generichash_update(&state, (const uint8_t *)w->image->name,
-                                        strlen(w->image->name));
-        for (size_t i = 0; i < w->image->n_layers; i++) {
-            const ProtobufCBinaryData digest = w->image->layers[i]->digest;
-            (void)crypto_generichash_update(&state, digest.data, digest.len);
-        }
-        (void)crypto_generichash_final(&state, hash, sizeof hash);
-        add_data(f, "image", "", hash, sizeof hash, w->image->name);
-        add_text(f, "setting", "user", w->image->user);
-        add_text(f, "setting", "directory", w->image->folder);
-    }
+    char *text = p != NULL ? private_value(e, p) : NULL;
+    json_t *value = text == NULL || reveals(d->releases[0], text) || reveals(d->releases[1], text)
+                        ? json_null()
+                        : whole_text(text);
+    free(text);
+    return value;
 }
 
-static void add_resources(struct facts *f, const Fly__V1__Workload *w)
+/* Writes an entry of the summary in the older form of `changes`, which has one entry for a process
+ * that comes or goes. */
+static void add_change(void *user, const struct summary_entry *e)
 {
-    char name[PUBLISHED_TEXT_SIZE];
-    char text[WORKLOAD_PATH_MAX + FLY_TIME_TEXT_SIZE];
+    struct diff *d = user;
+    const bool own_kind = is(e, "setting", "command") || is(e, "setting", "image");
+    const bool stays = is(e, "secret", NULL) && summary_variable(e->after, e->name) != NULL &&
+                       summary_variable(e->before, e->name) != NULL;
+    const char *kind = is(e, "service", NULL) ? "process"
+                       : is(e, "file", "")    ? "files"
+                       : is(e, "file", NULL)  ? "setting"
+                       : own_kind             ? e->name
+                                              : e->kind;
 
-    for (size_t i = 0; i < w->n_publish; i++) {
-        (void)snprintf(name, sizeof name, "%u/%s", w->publish[i]->port,
-                       published_protocol(w->publish[i]->udp));
-        (void)snprintf(text, sizeof text, "%u", w->publish[i]->target);
-        add_text(f, "port", name, text);
-    }
-    for (size_t i = 0; i < w->n_volumes; i++) {
-        (void)snprintf(text, sizeof text, "%s%s", w->volumes[i]->path,
-                       w->volumes[i]->read_only ? ":ro" : "");
-        add_text(f, "volume", w->volumes[i]->name, text);
-    }
-    if (w->release != NULL) {
-        const uint32_t millicores = w->release->reserved_millicores;
-        fly_size_format(w->release->memory_bytes, text);
-        add_text(f, "setting", "memory", text);
-        add_text(
-            f, "setting", "cores",
-            millicores_format(millicores != 0 ? millicores : w->release->cores * MILLICORES, text));
-        add_text(f, "setting", "region", w->release->region);
-    }
-}
-
-/* Compares a repeated, message or bytes field by its encoding. */
-static void add_encoded(struct facts *f, const Fly__V1__Workload *w,
-                        const ProtobufCFieldDescriptor *field)
-{
-    const bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-    const bool bytes = !repeated && field->type == PROTOBUF_C_TYPE_BYTES;
-    Fly__V1__Workload only = FLY__V1__WORKLOAD__INIT;
-
-    memcpy((char *)&only + field->offset, (const char *)w + field->offset,
-           bytes ? sizeof(ProtobufCBinaryData) : sizeof(void *));
-    if (repeated) {
-        memcpy((char *)&only + field->quantifier_offset, (const char *)w + field->quantifier_offset,
-               sizeof(size_t));
-    }
-    uint8_t *packed = malloc(fly__v1__workload__get_packed_size(&only) + 1);
-    FLY_CHECK(packed != NULL);
-    const size_t size = fly__v1__workload__pack(&only, packed);
-    if (size > 0) {
-        add_data(f, "setting", field->name, packed, size, NULL);
-    }
-    free(packed);
-}
-
-/* Any other field of Workload, so that a new field needs no code here. */
-static void add_field(struct facts *f, const Fly__V1__Workload *w,
-                      const ProtobufCFieldDescriptor *field)
-{
-    const void *at = (const char *)w + field->offset;
-    const ProtobufCType type = field->type;
-    const bool wide = type == PROTOBUF_C_TYPE_UINT64 || type == PROTOBUF_C_TYPE_INT64 ||
-                      type == PROTOBUF_C_TYPE_FIXED64;
-    char text[32];
-
-    if (field->label == PROTOBUF_C_LABEL_REPEATED || type == PROTOBUF_C_TYPE_MESSAGE ||
-        type == PROTOBUF_C_TYPE_BYTES) {
-        add_encoded(f, w, field);
-    } else if (type == PROTOBUF_C_TYPE_STRING) {
-        add_text(f, "setting", field->name, *(char *const *)at);
-    } else {
-        const uint64_t value = wide ? *(const uint64_t *)at : *(const uint32_t *)at;
-        const ProtobufCEnumValue *named =
-            type == PROTOBUF_C_TYPE_ENUM
-                ? protobuf_c_enum_descriptor_get_value(field->descriptor, (int)value)
-                : NULL;
-        (void)snprintf(text, sizeof text, "%" PRIu64, value);
-        add_text(f, "setting", field->name,
-                 value == 0                     ? ""
-                 : named != NULL                ? named->name
-                 : type == PROTOBUF_C_TYPE_BOOL ? "true"
-                                                : text);
-    }
-}
-
-static json_t *facts_of(const struct release_view *release, const struct release_view *other,
-                        const struct release_process *p)
-{
-    static const char covered[] =
-        " command env env_commitment folder image volumes publish owner release ";
-    struct facts f = {json_object(), {release, other}};
-    char word[80];
-
-    add_code(&f, p->workload, has_secret_command(p->variables));
-    add_variables(&f, p->variables, p == &release->processes[0]);
-    add_resources(&f, p->workload);
-    for (unsigned i = 0; i < fly__v1__workload__descriptor.n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &fly__v1__workload__descriptor.fields[i];
-        (void)snprintf(word, sizeof word, " %s ", field->name);
-        if (strstr(covered, word) == NULL) {
-            add_field(&f, p->workload, field);
-        }
-    }
-    return f.all;
-}
-
-/* --- differences --- */
-
-static bool is_secret(const json_t *fact)
-{
-    return fact != NULL && strcmp(json_string_value(json_array_get(fact, 0)), "secret") == 0;
-}
-
-/* One of the facts may be NULL. */
-static void add_change(json_t *changes, const char *process, const json_t *from, const json_t *to)
-{
-    const json_t *any = to != NULL ? to : from;
-    const bool secret = is_secret(from) || is_secret(to);
-
-    if (is_secret(from) == is_secret(to) &&
-        json_equal(json_array_get(from, 2), json_array_get(to, 2))) {
+    if ((e->before == NULL || e->after == NULL) && !is(e, "service", NULL)) {
         return;
     }
     (void)json_array_append_new(
-        changes, json_pack("{s:o,s:s,s:O,s:s,s:O?,s:O?}", "process", shape_text(process), "kind",
-                           secret ? "secret" : json_string_value(json_array_get(any, 0)), "name",
-                           json_array_get(any, 1), "change",
-                           from == NULL ? "added"
-                           : to == NULL ? "removed"
-                                        : "changed",
-                           "from", secret ? NULL : json_array_get(from, 3), "to",
-                           secret ? NULL : json_array_get(to, 3)));
-}
-
-/* Takes both objects over. */
-static void compare(json_t *changes, const char *process, json_t *from, json_t *to)
-{
-    const char *key = NULL;
-    const json_t *fact = NULL;
-
-    json_object_foreach(to, key, fact)
-    {
-        add_change(changes, process, json_object_get(from, key), fact);
-    }
-    json_object_foreach(from, key, fact)
-    {
-        if (json_object_get(to, key) == NULL) {
-            add_change(changes, process, fact, NULL);
-        }
-    }
-    json_decref(from);
-    json_decref(to);
-}
-
-static const struct release_process *find(const struct release_view *release, const char *name)
-{
-    for (size_t i = 0; i < release->count; i++) {
-        if (strcmp(release->processes[i].name, name) == 0) {
-            return &release->processes[i];
-        }
-    }
-    return NULL;
-}
-
-static void add_process(json_t *changes, const char *name, const char *change)
-{
-    (void)json_array_append_new(
-        changes, json_pack("{s:o,s:s,s:o,s:s,s:n,s:n}", "process", shape_text(name), "kind",
-                           "process", "name", shape_text(name), "change", change, "from", "to"));
+        d->changes,
+        json_pack(
+            "{s:o,s:s,s:o,s:s,s:o,s:o}", "process",
+            shape_text(e->after != NULL ? e->after->name : e->service), "kind", kind, "name",
+            shape_text(own_kind ? "" : e->name), "change",
+            stays || e->action == SUMMARY_IGNORED ? "changed" : summary_action_name(e->action),
+            "from", value_of(d, e, e->before, e->from), "to", value_of(d, e, e->after, e->to)));
 }
 
 json_t *release_view_diff(const struct release_view *from, const struct release_view *to)
 {
-    json_t *changes = json_array();
+    struct summary_app *sides = calloc(2, sizeof *sides);
+    struct diff d = {{from, to}, json_array()};
 
-    for (size_t i = 0; i < to->count; i++) {
-        const struct release_process *now = &to->processes[i];
-        const struct release_process *before = find(from, now->name);
-        if (before == NULL) {
-            add_process(changes, now->name, "added");
-        } else {
-            compare(changes, now->name, facts_of(from, to, before), facts_of(to, from, now));
-        }
-    }
-    for (size_t i = 0; i < from->count; i++) {
-        if (find(to, from->processes[i].name) == NULL) {
-            add_process(changes, from->processes[i].name, "removed");
-        }
-    }
-    return changes;
+    FLY_CHECK(sides != NULL);
+    describe(from, &sides[0]);
+    describe(to, &sides[1]);
+    summary_compare(&sides[0], &sides[1], add_change, &d);
+    json_t *result = shape_summary(&sides[0], &sides[1]);
+    (void)json_object_set_new(result, "changes", d.changes);
+    free(sides);
+    return result;
 }

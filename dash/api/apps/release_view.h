@@ -25,7 +25,8 @@ struct release_view {
 
 /* {"release", "processes": […], "schedules": […]}. NULL: out of memory. */
 json_t *release_view_config(const struct release_view *release);
-/* An array of {"process", "kind", "name", "change", "from", "to"}. NULL: out of memory. */
+/* A summary (client/lib/output/shape_summary.h), with its entries also in "changes", as {"process",
+ * "kind", "name", "change", "from", "to"}. */
 json_t *release_view_diff(const struct release_view *from, const struct release_view *to);
 
 #endif

@@ -90,6 +90,11 @@ static bool is_follow_progress(const Fly__V1__ChangeAppRequest *q)
            q->follow->since_ms != 0;
 }
 
+bool app_change_is_step(const Fly__V1__ChangeAppRequest *q)
+{
+    return is_follow_progress(q) || q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY;
+}
+
 static bool follow(const struct change *c)
 {
     struct app_draft *d = c->d;
@@ -155,6 +160,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_FOLLOW] = {follow, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY] = {change_standby, false, false, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY] = {change_summary, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
 };
@@ -255,7 +261,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
         !rule->apply(&c)) {
         return false;
     }
-    if (is_follow_progress(q)) {
+    if (app_change_is_step(q)) {
         draft_sign_step(d, v->step_id);
     } else {
         draft_sign_change(d, q->id, v->step_id);

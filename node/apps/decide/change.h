@@ -33,6 +33,9 @@ struct app_planned {
 
 /* Checks what needs no record: names, counts and limits. */
 bool app_change_check(const Fly__V1__ChangeAppRequest *request, struct app_refusal *refusal);
+/* Whether the request only reports something, so that the record keeps its revision and does not
+ * list the id. */
+bool app_change_is_step(const Fly__V1__ChangeAppRequest *q);
 /* The request has passed app_change_check. True: accepted. If the draft has then changed, it is
  * signed and must be committed; otherwise the record already contains the change. */
 bool app_change(struct app_draft *d, const struct app_view *v,

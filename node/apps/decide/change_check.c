@@ -7,6 +7,7 @@
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
 #include "proto/model/service/service.h"
+#include "proto/model/summary/stored.h"
 #include "proto/model/workload.h"
 
 enum { TEXT_MAX = 300, MEMORY_MIN = 1000000, CORES_MAX = 1024 };
@@ -200,6 +201,12 @@ bool app_change_check(const Fly__V1__ChangeAppRequest *q, struct app_refusal *re
          !is_short_line(follow->commit) || strlen(follow->failure) > (size_t)4 * TEXT_MAX)) {
         return INVALID(refusal, "the followed URL or branch is empty, or longer than %d bytes",
                        TEXT_MAX);
+    }
+    if (!summary_stored_valid(q->summary) ||
+        !summary_stored_valid(q->rollout != NULL ? q->rollout->summary : NULL) ||
+        (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY && q->summary == NULL)) {
+        return INVALID(refusal, "the summary is missing, or exceeds %d entries or %d bytes",
+                       SUMMARY_STORED_MAX, SUMMARY_STORED_BYTES);
     }
     return check_users(q->add, q->n_add, refusal) && check_users(q->remove, q->n_remove, refusal) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY || check_deploy(q, refusal));

@@ -24,6 +24,7 @@ bool change_start(const struct change *c);
 bool change_move(const struct change *c);
 bool change_stop(const struct change *c);
 bool change_restart(const struct change *c);
+bool change_summary(const struct change *c);
 bool change_may_restore(const struct change *c);
 bool change_restoring(const struct change *c); /* stores or ends App.restoring */
 /* Refuses a change that would start an app whose restore is unfinished. */

@@ -96,6 +96,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
 
     event->release = d->next.pb.number;
     event->warning = d->warning;
+    event->summary = d->rollout.summary;
     services_hand_over(d);
     remember_absent_hosts(d, v);
     draft_set_current(d, &d->next.pb);

@@ -3,12 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/apps/decide/change.h"
 #include "node/apps/decide/plan.h"
 #include "node/front/admin/front_settings.h"
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/app_ports.h"
 #include "node/front/apps/apps.h"
 #include "node/front/apps/destroyed.h"
+#include "node/front/apps/summaries.h"
 #include "node/front/reconcile/decide.h"
 #include "node/front/reconcile/gather.h"
 #include "node/front/reconcile/members.h"
@@ -125,8 +127,7 @@ static void on_pushed(struct reconciler *r, struct gather *g)
 
     if (r->closed || !g->durable) {
         fail(op, true, r->closed ? "the node is stopping" : "the coordinator's disk is too slow");
-    } else if (!app_has_change(app, op->request->id) &&
-               (op->request->follow == NULL || op->request->follow->since_ms == 0)) {
+    } else if (!app_has_change(app, op->request->id) && !app_change_is_step(op->request)) {
         fail(op, true, "another node changed the app at the same time");
     } else {
         message_free(op->reply->app);
@@ -377,6 +378,7 @@ static void decide_change(struct operation *op)
         const struct app_entry *stored = table_find(&r->table, op->name, op->owner);
         destroyed_note(r->f, r->domains, stored != NULL ? stored->app : NULL, &r->draft->app,
                        q->purge, &op->gather.pool);
+        summaries_note(r->f, stored != NULL ? stored->app : NULL, r->draft, q, &op->gather.pool);
         commit(op, r->draft);
     } else {
         push(op); /* a repeated request */

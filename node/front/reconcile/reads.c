@@ -6,6 +6,7 @@
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
 #include "node/front/apps/apps.h"
+#include "node/front/apps/summaries.h"
 #include "node/front/reconcile/decide.h"
 #include "node/front/reconcile/listing.h"
 #include "node/front/reconcile/members.h"
@@ -170,6 +171,7 @@ static void on_got(struct reconciler *r, struct gather *g)
     const char *owner = app != NULL ? app->owner : wanted[0] != '\0' ? wanted : user->subject;
     reply.status = listing_status(r, g, q->name, owner);
     reply.may_change = apps_may_change(reply.status->app, user);
+    summaries_hide(reply.status->app, user);
     decide_name_taken(r, q->name, owner, other);
     if (!app_exists(reply.status->app) && other[0] != '\0') {
         (void)snprintf(taken, sizeof taken, "the name %s belongs to %s", q->name, other);
@@ -203,12 +205,14 @@ static void on_listed(struct reconciler *r, struct gather *g)
     struct read *read = FLY_CONTAINER(g, struct read, gather);
     Fly__V1__ListAppsReply reply = FLY__V1__LIST_APPS_REPLY__INIT;
     Fly__V1__AppStatus *all[GATHER_KEYS_MAX];
+    const struct rpc_call *call = call_of(r->f, read);
 
-    if (call_of(r->f, read) == NULL) {
+    if (call == NULL) {
         return;
     }
     for (size_t i = 0; i < g->key_count; i++) {
         all[reply.n_apps] = listing_status(r, g, g->keys[i]->name, g->keys[i]->owner);
+        summaries_hide(all[reply.n_apps]->app, front_user(call));
         reply.n_apps += app_exists(all[reply.n_apps]->app);
     }
     reply.apps = all;

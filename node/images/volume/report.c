@@ -1,5 +1,7 @@
 #include "node/images/volume/report.h"
 
+#include <string.h>
+
 #include "node/images/volume/clerk.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -20,6 +22,31 @@ void report_unused(struct report *r, const char *path, Fly__V1__UnusedEditCause 
         r->causes[r->unused_count] = cause;
     }
     r->unused_count++;
+}
+
+void report_followed(struct report *r, char *path)
+{
+    if (r->followed_count < REPORT_FOLLOWED_MAX) {
+        r->followed[r->followed_count] = path;
+    }
+    r->followed_count++;
+}
+
+/* As many as fit. */
+static void add_followed(Fly__V1__VolumeMerge *merge, struct report *r)
+{
+    enum { PATH_OVERHEAD = 4 };
+
+    merge->followed_count = r->followed_count;
+    merge->followed = r->followed;
+    size_t size = fly__v1__volume_merge__get_packed_size(merge);
+    while (merge->n_followed < r->followed_count && merge->n_followed < REPORT_FOLLOWED_MAX) {
+        size += strlen(r->followed[merge->n_followed]) + PATH_OVERHEAD;
+        if (size > REPORT_BYTES_MAX) {
+            break;
+        }
+        merge->n_followed++;
+    }
 }
 
 void report_store(struct report *r)
@@ -45,6 +72,7 @@ void report_store(struct report *r)
     merge.unused_count = r->unused_count;
     merge.unused = unused;
     merge.n_unused = r->unused_count < REPORT_PATHS_MAX ? r->unused_count : REPORT_PATHS_MAX;
+    add_followed(&merge, r);
     FLY_CHECK(fly__v1__volume_merge__get_packed_size(&merge) <= sizeof packed);
     clerk_report(packed, fly__v1__volume_merge__pack(&merge, packed));
 }

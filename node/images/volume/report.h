@@ -5,7 +5,12 @@
 #include "fly/v1/trash.pb-c.h"
 #include "node/trash/store.h"
 
-enum { REPORT_PATHS_MAX = 20, REPORT_PATH_SIZE = 200 };
+enum {
+    REPORT_PATHS_MAX = 20,
+    REPORT_PATH_SIZE = 200,
+    REPORT_BYTES_MAX = 15 << 10, /* the agent passes on a page of 16 KiB */
+    REPORT_FOLLOWED_MAX = 2048,
+};
 
 /* Starts as all zero. The counts include the paths beyond REPORT_PATHS_MAX. */
 struct report {
@@ -15,10 +20,14 @@ struct report {
     uint32_t unused_count;
     char unused[REPORT_PATHS_MAX][REPORT_PATH_SIZE];
     Fly__V1__UnusedEditCause causes[REPORT_PATHS_MAX];
+    uint32_t followed_count;
+    char *followed[REPORT_FOLLOWED_MAX]; /* borrowed */
 };
 
 void report_removed(struct report *r, const char *path);
 void report_unused(struct report *r, const char *path, Fly__V1__UnusedEditCause cause);
+/* A file that a later merge removes if the project loses it. */
+void report_followed(struct report *r, char *path);
 /* Stores it for the deploy to read (clerk.h). An empty one replaces an outdated one. */
 void report_store(struct report *r);
 

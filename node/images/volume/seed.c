@@ -283,6 +283,24 @@ static void apply(struct seed *s)
     beneath_sync();
 }
 
+/* Lets a plan tell which files the next merge would remove. */
+static void list_followed(struct seed *s)
+{
+    struct manifest data = {.count = 0};
+
+    attributes_list_data(&data, FIRST);
+    for (size_t i = 0; i < s->project.count; i++) {
+        const struct manifest_entry *e = &s->project.entries[i];
+        if (e->version.kind != MERGE_DIRECTORY &&
+            manifest_find(&data, e->path)->kind == MERGE_ABSENT &&
+            (s->report.followed_count >= REPORT_FOLLOWED_MAX ||
+             !is_in_database(s->data, e->path))) {
+            report_followed(&s->report, e->path);
+        }
+    }
+    manifest_fini(&data);
+}
+
 /* An unchanged project writes nothing, so a service with a full volume still starts. */
 static bool differs(const struct seed *s)
 {
@@ -333,6 +351,7 @@ void volume_seed(char **arguments)
     if (differs(&s) || brings_first_attributes()) {
         plan(&s);
         apply(&s);
+        list_followed(&s);
         report_store(&s.report);
     }
     hand_over(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));

@@ -115,6 +115,11 @@ const char *published_protocol(bool udp)
     return udp ? "udp" : "tcp";
 }
 
+const char *published_audience(const Fly__V1__PublishedPort *port)
+{
+    return port->loopback ? "machine" : "everyone";
+}
+
 bool published_valid(const Fly__V1__PublishedPort *port)
 {
     return port->port >= 1 && port->port <= UINT16_MAX && port->target >= 1 &&

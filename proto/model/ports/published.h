@@ -25,6 +25,8 @@ enum fly_status published_add(struct published *list, const char *text, struct f
 void published_format(const Fly__V1__PublishedPort *port, char out[static PUBLISHED_TEXT_SIZE]);
 /* "tcp" or "udp" */
 const char *published_protocol(bool udp);
+/* "machine" for a port on 127.0.0.1, and otherwise "everyone". */
+const char *published_audience(const Fly__V1__PublishedPort *port);
 /* Whether both numbers are from 1 to 65535. */
 bool published_valid(const Fly__V1__PublishedPort *port);
 

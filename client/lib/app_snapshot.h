@@ -1,0 +1,28 @@
+/* app_snapshot - an app's live release with the workloads that its hosts store, for a summary. */
+#ifndef FLY_CLIENT_APP_SNAPSHOT_H
+#define FLY_CLIENT_APP_SNAPSHOT_H
+
+#include <jansson.h>
+
+#include "client/lib/session/session.h"
+#include "proto/model/summary/summary.h"
+
+struct app_snapshot {
+    struct summary_app app;
+    Fly__V1__Workload *workloads[SUMMARY_PROCESSES_MAX];
+    Fly__V1__Workload *variables[SUMMARY_PROCESSES_MAX]; /* have only `env` */
+    char why[RPC_TEXT_SIZE];                             /* a read failed; "": none did */
+};
+
+/* Without workloads. It borrows the record, which may be NULL. */
+struct app_snapshot *app_snapshot_create(const Fly__V1__App *record);
+/* Reads each process that has no workload yet. Shows no failure, and reads no more after one. */
+void app_snapshot_read(struct app_snapshot *s, struct session *session);
+/* shape_summary from the snapshot to `after`, with a limit if a read has failed. */
+json_t *app_snapshot_compare(const struct app_snapshot *s, const struct summary_app *after);
+/* The same to a record that has no release. */
+json_t *app_snapshot_compare_destroyed(const struct app_snapshot *s, const Fly__V1__App *destroyed);
+/* NULL is allowed. */
+void app_snapshot_destroy(struct app_snapshot *s);
+
+#endif

@@ -1,0 +1,71 @@
+#include "dash/api/apps/edit_facts.h"
+
+#include <string.h>
+
+int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b)
+{
+    int count = 0;
+
+    for (size_t i = 0; i < a->n_replicas; i++) {
+        const Fly__V1__Vm *vm = a->replicas[i]->vm;
+        bool shared = vm == NULL;
+        for (size_t k = 0; k < b->n_replicas && !shared; k++) {
+            shared = b->replicas[k]->vm != NULL && strcmp(b->replicas[k]->vm->id, vm->id) == 0;
+        }
+        count += !shared;
+    }
+    return count;
+}
+
+bool facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live)
+{
+    for (size_t i = 0; live != NULL && q->n_counts == 1 && i < live->n_processes; i++) {
+        const Fly__V1__AppProcess *p = live->processes[i];
+        const Fly__V1__AppCount *wanted = q->counts[0];
+        if (wanted->process[0] != '\0' ? strcmp(wanted->process, p->name) == 0 : i == 0) {
+            return wanted->count > 1 ? p->n_image_paths > 0 && p->n_volumes > 0
+                                     : wanted->count == 1 && p->n_detached_paths > 0;
+        }
+    }
+    return false;
+}
+
+int64_t facts_start_period_ms(const Fly__V1__App *app)
+{
+    int64_t longest = 0;
+
+    for (size_t i = 0; app != NULL && app->current != NULL && i < app->current->n_processes; i++) {
+        const int64_t period = app->current->processes[i]->start_period_ms;
+        longest = period > longest ? period : longest;
+    }
+    return longest;
+}
+
+bool facts_trash_is_asked(const Fly__V1__App *app)
+{
+    return app->trashed != NULL && app->trashed->destroyed_ms == app->destroyed_ms;
+}
+
+const char *facts_trash_id(const Fly__V1__TrashReply *told, const char *name, int64_t destroyed_ms)
+{
+    for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
+        const Fly__V1__TrashEntry *e = told->entries[i];
+        if (e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_APP && e->deleted_ms == destroyed_ms &&
+            e->evicted_ms == 0 && strcmp(e->name, name) == 0) {
+            return e->id;
+        }
+    }
+    return NULL;
+}
+
+const char *facts_trash_lack(const Fly__V1__TrashReply *told)
+{
+    if (told == NULL) {
+        return "warning: it is not known whether the trash has the app: see GET /v1/trash";
+    }
+    return told->n_unreachable > 0
+               ? "warning: no reachable host has put the app into its trash; a host that does not "
+                 "answer may do so when it is back"
+               : "warning: the app cannot be restored, because no host has put it into its trash; "
+                 "their disks may be full";
+}

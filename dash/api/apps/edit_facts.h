@@ -1,0 +1,24 @@
+/* edit_facts - what an edit reads from records, statuses and the trash. Pure. */
+#ifndef FLY_DASH_APPS_EDIT_FACTS_H
+#define FLY_DASH_APPS_EDIT_FACTS_H
+
+#include <stdbool.h>
+
+#include "fly/v1/apps.pb-c.h"
+#include "fly/v1/trash.pb-c.h"
+
+/* How many replicas of `a` are not in `b`. */
+int facts_count_only_in(const Fly__V1__AppStatus *a, const Fly__V1__AppStatus *b);
+/* Whether the new count mounts or unmounts the volumes of an image's VOLUME paths. */
+bool facts_need_release(const Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *live);
+/* The longest one of the live processes. `app` may be NULL. */
+int64_t facts_start_period_ms(const Fly__V1__App *app);
+
+/* Whether the record of a destroyed app asks the hosts to keep the app. */
+bool facts_trash_is_asked(const Fly__V1__App *app);
+/* The id of the entry from that time. NULL: `told`, which may be NULL, has none. */
+const char *facts_trash_id(const Fly__V1__TrashReply *told, const char *name, int64_t destroyed_ms);
+/* Why there is no entry, for the user. `told` NULL: the trash could not be listed. */
+const char *facts_trash_lack(const Fly__V1__TrashReply *told);
+
+#endif
