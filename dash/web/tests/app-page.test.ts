@@ -7,6 +7,7 @@ import { backupLook, standbyLook } from '../src/app/volumes'
 import { appOf } from '../src/lib/apps'
 import { ceiling, pathOf, peak, trafficOf, type AppMetrics } from '../src/lib/metrics'
 import { denial } from '../src/lib/rights'
+import { summaryOf } from '../src/lib/summary'
 import { tar } from '../src/lib/tar'
 import { troubles, verdict, withFindings } from '../src/lib/trouble'
 
@@ -72,4 +73,12 @@ test('a failed check is trouble, unless the live picture shows the same', () => 
   const all = withFindings(known, [finding('apps', 'shop has 0 of 1'), finding('apps', 'shop-2 has 0 of 1'), finding('clocks', 'in sync', true)])
   expect(all.map((one) => one.what)).toEqual(['shop is down', 'shop-2 has 0 of 1'])
   expect(verdict(withFindings([], [finding('backups', 'the last backup failed')]))).toBe('1 check needs attention')
+})
+
+test('a summary shows every loss, and counts what it leaves out', () => {
+  const entries = (action: string, count: number) => Array.from({ length: count }, () => ({ action, text: action }))
+  const source = { change_summary: [...entries('removed', 9), ...entries('ignored', 1), ...entries('added', 3)] }
+  expect(summaryOf(source, false)).toMatchObject({ hidden: 3, limits: [] })
+  expect(summaryOf(source, true).lines).toHaveLength(13)
+  expect(summaryOf(null, false).lines).toEqual([])
 })

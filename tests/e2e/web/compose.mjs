@@ -155,6 +155,8 @@ try {
   await shows('[data-release="2"]', /Variable API_PORT changed in web:\s*3000.*3001/s)
   await look('releases')
   await press('[data-release="1"] [data-rollback]')
+  await tabTo(one, 'dialog[open] [type="checkbox"]')
+  await one.keyboard.press('Space')
   await shows('dialog[open]', /3001.*3000/s)
   await look('rollback')
   await submit()

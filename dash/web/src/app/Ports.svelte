@@ -29,7 +29,7 @@
 <section class="sect" aria-labelledby="ports-title" data-list="ports">
   <div class="bar">
     <h2 id="ports-title">Ports</h2>
-    <span class="muted small">open on every edge</span>
+    <span class="muted small">published on every edge</span>
     <Act class="slim end" denied={blocked} onpress={() => ask(adding)} data-add>Publish a port…</Act>
   </div>
   {#each page.detail?.address_warnings ?? [] as warning, i (i)}<p class="note warn">{warning}</p>{/each}
@@ -39,7 +39,7 @@
     {/if}
     {#each page.detail?.published ?? [] as one (`${one.port}/${one.protocol}`)}
       <li data-port={one.port}>
-        <div class="what"><strong class="numbers">{one.port}/{one.protocol}</strong><span class="muted small">to port {one.target} of {one.process}</span></div>
+        <div class="what"><strong class="numbers">{one.port}/{one.protocol}</strong><span class="muted small">to port {one.target} of {one.process}, {one.audience === 'machine' ? 'only on 127.0.0.1' : 'open to everyone'}</span></div>
         <div class="acts"><Act class="slim" denied={blocked} onpress={() => ask(removing, one)} aria-label="Unpublish {one.port}/{one.protocol}" data-remove>Unpublish…</Act></div>
       </li>
     {:else}
@@ -53,7 +53,7 @@
   <label>Port in the container <input class="field" type="number" min="1" max="65535" placeholder="the same" bind:value={target} /></label>
   <label>Protocol <select class="field" bind:value={protocol}><option value="tcp">TCP</option><option value="udp">UDP</option></select></label>
   <ProcessSelect {page} bind:value={process} />
-  <p class="muted small">Anyone who can reach an edge can connect to this port.</p>
+  <p class="muted small">Anyone who can reach an edge can connect to a new port. A port on 127.0.0.1 stays there.</p>
 </Question>
 <Question bind:this={removing} title="Unpublish port {port}/{protocol}?" verb="Unpublish and deploy" danger submit={(more) => send({ unpublish: [`${port}/${protocol}`], ...more })}>
   <p>If the app's files publish this port, the next deploy publishes it again.</p>

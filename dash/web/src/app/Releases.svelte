@@ -8,6 +8,7 @@
   import Act from '../parts/Act.svelte'
   import Question from '../parts/Question.svelte'
   import Shape from '../parts/Shape.svelte'
+  import Summary from '../parts/Summary.svelte'
   import Differences from './Differences.svelte'
   import type { Page } from './page.svelte'
   import { logAddress } from './times'
@@ -23,7 +24,7 @@
   const history = $derived(page.detail?.history ?? [])
   let question: Question
   let target = $state(0)
-  let restoreEnv = $state(true)
+  let restoreEnv = $state(false)
 
   $effect(() => {
     void [current, rolling]
@@ -32,7 +33,7 @@
 
   function ask(release: number): void {
     target = release
-    restoreEnv = true
+    restoreEnv = false
     question.open()
   }
   /** What a rollback leaves as it is now. */
@@ -98,6 +99,7 @@
       <li>
         <div class="what">
           <span class="event">{#if event.type === 'app_failed'}<Shape tone="bad" />{/if}{eventText(event.text)}</span>
+          <Summary source={event} />
           {#if event.warning !== null}<span class="small">{event.warning}</span>{/if}
           <span class="muted small numbers" title={stamp(timeMs)}>{dayClock(timeMs)}{event.by === null ? '' : `, by ${event.by}`}</span>
         </div>

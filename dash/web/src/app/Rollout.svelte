@@ -1,7 +1,9 @@
 <!-- Rollout - the change in progress, whoever started it, or why the last one failed. -->
 <script lang="ts">
+  import { summaryOf } from '../lib/summary'
   import Act from '../parts/Act.svelte'
   import Shape from '../parts/Shape.svelte'
+  import Summary from '../parts/Summary.svelte'
   import FailureLog from './FailureLog.svelte'
   import type { Page } from './page.svelte'
 
@@ -22,6 +24,7 @@
     return last?.type === 'app_failed' && last.failure !== 'cancelled' && last.time !== dismissed ? last : null
   })
   let dismissed = $state('')
+  const changed = $derived(page.progress?.ended === true && summaryOf(page.progress.result, true).lines.length > 0)
   let refused = $state('')
 
   function dismiss(): void {
@@ -62,6 +65,12 @@
         {/if}
       </div>
       <button class="button slim" onclick={dismiss}>Dismiss</button>
+    </div>
+  {:else if changed}
+    <div class="panel" data-changed>
+      <Shape tone="ok" size={18} />
+      <div><strong>What changed</strong><Summary source={page.progress?.result} /></div>
+      <button class="button slim" onclick={() => (page.progress = null)}>Dismiss</button>
     </div>
   {/if}
 </div>

@@ -39,6 +39,7 @@ export interface Published {
   readonly port: number
   readonly target: number
   readonly protocol: string
+  readonly audience: 'machine' | 'everyone'
   readonly process: string
 }
 

@@ -13,6 +13,7 @@
   import { route } from '../lib/route.svelte'
   import { tar } from '../lib/tar'
   import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
+  import Summary from '../parts/Summary.svelte'
 
   const KINDS = { git: 'Git repository', image: 'Image', compose: 'Compose file' } as const
   const READS = { git: 'Clone the repository', image: 'Check the image name', compose: 'Read the Compose file' } as const
@@ -208,6 +209,7 @@
               <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
             {/if}
             {#if existing !== undefined}<p class="whole" data-replaces>This replaces release {existing.release} of the existing app <strong>{name}</strong>.</p>{/if}
+            {#if existing !== undefined && plan['name'] === name}<div class="whole"><Summary source={plan} /></div>{/if}
             {#if downtime || failed.includes('--allow-downtime')}
               <label class="whole check"><input type="checkbox" bind:checked={downtime} /> Allow downtime: stop the old replica first</label>
             {/if}
@@ -225,6 +227,7 @@
       {#if done}
         <li data-live>
           {@render step('The app is live', 'done', '')}
+          {#if now?.result['release'] !== 1}<div class="say"><Summary source={now?.result} /></div>{/if}
           <p class="say fields">
             {#if foundHere(url)}<a class="button main" href={url} target="_blank" rel="noreferrer">Open {name}</a>{/if}
             <a class="button" href="/app/{name}">View details</a>
