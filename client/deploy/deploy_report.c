@@ -124,23 +124,13 @@ static void complete_history(const struct deploy_target *t)
     json_decref(whole);
 }
 
-/* Returns whether the summary has got more entries. */
-static bool report_files(struct deploy_target *t)
+void deploy_report_files(struct deploy_target *t)
 {
-    const json_t *entries = json_object_get(t->summary, SUMMARY_KEY);
-    const size_t before = json_array_size(entries);
-
     if (t->merges != NULL) {
         const struct merges_target merges = deploy_target_merges(t);
         merges_report(&merges, t->merges, t->detaches, t->summary);
         t->merges = NULL;
     }
-    return json_array_size(entries) > before;
-}
-
-void deploy_report_files(struct deploy_target *t)
-{
-    (void)report_files(t);
 }
 
 /* --- success --- */
@@ -296,7 +286,9 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
                     t->name);
     }
     t->detaches = false; /* the change has ended */
-    if (report_files(t)) {
+    const bool rolled_out = t->merges != NULL;
+    deploy_report_files(t);
+    if (rolled_out && json_array_size(json_object_get(t->summary, SUMMARY_KEY)) > t->sent_entries) {
         complete_history(t);
     }
     const Fly__V1__AppStatus *named = wait_for_name(t->command, now, &later);

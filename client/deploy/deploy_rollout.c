@@ -144,7 +144,7 @@ static int scale(struct deploy_target *t)
         Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
         t->summary = persistent_hold(shape_summary_of_records(t->view.app, app));
         deploy_report_summary(t);
-        databases_warn(t->command, &databases, t->live, app->current);
+        databases_warn(t->command, &databases, t->live, app->current, t->summary);
         code = deploy_watch_scale(t, app);
     }
     rpc_reply_fini(&databases);
@@ -198,7 +198,7 @@ static int start(struct deploy_target *t, Fly__V1__ChangeAppRequest *request)
         if (code == EXIT_DONE) {
             const Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
             databases_warn(t->command, &databases, t->live,
-                           app->rollout != NULL ? app->rollout->release : app->current);
+                           app->rollout != NULL ? app->rollout->release : app->current, t->summary);
         }
         rpc_reply_fini(&databases);
         rpc_reply_fini(&reply);
@@ -220,6 +220,7 @@ static void summarise(struct deploy_target *t, Fly__V1__ChangeAppRequest *reques
     json_t *whole = shape_summary_empty();
 
     t->summary = persistent_hold(deploy_target_summarise(t, request));
+    t->sent_entries = json_array_size(json_object_get(t->summary, SUMMARY_KEY));
     shape_summary_extend(whole, t->summary);
     shape_summary_extend(whole, t->ignored);
     shape_summary_store(whole, stored);

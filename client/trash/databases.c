@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/output/shape_summary.h"
 #include "fly/v1/trash.rpc.h"
 
 enum { LOOK_MS = 15000 };
@@ -40,7 +41,8 @@ static const Fly__V1__AppProcess *find_process(const Fly__V1__AppRelease *releas
 }
 
 void databases_warn(const struct command *command, const struct rpc_reply *found,
-                    const Fly__V1__AppRelease *live, const Fly__V1__AppRelease *next)
+                    const Fly__V1__AppRelease *live, const Fly__V1__AppRelease *next,
+                    json_t *summary)
 {
     const Fly__V1__TrashReply *told = (const Fly__V1__TrashReply *)found->message;
     bool warned = false;
@@ -62,6 +64,11 @@ void databases_warn(const struct command *command, const struct rpc_reply *found
                     is_replaced ? "New replicas start without it. When the old replica has stopped"
                                 : "If its replica is removed",
                     e->id);
+        (void)shape_summary_add(
+            summary,
+            (struct summary_entry){SUMMARY_REMOVED, "file", before->name, e->detail, .text = NULL},
+            "%s %s the database %s, which is in no volume, to the trash entry %s", before->name,
+            is_replaced ? "loses" : "may lose", e->detail, e->id);
         warned = true;
     }
     if (warned) {

@@ -13,8 +13,9 @@
 void databases_find(struct command *command, const Fly__V1__AppStatus *status,
                     struct rpc_reply *reply);
 /* `live` is the release that ran during databases_find, and `next` the one that the cluster has
- * accepted instead. */
+ * accepted instead. The files also go into the summary (client/lib/output/shape_summary.h). */
 void databases_warn(const struct command *command, const struct rpc_reply *found,
-                    const Fly__V1__AppRelease *live, const Fly__V1__AppRelease *next);
+                    const Fly__V1__AppRelease *live, const Fly__V1__AppRelease *next,
+                    json_t *summary);
 
 #endif

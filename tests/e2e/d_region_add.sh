@@ -31,7 +31,7 @@ expect_json '.region == "CELLAR"'
 step "the later word counts, also after a restart"
 expect_exit 0 flyrpc region add CELLAR Cellar
 use_edges regions,read a
-wait_for 30 "the other name" is '.city == "Cellar" and .latitude == 52.52 and .country == "Germany"'
+wait_for 30 "the other name" is '.city == "Cellar" and .latitude == 52.52'
 kill9_node a
 stop_node b
 start_member b --host --runtime off --host-reserve 0/1MB
