@@ -180,6 +180,8 @@ static void on_worker_ended(struct front *f, struct deploy_job *job, int64_t now
         (void)snprintf(text, sizeof text, "the app was deployed, but follows no branch: %.900s",
                        job->cancelled ? "the request was cancelled" : why);
         end(f, job, job->following ? code : EXIT_INTERRUPTED, text, now_ms);
+    } else if (code == 0 && job->plans && job->output.result_lost) {
+        end(f, job, EXIT_FAILURE, why, now_ms);
     } else if (code != 0 && job->timed_out) {
         end(f, job, EXIT_DEADLINE, "the command did not finish within one hour", now_ms);
     } else {
@@ -276,6 +278,7 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
     (void)fly_copy_string(job->subject, sizeof job->subject, in->user->subject);
     (void)fly_copy_string(job->token, sizeof job->token, in->token);
     job->arguments = deploy_request_arguments(q);
+    job->plans = q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
     job->archive = -1;
     job->archive_size = q->archive_size;
     job->deadline_ms = in->now.boot_ms + UPLOAD_IDLE_MS;

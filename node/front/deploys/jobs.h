@@ -35,6 +35,7 @@ struct deploy_job {
     bool following;                 /* the second command runs */
     bool cancelled;
     bool timed_out;
+    bool plans;  /* it changes nothing, so it has failed if its result is lost */
     int archive; /* -1: none */
     uint64_t archive_size;
     uint64_t received;

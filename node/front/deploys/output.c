@@ -1,6 +1,7 @@
 #include "node/front/deploys/output.h"
 
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,9 +56,15 @@ void deploy_output_add_text(struct deploy_output *o, const char *text, size_t si
     }
 }
 
+static size_t result_max(const struct deploy_output *o)
+{
+    return o->result_max != 0 ? o->result_max : RESULT_MAX;
+}
+
 void deploy_output_add_result(struct deploy_output *o, const char *text, size_t size)
 {
-    if (o->result_size + size > (o->result_max != 0 ? o->result_max : RESULT_MAX)) {
+    o->result_lost = o->result_lost || o->result_size + size > result_max(o);
+    if (o->result_lost) {
         return;
     }
     char *grown = realloc(o->result, o->result_size + size + 1);
@@ -83,6 +90,13 @@ void deploy_output_finish(struct deploy_output *o, char error[static DEPLOY_LINE
         json_string_value(json_object_get(json_object_get(result, "error"), "message"));
 
     deploy_output_end_line(o);
+    if (o->result_lost) {
+        o->partial_size = (size_t)snprintf(
+            o->partial, sizeof o->partial,
+            "the result exceeds the limit of %zu KiB, and was left out; flyrpc has no such limit",
+            result_max(o) >> 10);
+        deploy_output_end_line(o);
+    }
     if (message == NULL) {
         message =
             o->line_count > 0 ? without_program(o->lines[o->line_count - 1]) : "flyrpc failed";

@@ -4,6 +4,7 @@
 #ifndef FLY_NODE_FRONT_DEPLOYS_OUTPUT_H
 #define FLY_NODE_FRONT_DEPLOYS_OUTPUT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,6 +21,7 @@ struct deploy_output {
     char *result; /* ends with a NUL; NULL: nothing yet */
     size_t result_size;
     size_t result_max; /* 0: as much as fits into a reply */
+    bool result_lost;  /* it was larger than that */
 };
 
 void deploy_output_add_text(struct deploy_output *o, const char *text, size_t size);
@@ -27,7 +29,7 @@ void deploy_output_add_text(struct deploy_output *o, const char *text, size_t si
 void deploy_output_end_line(struct deploy_output *o);
 void deploy_output_add_result(struct deploy_output *o, const char *text, size_t size);
 /* Keeps the result only if it is one JSON value, and writes why the command failed: the message of
- * the JSON error, or else the last line. */
+ * the JSON error, or else the last line. A result that was too large adds a line which says so. */
 void deploy_output_finish(struct deploy_output *o, char error[static DEPLOY_LINE_SIZE]);
 void deploy_output_fini(struct deploy_output *o);
 
