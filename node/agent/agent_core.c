@@ -347,6 +347,9 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     }
     out->seen.healthy = false;
     out->state = slot->waits && vm->want == VM_WANT_RUN ? VM_CREATING : VM_STOPPED;
+    if (out->state == VM_CREATING) {
+        out->seen.reason = FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE;
+    }
     if (vm->want == VM_WANT_RUN && !slot->waits) {
         out->state = VM_FAILED;
         out->seen.reason = FLY__V1__VM_REASON__VM_REASON_LOST;
@@ -358,8 +361,8 @@ static bool find_state(const struct slot *slot, struct agent_step *out)
     return true;
 }
 
-/* Whether the log should have it. On the way to another state only restarts are news, and
- * that a service has begun to run. */
+/* Whether the log should have it. On the way to another state only restarts are news, that a
+ * service has begun to run, and the beginning and end of a wait for a volume. */
 static bool is_news(const struct agent_step *report)
 {
     const struct agent_vm *vm = &report->vm;
@@ -370,8 +373,10 @@ static bool is_news(const struct agent_step *report)
     if (report->state == VM_CREATING || report->state == VM_STOPPING) {
         const bool runs = report->seen.reason == FLY__V1__VM_REASON__VM_REASON_CHECKING ||
                           report->seen.reason == FLY__V1__VM_REASON__VM_REASON_UNHEALTHY;
+        const bool waits = report->seen.reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE ||
+                           vm->seen.reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE;
         return report->state != vm->state || report->seen.restarts != vm->seen.restarts ||
-               (runs && report->seen.reason != vm->seen.reason);
+               ((runs || waits) && report->seen.reason != vm->seen.reason);
     }
     return report->state != vm->state || !vm_seen_equal(&report->seen, &vm->seen);
 }

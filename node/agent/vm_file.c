@@ -270,6 +270,10 @@ bool vm_state_decode(const char *text, const struct vm_file *file, const char *b
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_RUNTIME;
         }
         if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
+            json_is_true(json_object_get(all, "child_killed"))) {
+            out->seen.reason = FLY__V1__VM_REASON__VM_REASON_CHILD_MEMORY;
+        }
+        if (out->seen.reason == FLY__V1__VM_REASON__VM_REASON_NONE &&
             json_is_true(json_object_get(all, "evicted"))) {
             out->seen.reason = FLY__V1__VM_REASON__VM_REASON_HOST_MEMORY;
         }

@@ -175,7 +175,7 @@ static bool run(struct ctl_client *client, bool terminal, int process, int sessi
     const struct child_way way = {
         .argv = argv,
         .fds = {fds[0], terminal ? fds[0] : fds[1], terminal ? fds[0] : fds[2], session, process},
-        .oom_score_adj = shares_oom_score(ctl->vm),
+        .oom_score_adj = OOM_SCORE_SHARED, /* at the memory limit, the command goes first */
         .terminal = terminal,
         .without_unified = ctl->without_unified};
 

@@ -227,6 +227,7 @@ static void on_running(struct run *run)
     const bool wakes = k->sleep.phase == SLEEP_WAKING;
 
     disk_watch(&k->disk);
+    memory_watch_begin(&k->memory);
     if (!k->vm.container.host_network) {
         links_open(&k->links);
     }
@@ -264,10 +265,8 @@ static void on_ended(struct run *run, struct life_end end, const char *words)
     struct keeper *k = FLY_CONTAINER(run, struct keeper, run);
 
     k->stats.started_ms = 0;
-    k->looking = false;
     links_shut(&k->links);
-    loop_unset(&k->look);
-    status_check_limits(k);
+    status_run_ended(k, end);
     disk_rest(&k->disk);
     obey(k, life_ended(&k->life, end, words, fly_clock_boot_ms()));
 }
@@ -465,6 +464,7 @@ enum fly_status keeper_open(struct keeper *k, struct fly_error *error)
     k->tick.due = on_tick;
     k->sleep_tick.due = on_sleep_tick;
     status_init(k);
+    service_check_port(&k->vm);
     k->turn = k->ending ? 0 : k->vm.turn; /* no want's: what was wanted has ended */
     state_read_boot_id(k->boot_id);
     cgroup_enter(&k->cgroup, k->vm.id);

@@ -32,6 +32,7 @@
 #include "node/keeper/health.h"
 #include "node/keeper/log/output.h"
 #include "node/keeper/log/ring.h"
+#include "node/keeper/memory_watch.h"
 #include "node/keeper/net/relay.h"
 #include "node/keeper/oci/bundle.h"
 #include "node/keeper/oci/cgroup.h"
@@ -62,6 +63,7 @@ struct keeper {
     struct links links;
     struct health health;
     struct start_watch start;
+    struct memory_watch memory;
     struct ctl ctl;
     struct stats stats;
     struct lease lease;

@@ -57,6 +57,7 @@ void status_publish(struct keeper *k)
                                 .boot_id = k->boot_id,
                                 /* no file is written while callers wait */
                                 .pid = k->sleep.sleeping ? 0 : k->run.first.pid,
+                                .child_killed = k->memory.killed,
                                 .over = k->over,
                                 .missing = k->missing};
     state_encode(&state, line);
@@ -129,11 +130,25 @@ static void on_look(struct loop_timer *timer)
     }
 }
 
+void status_run_ended(struct keeper *k, struct life_end end)
+{
+    k->looking = false;
+    loop_unset(&k->look);
+    status_check_limits(k);
+    memory_watch_end(&k->memory, end);
+}
+
+static void on_memory(struct memory_watch *watch)
+{
+    status_publish(FLY_CONTAINER(watch, struct keeper, memory));
+}
+
 void status_init(struct keeper *k)
 {
     k->publish.due = on_publish;
     k->store.due = on_store;
     k->look.due = on_look;
+    k->memory = (struct memory_watch){.run = &k->run, .changed = on_memory};
     k->start = (struct start_watch){
         .loop = &k->loop, .vm = &k->vm, .life = &k->life, .inside = &k->run.inside};
     start_watch_init(&k->start);

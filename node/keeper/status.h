@@ -16,5 +16,7 @@ void status_check_limits(struct keeper *k);
 void status_check_limits_soon(struct keeper *k);
 /* For `blocked` of struct disk: reports the full disk, and restarts the program if asked to. */
 void status_disk_blocked(struct disk *disk, bool restart);
+/* Takes a last look at the limits. The caller publishes the state. */
+void status_run_ended(struct keeper *k, struct life_end end);
 
 #endif

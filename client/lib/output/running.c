@@ -26,6 +26,10 @@ static const struct reason {
      "the host is unreachable: the VM's state is unknown"},
     {FLY__V1__VM_REASON__VM_REASON_SLEEPING, "sleeping", ""},
     {FLY__V1__VM_REASON__VM_REASON_CHECKING, "checking", "the health check has not passed yet"},
+    {FLY__V1__VM_REASON__VM_REASON_CHILD_MEMORY, "child_memory",
+     "one of its processes was killed for lack of memory"},
+    {FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE, "volume_lease",
+     "waiting until the host may write to the volume"},
 };
 
 #define COPY_SEEN(from)                                                                            \
@@ -62,6 +66,7 @@ static bool has_ended(const struct running *r)
     return r->reason != FLY__V1__VM_REASON__VM_REASON_RUNTIME &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_SLEEPING &&
            r->reason != FLY__V1__VM_REASON__VM_REASON_LOST &&
+           r->reason != FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE &&
            (r->reason != FLY__V1__VM_REASON__VM_REASON_HOST || r->restarts > 0) &&
            (r->state == FLY__V1__VM_STATE__VM_STATE_STOPPED ||
             r->state == FLY__V1__VM_STATE__VM_STATE_FAILED || r->restarts > 0);

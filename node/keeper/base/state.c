@@ -62,6 +62,9 @@ void state_encode(const struct state *state, char out[static STATE_SIZE])
         (void)json_object_set_new(all, life->trial == LIFE_OVERDUE ? "overdue" : "checking",
                                   json_true());
     }
+    if (state->child_killed) {
+        (void)json_object_set_new(all, "child_killed", json_true());
+    }
     if (state->sleeping) {
         (void)json_object_set_new(all, "sleeping", json_true());
     }

@@ -22,7 +22,7 @@
 enum { STATE_SIZE = 4096, STATE_REASON_SIZE = LIFE_REASON_SIZE + 128, STATE_BOOT_SIZE = 40 };
 
 /* The state's "keeper". The agent replaces a keeper of a lower revision when its VM restarts. */
-enum { STATE_KEEPER_REVISION = 1 };
+enum { STATE_KEEPER_REVISION = 2 };
 
 /* These stand in the reason when a VM wanted more than it has. */
 #define STATE_OVER_MEMORY "killed: over its "
@@ -32,6 +32,7 @@ enum { STATE_KEEPER_REVISION = 1 };
 struct state {
     const struct life *life;
     bool sleeping;
+    bool child_killed; /* for lack of memory, within the last hour */
     uint32_t turn;
     int64_t since_ms; /* wall clock, when the state became what it is */
     const char *boot_id;

@@ -265,7 +265,7 @@ static json_t *resources(const struct vm *vm, const struct bundle_host *host)
     json_t *out = json_object();
 
     if (can->cores) {
-        (void)json_object_set_new(out, "cpu", shares_cpu(vm, host->oom_group));
+        (void)json_object_set_new(out, "cpu", shares_cpu(vm, host->v2));
     }
     if (can->memory) {
         json_t *memory = json_pack("{s:I}", "limit", (json_int_t)vm->memory_bytes);
@@ -273,9 +273,6 @@ static json_t *resources(const struct vm *vm, const struct bundle_host *host)
             (void)json_object_set_new(memory, "swap", json_integer((json_int_t)vm->memory_bytes));
         }
         (void)json_object_set_new(out, "memory", memory);
-        if (host->oom_group) {
-            (void)json_object_set_new(out, "unified", json_pack("{s:s}", "memory.oom.group", "1"));
-        }
     }
     if (vm->container.host_ids || json_array_size(vm->container.devices) > 0) {
         /* Without a user namespace, only this keeps a VM from making and opening a disk's node.

@@ -25,7 +25,7 @@ struct bundle_host {
         *etc; /* files and folders of the host's /etc that are there; NULL at the end */
     struct cgroup_limits limits;
     const char *cgroup;   /* as cgroupsPath has it */
-    bool oom_group;       /* cgroup v2: who is over the limit goes whole */
+    bool v2;              /* of cgroups */
     const json_t *access; /* from host_mounts_open, or NULL */
     bool private_home;    /* from app_mounts_choose */
     bool shared_app;      /* from app_share_choose */

@@ -135,7 +135,7 @@ enum fly_status bundle_write(const struct vm *vm, const struct cgroup *cgroup, c
                                .access = access,
                                .limits = cgroup->limits,
                                .cgroup = cgroup->path,
-                               .oom_group = cgroup->v2};
+                               .v2 = cgroup->v2};
     size_t count = 0;
 
     if (!child_find_beside("flyinit", init, sizeof init)) {

@@ -65,6 +65,8 @@ struct run {
     struct loop_watch told; /* flyinit's words; it ends when this is hung up */
     int let_go;             /* it holds the program until this is closed */
     struct life_end end;
+    uint64_t oom_kills;     /* in this run, when they were last counted */
+    uint64_t old_oom_kills; /* those that are too old to explain its end */
     bool is_refused;
     char words[RUN_WORDS_SIZE];
 };

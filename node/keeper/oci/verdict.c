@@ -15,7 +15,7 @@
 static bool was_evicted(const struct run *run)
 {
     return cgroup_memory_take_mark() ||
-           (shares_memory(run->vm) && cgroup_oom_kills(run->cgroup) > 0 &&
+           (shares_memory(run->vm) && run->oom_kills > run->old_oom_kills &&
             !cgroup_reached_limit(run->cgroup));
 }
 
@@ -60,13 +60,14 @@ void verdict_judge(struct run *run, int status)
                                    : (struct told){TOLD_CODE, WEXITSTATUS(status)};
     }
     run->end = (struct life_end){.known = true};
+    run->oom_kills = cgroup_oom_kills(run->cgroup);
     *(told.kind == TOLD_SIGNAL ? &run->end.signal : &run->end.code) = told.number;
     if (told.number != 0 && was_evicted(run)) {
         fly_size_format(RESERVED(run->vm).memory_bytes, size);
         run->end.evicted = true;
         (void)snprintf(run->words, sizeof run->words,
                        "killed because the host ran out of memory; the VM reserves only %s", size);
-    } else if (told.number != 0 && cgroup_oom_kills(run->cgroup) > 0) {
+    } else if (told.number != 0 && run->oom_kills > run->old_oom_kills) {
         fly_size_format(run->vm->memory_bytes, size);
         run->end.over_memory = true;
         if (run->end.signal == SIGKILL) {
