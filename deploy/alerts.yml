@@ -18,15 +18,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running but not ready: run flyrpc doctor"
       - alert: FlylightMemberDead
-        expr: max(flynode_members{state="dead"}) > 0
+        expr: max(flynode_members{state=~"dead|left"}) > 0
         for: 2m
         annotations:
-          summary: "{{ $value }} nodes are reported dead by other nodes: run flyrpc members"
+          summary: "{{ $value }} nodes are dead or shut down: run flyrpc members"
       - alert: FlylightAppDegraded
         expr: flynode_app_replicas_desired - flynode_app_replicas_healthy > 0
         for: 2m
         annotations:
           summary: "{{ $labels.app }} lacks {{ $value }} healthy replicas: run flyrpc apps show {{ $labels.app }}"
+      - alert: FlylightAppUnwell
+        expr: sum by (app, owner) (flynode_app_health{health=~"warning|degraded|unknown|down"} or 0 * flynode_app_health) > 0
+        for: 30s
+        annotations:
+          summary: "{{ $labels.app }} has a problem: run flyrpc apps show {{ $labels.app }}"
       - alert: FlylightCertificateEnds
         expr: flynode_certificate_left_seconds < 30 * 86400
         annotations:

@@ -10,14 +10,16 @@
 
 enum { TEXT_SIZE = RPC_TEXT_SIZE + 160 };
 
-bool app_lacks_replicas(const Fly__V1__AppStatus *status)
+#define KIND(name) FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_##name
+
+bool app_has_outage(const Fly__V1__AppStatus *status)
 {
-    if (status->healthy >= status->desired || status->app->rollout != NULL ||
-        strcmp(status->state, "updating") == 0) {
-        return false;
+    for (size_t i = 0; i < status->n_processes; i++) {
+        if (status->processes[i]->desired > 0 && status->processes[i]->healthy == 0) {
+            return true;
+        }
     }
-    return strcmp(status->state, "starting") != 0 || status->n_unreachable > 0 ||
-           status->n_replicas < status->desired;
+    return status->desired > 0 && status->healthy == 0;
 }
 
 static void report_replicas(const Fly__V1__AppStatus *status, app_finding *report, void *user)
@@ -35,13 +37,14 @@ static void report_replicas(const Fly__V1__AppStatus *status, app_finding *repor
             (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: %s", vm->id, vm->name,
                            words);
             (void)snprintf(fix, sizeof fix, "flyrpc logs %.12s", vm->id);
-            report(user, problem, fix);
+            report(user, problem, fix, NULL);
         }
     }
 }
 
 /* A replica with a full disk usually stays healthy, although its writes fail. */
-static void report_full_disks(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+static void report_full_disks(const Fly__V1__AppStatus *status, const Fly__V1__AppProblem *judged,
+                              app_finding *report, void *user)
 {
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
@@ -50,12 +53,12 @@ static void report_full_disks(const Fly__V1__AppStatus *status, app_finding *rep
         const Fly__V1__Vm *vm = status->replicas[i]->vm;
         if (vm != NULL && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED && vm->healthy &&
             vm->reason == FLY__V1__VM_REASON__VM_REASON_DISK) {
-            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s" APP_FINDING_DISK_FULL,
+            (void)snprintf(problem, sizeof problem, "replica %.12s of %.64s: the disk is full",
                            vm->id, status->app->name);
             (void)snprintf(fix, sizeof fix,
                            "delete files with 'flyrpc exec %.12s', or deploy with a larger --disk",
                            vm->id);
-            report(user, problem, fix);
+            report(user, problem, fix, judged);
         }
     }
 }
@@ -113,25 +116,62 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
     }
 }
 
-void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+static void report_problem(const Fly__V1__AppStatus *status, const Fly__V1__AppProblem *judged,
+                           app_finding *report, void *user)
 {
-    const Fly__V1__App *app = status->app;
+    const char *name = status->app->name;
     char health[RPC_TEXT_SIZE];
     char problem[TEXT_SIZE];
     char fix[TEXT_SIZE];
 
-    if (app_lacks_replicas(status)) {
+    if (judged->kind == KIND(DISK)) {
+        report_full_disks(status, judged, report, user);
+    } else if (judged->kind == KIND(REPLICAS)) {
         app_health_text(status, health);
-        (void)snprintf(problem, sizeof problem, "%.64s has %s", app->name, health);
+        (void)snprintf(problem, sizeof problem, "%.64s has %s", name, health);
         if (status->n_unreachable > 0) {
             advise_on_outage(status, fix);
         } else {
-            (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", app->name);
+            (void)snprintf(fix, sizeof fix, "flyrpc apps show %.64s", name);
         }
-        report(user, problem, fix);
+        report(user, problem, fix, judged);
         report_replicas(status, report, user);
+    } else {
+        (void)snprintf(problem, sizeof problem, "%.64s: %s", name, judged->text);
+        report(user, problem, judged->fix, judged);
     }
-    report_full_disks(status, report, user);
+}
+
+/* Nodes before 0.14.0 judge no health, and do not say how long a start has taken. */
+static void report_without_health(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+{
+    Fly__V1__AppProblem problem = FLY__V1__APP_PROBLEM__INIT;
+    const bool updates = status->app->rollout != NULL || strcmp(status->state, "updating") == 0;
+    const bool starts = strcmp(status->state, "starting") == 0 && status->n_unreachable == 0 &&
+                        status->n_replicas >= status->desired;
+
+    if (status->healthy < status->desired && !updates && !starts) {
+        problem.kind = KIND(REPLICAS);
+        problem.alerts = app_has_outage(status);
+        report_problem(status, &problem, report, user);
+    }
+    problem.kind = KIND(DISK);
+    problem.alerts = true;
+    report_problem(status, &problem, report, user);
+}
+
+void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user)
+{
+    const Fly__V1__App *app = status->app;
+    char problem[TEXT_SIZE];
+    char fix[TEXT_SIZE];
+
+    if (status->health == NULL) {
+        report_without_health(status, report, user);
+    }
+    for (size_t i = 0; status->health != NULL && i < status->health->n_problems; i++) {
+        report_problem(status, status->health->problems[i], report, user);
+    }
     if (app->restoring != NULL) {
         (void)snprintf(problem, sizeof problem,
                        "the restore of %.64s from backup %.64s has not finished", app->name,
@@ -139,7 +179,7 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
         (void)snprintf(fix, sizeof fix,
                        "unless it is running: flyrpc backup restore --app %.64s --skip-existing",
                        app->name);
-        report(user, problem, fix);
+        report(user, problem, fix, NULL);
     }
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {
@@ -150,7 +190,7 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
                            "check 'flyrpc apps show %.64s' and repeat the change if you need it; "
                            "the app's next change clears this report",
                            app->name);
-            report(user, problem, fix);
+            report(user, problem, fix, NULL);
         }
     }
     if (app->follow != NULL && app->follow->failure[0] != '\0') {
@@ -159,6 +199,6 @@ void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *u
                        app->name, app->follow->branch, app->follow->failure);
         (void)snprintf(fix, sizeof fix, "push a fix; for details: flyrpc apps show %.64s",
                        app->name);
-        report(user, problem, fix);
+        report(user, problem, fix, NULL);
     }
 }

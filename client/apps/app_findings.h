@@ -6,13 +6,13 @@
 
 #include "fly/v1/apps.pb-c.h"
 
-typedef void app_finding(void *user, const char *problem, const char *fix);
+/* `judged` is the problem of the app's health that the finding words; NULL: it only adds detail, or
+ * is not about health. */
+typedef void app_finding(void *user, const char *problem, const char *fix,
+                         const Fly__V1__AppProblem *judged);
 
-/* The end of the finding about a replica that cannot write. */
-#define APP_FINDING_DISK_FULL ": the disk is full"
-
-/* Replicas that are still starting, and those of a rollout, are not a problem yet. */
-bool app_lacks_replicas(const Fly__V1__AppStatus *status);
+/* Whether a process that should run has no healthy replica, even if only for a moment. */
+bool app_has_outage(const Fly__V1__AppStatus *status);
 /* Calls `report` for each problem. */
 void app_findings(const Fly__V1__AppStatus *status, app_finding *report, void *user);
 

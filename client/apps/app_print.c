@@ -259,6 +259,11 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
     for (size_t i = 0; status->address != NULL && i < status->address->n_warnings; i++) {
         command_put_line("warning", status->address->warnings[i]);
     }
+    for (size_t i = 0; status->health != NULL && i < status->health->n_problems; i++) {
+        if (strcmp(status->health->problems[i]->text, status->cause) != 0) {
+            command_put_line("warning", status->health->problems[i]->text);
+        }
+    }
     put_settings(app);
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {

@@ -26,7 +26,7 @@ static enum fly_status await(struct session *session, int64_t since_ms, struct r
             !session_pause(PAUSE_MS)) {
             return failure_set(failure, FLY_UNAVAILABLE,
                                since_ms != 0 ? "the test notification has no outcome yet"
-                                             : "the webhook was changed, but not every node with "
+                                             : "the setting was changed, but not every node with "
                                                "the keys has stored the change yet");
         }
         rpc_reply_fini(reply);
@@ -46,6 +46,28 @@ enum fly_status webhook_set(struct session *session, const char *url, struct rpc
     const enum fly_status status =
         session_call_again(session, &rpc_notifications_set, &request.base, CALL_MS, reply, failure);
     return status == FLY_OK ? await(session, 0, reply, failure) : status;
+}
+
+enum fly_status webhook_set_heartbeat(struct session *session, const char *url,
+                                      struct rpc_reply *reply, struct failure *failure)
+{
+    const Fly__V1__GetWebhookRequest get = FLY__V1__GET_WEBHOOK_REQUEST__INIT;
+    Fly__V1__SetHeartbeatRequest request = FLY__V1__SET_HEARTBEAT_REQUEST__INIT;
+    const int64_t until_ms = fly_clock_boot_ms() + TEST_MS;
+
+    request.url = (char *)(uintptr_t)url;
+    enum fly_status status = session_call_again(session, &rpc_notifications_set_heartbeat,
+                                                &request.base, CALL_MS, reply, failure);
+    status = status == FLY_OK ? await(session, 0, reply, failure) : status;
+    while (status == FLY_OK && url[0] != '\0' &&
+           ((const Fly__V1__WebhookStatus *)reply->message)->heartbeat == NULL &&
+           fly_clock_boot_ms() < until_ms && session_pause(PAUSE_MS)) {
+        rpc_reply_fini(reply);
+        failure_fini(failure);
+        status =
+            session_call_again(session, &rpc_notifications_get, &get.base, CALL_MS, reply, failure);
+    }
+    return status;
 }
 
 enum fly_status webhook_test(struct session *session, struct rpc_reply *reply,
@@ -94,8 +116,9 @@ json_t *webhook_json(const ProtobufCMessage *message)
                               shape_text(a->summary), "began", time_or_null(a->began_ms), "open",
                               a->decided % 2 == 1, "delivered", a->sent == a->decided));
     }
-    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "origin", text_or_null(s->origin), "changed",
-                     time_or_null(s->changed_ms), "by", text_or_null(s->by), "alerts", alerts,
-                     "last", delivery_json(s->last), "test", delivery_json(s->test), "check_error",
-                     text_or_null(s->check_error));
+    return json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "origin", text_or_null(s->origin),
+                     "changed", time_or_null(s->changed_ms), "by", text_or_null(s->by), "alerts",
+                     alerts, "last", delivery_json(s->last), "test", delivery_json(s->test),
+                     "check_error", text_or_null(s->check_error), "heartbeat_origin",
+                     text_or_null(s->heartbeat_origin), "heartbeat", delivery_json(s->heartbeat));
 }

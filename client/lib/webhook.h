@@ -11,6 +11,10 @@
 /* Returns once every live node with the keys has the setting. "" turns notifications off. */
 enum fly_status webhook_set(struct session *session, const char *url, struct rpc_reply *reply,
                             struct failure *failure);
+/* Like webhook_set, and also waits for the outcome of the first heartbeat, which may be an error.
+ */
+enum fly_status webhook_set_heartbeat(struct session *session, const char *url,
+                                      struct rpc_reply *reply, struct failure *failure);
 /* Returns once the status has the outcome as `test`, which may be an error. */
 enum fly_status webhook_test(struct session *session, struct rpc_reply *reply,
                              struct failure *failure);

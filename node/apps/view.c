@@ -74,6 +74,11 @@ void app_vm_describe(const Fly__V1__Vm *vm, char out[static APP_TEXT_SIZE])
 
     if (vm->want == FLY__V1__VM_WANT__VM_WANT_STOP) {
         text = state == APP_REPLICA_STOPPING ? "is stopping" : "was stopped";
+    } else if (vm->reason == FLY__V1__VM_REASON__VM_REASON_VOLUME_LEASE && !app_vm_exited(vm)) {
+        text = "waits until its host may write to its volume: see `flyrpc volume list`";
+    } else if (vm->reason == FLY__V1__VM_REASON__VM_REASON_CHECKING && !app_vm_exited(vm) &&
+               vm->restarts > 0 && state == APP_REPLICA_STARTING) {
+        text = "has restarted, and has not passed its health check yet";
     } else if (state == APP_REPLICA_UNHEALTHY ||
                (!app_vm_exited(vm) && vm->reason == FLY__V1__VM_REASON__VM_REASON_UNHEALTHY)) {
         text = "fails its health check";

@@ -26,6 +26,8 @@ struct app_view {
     Fly__V1__AppReplica *const *replicas; /* from hosts and from the standbys of absent hosts */
     size_t replica_count;
     enum entry_store store;
+    const Fly__V1__AppReport *const *reports; /* of every node that answered, including edges */
+    size_t report_count;
     int64_t wall_ms;
     int64_t boot_ms;
     int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */

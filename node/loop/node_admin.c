@@ -231,7 +231,14 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
     reply.copies = copies;
     reply.n_members = count;
     reply.members = pointers;
+    if (n->gossip != NULL) {
+        reply.missing = calloc((size_t)peers_count(n->peers) + 1, sizeof(void *));
+        FLY_CHECK(reply.missing != NULL);
+        reply.n_missing = missing_names(&n->forgotten_members, n->peers, &n->directory,
+                                        n->keys.store, reply.missing);
+    }
     rpc_call_reply(call, &reply.base);
+    free(reply.missing);
     free(pointers);
     free(order);
     free(messages);
@@ -267,7 +274,10 @@ static void forget_member(struct node *n, struct rpc_call *call)
     }
     if (!up) { /* after a restart, gossip may not know a lost key holder that still counts */
         const uint32_t contacts = contacts_drop_named(key_sync_contacts(n->keys.sync), q->name);
-        reply.forgotten = reply.forgotten > 0 ? reply.forgotten : contacts;
+        const uint32_t remembered = forgotten_add(&n->forgotten_members, n->peers, q->name);
+        reply.forgotten = reply.forgotten > 0 ? reply.forgotten
+                          : contacts > 0      ? contacts
+                                              : remembered;
         key_sync_wake(n->keys.sync);
     }
     if (reply.forgotten > 0) {

@@ -384,6 +384,7 @@ enum fly_status node_open_peers(struct node *n, struct fly_error *error)
 
     if (status == FLY_OK) {
         remember_slices(n);
+        forgotten_open(&n->forgotten_members, &n->identity.folder);
         status = peers_file_create(&n->peers_file, n->config->state, n->peers, n->seen, error);
     }
     return status;
@@ -415,6 +416,7 @@ static void note_change(struct node *n, const struct gossip_member *m)
     memcpy(address.ip, m->meta.address.ip, sizeof address.ip);
     if (m->state == GOSSIP_ALIVE) {
         (void)peers_note(n->peers, &m->credential.id, m->credential.name, &address);
+        forgotten_drop(&n->forgotten_members, &m->credential.id);
     }
     const struct gossip_member *was = directory_member(&n->directory, &m->credential.id);
     tell_foreign(m, was);

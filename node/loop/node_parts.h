@@ -41,6 +41,7 @@
 #include "node/loop/node_dash.h"
 #include "node/loop/node_forget.h"
 #include "node/loop/node_keys.h"
+#include "node/loop/node_missing.h"
 #include "node/names/ingress.h"
 #include "node/ports/ports.h"
 #include "node/slice/leader/standing.h"
@@ -227,6 +228,7 @@ struct node {
     struct feed_subscriber *subscriber;
     struct seen *seen;
     struct peers *peers;
+    struct forgotten_members forgotten_members;
     struct peers_file *peers_file; /* NULL in dev */
     int64_t look_ms;               /* when slices are judged again */
     uint32_t streams_judged;       /* their version at the last look */

@@ -173,6 +173,7 @@ void node_free(struct node *n)
     links_destroy(n->links);
     directory_fini(&n->directory);
     free(n->seen);
+    forgotten_close(&n->forgotten_members);
     free(n->peers);
     if (n->catalog_memory != NULL) {
         (void)munmap(n->catalog_memory, n->catalog_bytes);

@@ -42,6 +42,7 @@ struct haproxy {
     atomic_int http_error;
     atomic_bool full;
     struct traffic_log traffic;
+    struct blocked_set blocked;
 
     pthread_mutex_t mutex;            /* guards this block */
     uint64_t served[PLAN_COPIES_MAX]; /* VMs that it asks */
@@ -332,6 +333,8 @@ static int64_t step(struct haproxy *h)
     read_counters(h, now_ms);
     const int64_t probe_ms = haproxy_watch_silent(&h->silent, h->plan, h->dir, fly_clock_boot_ms());
     due_ms = due_ms >= 0 && due_ms < h->count_ms ? due_ms : h->count_ms;
+    const int64_t checks_ms = haproxy_read_checks(h->dir, h->plan, &h->blocked, now_ms);
+    due_ms = checks_ms < due_ms ? checks_ms : due_ms;
     return probe_ms < due_ms ? probe_ms : due_ms;
 }
 
@@ -396,6 +399,11 @@ struct traffic_log *haproxy_traffic(struct haproxy *h)
     return &h->traffic;
 }
 
+struct blocked_set *haproxy_blocked(struct haproxy *h)
+{
+    return &h->blocked;
+}
+
 uint16_t haproxy_hosts_port(const struct haproxy *h)
 {
     return atomic_load(&h->hosts_port);
@@ -416,20 +424,6 @@ int haproxy_http_error(const struct haproxy *h)
     return atomic_load(&h->http_error);
 }
 
-static int open_folder(const char *dir)
-{
-    int state = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int fd = -1;
-
-    if (state >= 0 && (mkdirat(state, "names", 0700) == 0 || errno == EEXIST)) {
-        fd = openat(state, "names", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    }
-    if (state >= 0) {
-        (void)close(state);
-    }
-    return fd;
-}
-
 static void drop(struct haproxy *h)
 {
     if (h->dir >= 0) {
@@ -443,6 +437,7 @@ static void drop(struct haproxy *h)
     domain_proxy_destroy(h->layout.domains);
     free(h->wanted);
     traffic_log_fini(&h->traffic);
+    blocked_fini(&h->blocked);
     free(h->plan);
     free(h);
 }
@@ -457,13 +452,14 @@ enum fly_status haproxy_create(struct haproxy **out, const struct haproxy_config
     FLY_CHECK(h != NULL);
     h->config = *config;
     traffic_log_init(&h->traffic);
+    blocked_init(&h->blocked);
     h->hosts = config->names.hosts;
     h->layout.backends = BACKENDS_MIN;
     h->plan = calloc(1, sizeof *h->plan);
     FLY_CHECK(h->plan != NULL);
     h->pause_ms = PAUSE_MIN_MS;
     FLY_CHECK(pthread_mutex_init(&h->mutex, NULL) == 0);
-    h->dir = open_folder(config->dir);
+    h->dir = haproxy_open_directory(config->dir);
     h->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     h->layout.domains = domain_proxy_create(&h->config, h->wake);
     if (h->dir < 0 || h->wake < 0) {

@@ -12,6 +12,7 @@
 
 #include "node/config/config.h"
 #include "node/folder/identity.h"
+#include "node/names/blocked.h"
 #include "node/names/traffic.h"
 
 struct domain_proxy;
@@ -63,6 +64,7 @@ bool haproxy_is_full(const struct haproxy *h);
 /* The part that serves the domains of apps. */
 struct domain_proxy *haproxy_domains(const struct haproxy *h);
 struct traffic_log *haproxy_traffic(struct haproxy *h);
+struct blocked_set *haproxy_blocked(struct haproxy *h);
 /* Whether it asks this VM. */
 bool haproxy_serves(struct haproxy *h, uint64_t vm);
 /* Where it passes on what other nodes ask of VMs here; 0: nowhere. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/names/domain_proxy_hooks.h"
@@ -434,4 +435,18 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;
+}
+
+int haproxy_open_directory(const char *dir)
+{
+    int state = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int fd = -1;
+
+    if (state >= 0 && (mkdirat(state, "names", 0700) == 0 || errno == EEXIST)) {
+        fd = openat(state, "names", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    }
+    if (state >= 0) {
+        (void)close(state);
+    }
+    return fd;
 }

@@ -34,7 +34,8 @@ bool haproxy_can_bind(const struct config_address *at);
 /* It is the HAProxy of another node of this cluster. */
 bool haproxy_is_ours(const struct config_address *at, const char *cluster);
 
-/* `dir` is DIR/names, open. */
+/* Creates and opens DIR/names, which is `dir` in all that follows. -1: errno. */
+int haproxy_open_directory(const char *dir);
 
 struct haproxy_listeners {
     struct config_address addresses[3];
@@ -79,6 +80,9 @@ uint32_t haproxy_connections_max(void);
 /* Adds the requests of each name since the last call. Returns how many connections the process
  * has refused in that time. */
 uint64_t haproxy_read_traffic(int dir, const struct plan *plan, struct traffic_log *log);
+/* Reads the results of HAProxy's checks if that is due. Returns when it is due next. */
+int64_t haproxy_read_checks(int dir, const struct plan *plan, struct blocked_set *b,
+                            int64_t now_ms);
 /* Sends a command to the runtime socket. False: no answer. */
 enum { HAPROXY_ANSWER_SIZE = 8192 };
 bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE]);

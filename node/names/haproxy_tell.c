@@ -133,6 +133,26 @@ uint64_t haproxy_read_traffic(int dir, const struct plan *plan, struct traffic_l
     return refused;
 }
 
+int64_t haproxy_read_checks(int dir, const struct plan *plan, struct blocked_set *b, int64_t now_ms)
+{
+    static const char command[] = "show servers state\n";
+
+    if (now_ms < b->due_ms) {
+        return b->due_ms;
+    }
+    const int fd = blocked_is_possible(plan) ? dial(dir, runtime) : -1;
+    const bool sent = fd >= 0 && send(fd, command, strlen(command), MSG_NOSIGNAL) > 0;
+    FILE *answer = sent ? fdopen(fd, "r") : NULL;
+
+    blocked_read(b, plan, answer, now_ms);
+    if (answer != NULL) {
+        (void)fclose(answer);
+    } else if (fd >= 0) {
+        (void)close(fd);
+    }
+    return b->due_ms;
+}
+
 void haproxy_server_name(uint32_t number, const struct plan_copy *copy,
                          char out[static HAPROXY_SERVER_NAME_SIZE])
 {

@@ -292,6 +292,12 @@ uint16_t ingress_hosts_port(const struct ingress *i)
     return i != NULL ? haproxy_hosts_port(i->haproxy) : 0;
 }
 
+struct blocked_replica *ingress_blocked(const struct ingress *i, const char *name, size_t *count)
+{
+    *count = 0;
+    return i != NULL ? blocked_find(haproxy_blocked(i->haproxy), name, count) : NULL;
+}
+
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user)
 {
     if (i != NULL) {

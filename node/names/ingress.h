@@ -45,6 +45,8 @@ struct domain_proxy *ingress_domains(const struct ingress *i);
 uint16_t ingress_hosts_port(const struct ingress *i);
 /* As traffic_log_take. */
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user);
+/* As blocked_find. */
+struct blocked_replica *ingress_blocked(const struct ingress *i, const char *name, size_t *count);
 /* As haproxy_lan_port. */
 uint16_t ingress_lan_port(const struct ingress *i);
 

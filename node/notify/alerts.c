@@ -104,7 +104,8 @@ static bool observe_problem(struct alerts *t, const struct alert_problem *p, int
 {
     struct alert *a = find(t, p->key);
 
-    if ((a != NULL && alert_is_open(a)) || !contradict(t, p->key, a != NULL ? a->decided : 0)) {
+    if ((a != NULL && alert_is_open(a)) ||
+        (!p->overdue && !contradict(t, p->key, a != NULL ? a->decided : 0))) {
         return false;
     }
     if (a == NULL) {
@@ -169,6 +170,23 @@ const struct alert *alerts_next(const struct alerts *t, unsigned turn)
     return NULL;
 }
 
+int64_t alerts_patience_ms(size_t rank, bool failed)
+{
+    enum { AFTER_FAILURE_MS = 3000, ATTEMPT_MS = 20000 /* longer than a call can take */ };
+
+    return (int64_t)rank * (failed ? AFTER_FAILURE_MS : ATTEMPT_MS);
+}
+
+bool alerts_are_full(const struct alerts *t)
+{
+    for (size_t i = 0; i < t->count; i++) {
+        if (is_settled(&t->list[i])) {
+            return false;
+        }
+    }
+    return t->count == ALERTS_MAX;
+}
+
 void alerts_sent(struct alerts *t, const char *key, uint32_t number)
 {
     struct alert *a = find(t, key);
@@ -214,6 +232,8 @@ const char *alert_event(const char *key)
                                             {"host:", "host_down"},
                                             {"backup:", "backup_failed"},
                                             {"disk:", "disk_low"},
+                                            {"memory:", "memory_kill"},
+                                            {"schedule:", "schedule_failed"},
                                             {"certificate:", "certificate_expiring"}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(events); i++) {

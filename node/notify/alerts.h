@@ -41,6 +41,7 @@ struct alert_problem {
     const char *key;
     const char *summary;
     const char *fix;
+    bool overdue; /* it has already lasted for a while, so this observation is enough */
 };
 
 struct alert_observation {
@@ -62,6 +63,11 @@ bool alerts_observe(struct alerts *t, const struct alert_observation *seen);
 /* An alert whose event number `sent + 1` is due. `turn` rotates through them, so that an event that
  * is always refused does not block the others. NULL: none is due. */
 const struct alert *alerts_next(const struct alerts *t, unsigned turn);
+/* How long a node leaves due events to the `rank` nodes before it, counted from when an event
+ * became due or another node last delivered one. `failed`: the last attempt of any node did. */
+int64_t alerts_patience_ms(size_t rank, bool failed);
+/* Whether a new problem would find no room. */
+bool alerts_are_full(const struct alerts *t);
 /* Records that the webhook has accepted this event. */
 void alerts_sent(struct alerts *t, const char *key, uint32_t number);
 /* Takes another node's version if it prevails. Returns whether it did. */

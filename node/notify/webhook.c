@@ -132,7 +132,7 @@ static void put_option(FILE *out, const char *name, const char *value)
 
 char *webhook_curl_config(const char *url, const struct webhook_event *event)
 {
-    char *body = body_of(event);
+    char *body = event != NULL ? body_of(event) : NULL;
     char *config = NULL;
     size_t size = 0;
     FILE *out = open_memstream(&config, &size);
@@ -142,9 +142,11 @@ char *webhook_curl_config(const char *url, const struct webhook_event *event)
     put_option(out, "proto", "=http,https");
     put_option(out, "url", url);
     put_option(out, "user-agent", "Flylight/" FLY_VERSION);
-    put_option(out, "header", "Content-Type: application/json");
-    put_option(out, "header", "Expect:");
-    put_option(out, "data-raw", body);
+    if (body != NULL) {
+        put_option(out, "header", "Content-Type: application/json");
+        put_option(out, "header", "Expect:");
+        put_option(out, "data-raw", body);
+    }
     put_option(out, "output", "/dev/null");
     put_option(out, "write-out", "{\"status\":\"%{response_code}\"}");
     FLY_CHECK(fclose(out) == 0);

@@ -8,8 +8,9 @@
 /*
  * Runs `flyrpc doctor`, and prints {"findings": […], "alerts": […], "unknown": […]}.
  *
- * An alert is {"key", "summary", "fix"}. Its key is the same for as long as the problem lasts, and
- * begins with app:, host:, backup:, disk: or certificate:. `unknown` lists the keys that could not
+ * An alert is {"key", "summary", "fix"}, and has "overdue": true if the problem has already lasted
+ * for a while. Its key is the same for as long as the problem lasts, and begins with a prefix that
+ * alert_event knows, such as app: or host:. `unknown` lists the keys that could not
  * be checked; an entry that ends with : or / stands for all keys that begin with it.
  */
 #define CHECK_WORKER_OPTION "--check-worker"

@@ -80,5 +80,6 @@ kill9_node b
 wait_for 30 "FlylightNodeDown" gives "$(rule FlylightNodeDown)"
 wait_for 30 "FlylightMemberDead" gives "$(rule FlylightMemberDead)"
 wait_for 60 "FlylightAppDegraded" gives "$(rule FlylightAppDegraded)"
+wait_for 30 "FlylightAppUnwell" gives "$(rule FlylightAppUnwell)"
 wait_for 30 "its cause" gives 'flynode_app_state{app="site",state!="running",cause!=""}'
 wait_for 90 "FlylightRevocationsUnheard" gives "$(rule FlylightRevocationsUnheard)"

@@ -72,7 +72,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
     [Edge/Releases]=read [Edge/DropReleases]="run destroy" [Edge/KeepRelease]=run
     [Apps/Get]="read run" [Apps/List]=read [Apps/Change]="run destroy" [Apps/Stage]=run
     [Edge/Candidates]=read [Edge/Events]=watch [SignInCodes/Create]=read [Checks/Get]=read
-    [Notifications/Get]=admin [Notifications/Set]=admin [Notifications/Test]=admin
+    [Notifications/Get]=admin [Notifications/Set]=admin [Notifications/Test]=admin [Notifications/SetHeartbeat]=admin
     [Backups/Status]="read admin" [Backups/Start]=admin [Backups/Job]=admin [BackupNodes/ReadFile]=admin
     [BackupNodes/RestoreDomain]=admin
     [Domains/List]="read run" [Domains/Change]=run

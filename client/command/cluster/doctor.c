@@ -19,6 +19,7 @@
 #include "client/command/auth/key_findings.h"
 #include "client/command/backup/backup_findings.h"
 #include "client/command/cluster/doctor_nodes.h"
+#include "client/command/cluster/doctor_notify.h"
 #include "client/command/cluster/doctor_trash.h"
 #include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
@@ -138,40 +139,53 @@ static void put_backup_finding(void *user, const char *text, const char *fix, co
 
 struct app_check {
     struct doctor *d;
-    const Fly__V1__AppStatus *status;
-    bool down; /* a process has no healthy replica, and no finding has said so yet */
+    const Fly__V1__App *app;
 };
 
-/* An app's first finding is about its missing replicas, if it has one about them. */
-static void put_app_finding(void *user, const char *problem, const char *fix)
+static void put_app_finding(void *user, const char *problem, const char *fix,
+                            const Fly__V1__AppProblem *judged)
 {
-    struct app_check *check = user;
-    const Fly__V1__App *app = check->status->app;
+    const struct app_check *check = user;
 
     doctor_put(check->d, "apps", problem, fix);
-    if (check->down && app_lacks_replicas(check->status)) {
-        doctor_alert(check->d, "app:%s/%s", app->owner, app->name);
-    } else if (strstr(problem, APP_FINDING_DISK_FULL) != NULL) {
-        doctor_alert(check->d, "disk:app/%s/%s", app->owner, app->name);
+    if (judged == NULL || !judged->alerts) {
+        return;
     }
-    check->down = false;
+    const char *prefix = judged->kind == FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_DISK ? "disk:app/"
+                         : judged->kind == FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_MEMORY ? "memory:"
+                         : judged->kind == FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_SCHEDULE
+                             ? "schedule:"
+                             : "app:";
+    doctor_alert(check->d, "%s%s/%s", prefix, check->app->owner, check->app->name);
+    if (judged->overdue) {
+        doctor_mark_overdue(check->d);
+    }
 }
 
 static void look_at_app(struct doctor *d, const Fly__V1__AppStatus *status)
 {
-    struct app_check check = {d, status, status->desired > 0 && status->healthy == 0};
+    const Fly__V1__App *app = status->app;
+    struct app_check check = {d, app};
 
-    for (size_t i = 0; i < status->n_processes; i++) {
-        const Fly__V1__AppProcessStatus *p = status->processes[i];
-        check.down = check.down || (p->desired > 0 && p->healthy == 0);
+    if (app_has_outage(status)) { /* an app that is starting or being deployed has not recovered */
+        doctor_unknown(d, "app:%s/%s", app->owner, app->name);
     }
-    if (check.down) { /* an app that is starting or being deployed has not recovered yet */
-        doctor_unknown(d, "app:%s/%s", status->app->owner, status->app->name);
+    if (status->healthy < status->desired) {
+        doctor_unknown(d, "disk:app/%s/%s", app->owner, app->name);
+        doctor_unknown(d, "memory:%s/%s", app->owner, app->name);
     }
-    if (check.down || status->healthy < status->desired) {
-        doctor_unknown(d, "disk:app/%s/%s", status->app->owner, status->app->name);
+    if (status->health == NULL || !status->health->knows_schedules) {
+        doctor_unknown(d, "schedule:%s/%s", app->owner, app->name);
     }
     app_findings(status, put_app_finding, &check);
+}
+
+static void leave_apps_unknown(struct doctor *d)
+{
+    doctor_unknown(d, "app:");
+    doctor_unknown(d, "disk:app/");
+    doctor_unknown(d, "memory:");
+    doctor_unknown(d, "schedule:");
 }
 
 static void look_at_volume(struct doctor *d, const Fly__V1__HostVolume *v)
@@ -248,13 +262,18 @@ static void look_at_apps(struct doctor *d)
                    "fix any unreachable nodes, then run flyrpc apps");
     }
     if (d->wrong > before || list.missing[0] != '\0') {
-        doctor_unknown(d, "app:");
-        doctor_unknown(d, "disk:app/");
+        leave_apps_unknown(d);
+    }
+    if (list.missing[0] != '\0') {
+        doctor_put(d, "apps",
+                   doctor_text(d, "some apps could not be checked: slice %s does not answer",
+                               list.missing),
+                   "flyrpc slice list");
     }
     for (size_t i = 0; i < list.count; i++) {
         look_at_app(d, list.apps[i]);
     }
-    if (d->wrong == before && list.missing[0] == '\0') {
+    if (d->wrong == before) {
         doctor_put(d, "apps",
                    doctor_text(d, "no app is degraded or has failed: %zu checked", list.count),
                    NULL);
@@ -307,7 +326,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     key_findings(d->command, put_key_finding, d);
     doctor_check_versions(d, all);
     if (doctor_lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
-        doctor_unknown(d, "app:");
+        leave_apps_unknown(d);
         doctor_unknown(d, "disk:");
         doctor_unknown(d, "backup:");
     } else {
@@ -319,17 +338,24 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         backup_findings(d->command, put_backup_finding, d);
     }
     domain_findings(d->command, put_domain_finding, d);
+    doctor_check_notifications(d);
     look_at_disk(d);
     look_at_token(d, now_ms);
 }
 
 /* A worker's findings must fit into one reply. Its alerts are complete. */
-static void limit_findings(json_t *findings)
+static void limit_findings(struct doctor *d)
 {
     enum { FINDINGS_MAX = 300 };
+    const size_t count = json_array_size(d->findings);
 
-    while (json_array_size(findings) > FINDINGS_MAX) {
-        (void)json_array_remove(findings, json_array_size(findings) - 1);
+    if (count > FINDINGS_MAX) {
+        while (json_array_size(d->findings) > FINDINGS_MAX) {
+            (void)json_array_remove(d->findings, json_array_size(d->findings) - 1);
+        }
+        doctor_put(d, "checks",
+                   doctor_text(d, "%zu more findings are not shown here", count - FINDINGS_MAX),
+                   "flyrpc doctor");
     }
 }
 
@@ -339,7 +365,7 @@ static int run(int argc, char **argv, bool as_worker)
         .name = "flyrpc doctor",
         .doc = "Checks the cluster for problems and suggests a fix for each.\v"
                "Checks nodes, ports, clocks, certificates, keys, versions, runtimes, the disk "
-               "space of hosts, apps, volumes, backups, domains and your "
+               "space of hosts, apps, volumes, backups, domains, notifications and your "
                "token. On a "
                "node's machine, also checks the disk. Exits 1 if a check fails. Needs a token with "
                "scope read.",
@@ -355,7 +381,7 @@ static int run(int argc, char **argv, bool as_worker)
     if (command_call(&command, &rpc_admin_members, &request.base, false, &reply, &code) == FLY_OK) {
         look_at_all(&d, (const Fly__V1__MembersReply *)reply.message);
         if (as_worker) {
-            limit_findings(d.findings);
+            limit_findings(&d);
             command_put_json(json_pack("{s:O,s:O,s:O}", "findings", d.findings, "alerts", d.alerts,
                                        "unknown", d.unknown));
         } else if (command.json) {

@@ -79,6 +79,48 @@ static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
     }
 }
 
+static void leave_node_unknown(struct doctor *d, const char *name)
+{
+    doctor_unknown(d, "host:%s", name);
+    doctor_unknown(d, "disk:host/%s", name);
+    doctor_unknown(d, "certificate:node/%s", name);
+}
+
+/* The roles of a missing node are not known, so it may hold the only keys. */
+static void report_missing(struct doctor *d, const Fly__V1__MembersReply *all, const char *name)
+{
+    char fix[DOCTOR_TEXT_SIZE];
+    bool has_keys = false;
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        has_keys = has_keys || admits(all->members[i]);
+    }
+    if (has_keys) {
+        (void)snprintf(fix, sizeof fix,
+                       "start %s; if it is permanently lost: flyrpc slice forget for its slice, if "
+                       "flyrpc slice list shows that as unreachable, then flyrpc members revoke %s",
+                       name, name);
+    } else {
+        (void)snprintf(fix, sizeof fix, "start %s, which may hold the cluster's signing keys",
+                       name);
+    }
+    doctor_put(d, "nodes",
+               doctor_text(d, "%s is missing: it was a member, and has not come back", name), fix);
+    doctor_alert(d, "host:%s", name);
+    leave_node_unknown(d, name);
+}
+
+/* A machine that was installed again has its old name. */
+static bool has_successor(const Fly__V1__MembersReply *all, const Fly__V1__Member *m)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (lives(all->members[i]) && strcmp(all->members[i]->name, m->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
 {
     size_t before = d->wrong;
@@ -93,20 +135,25 @@ static void look_at_life(struct doctor *d, const Fly__V1__MembersReply *all)
             if (m->state == FLY__V1__MEMBER_STATE__MEMBER_DEAD) {
                 doctor_alert(d, "host:%s", m->name);
             }
+        } else if (m->state == FLY__V1__MEMBER_STATE__MEMBER_LEFT && !has_successor(all, m)) {
+            advise_on_loss(all, m, fix);
+            doctor_put(d, "nodes", doctor_text(d, "%s is shut down", m->name), fix);
+            doctor_alert(d, "host:%s", m->name);
         } else if (lives(m) && !m->serving && !doctor_lacks_quorum(all)) {
             (void)snprintf(fix, sizeof fix, "on %s: journalctl -u flynode", m->name);
             doctor_put(d, "nodes",
                        doctor_text(d, "%s is alive but does not serve requests", m->name), fix);
         }
-        if (m->state != FLY__V1__MEMBER_STATE__MEMBER_LEFT && !(lives(m) && m->serving)) {
-            doctor_unknown(d, "host:%s", m->name);
-            doctor_unknown(d, "disk:host/%s", m->name);
-            doctor_unknown(d, "certificate:node/%s", m->name);
+        if (lives(m) ? !m->serving : !has_successor(all, m)) {
+            leave_node_unknown(d, m->name);
         }
         for (size_t j = 0; j < m->n_notes; j++) {
             doctor_put(d, "nodes", doctor_text(d, "%s: %s", m->name, m->notes[j]),
                        "flyrpc slice list");
         }
+    }
+    for (size_t i = 0; i < all->n_missing; i++) {
+        report_missing(d, all, all->missing[i]);
     }
     if (d->wrong == before) {
         doctor_put(d, "nodes",

@@ -57,3 +57,9 @@ void doctor_unknown(struct doctor *d, const char *key, ...)
     (void)json_array_append_new(d->unknown, json_vsprintf(key, values));
     va_end(values);
 }
+
+void doctor_mark_overdue(struct doctor *d)
+{
+    (void)json_object_set_new(json_array_get(d->alerts, json_array_size(d->alerts) - 1), "overdue",
+                              json_true());
+}

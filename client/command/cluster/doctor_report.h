@@ -26,5 +26,7 @@ void doctor_put(struct doctor *d, const char *about, const char *what, const cha
 __attribute__((format(printf, 2, 3))) void doctor_alert(struct doctor *d, const char *key, ...);
 /* The alerts with this key or prefix could not be checked. */
 __attribute__((format(printf, 2, 3))) void doctor_unknown(struct doctor *d, const char *key, ...);
+/* The last alert needs no second observation. */
+void doctor_mark_overdue(struct doctor *d);
 
 #endif

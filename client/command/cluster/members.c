@@ -171,6 +171,10 @@ COMMAND_MAIN(command_members)
             command_end_json_elements(message->n_members);
         } else {
             put_table(message->members, message->n_members, wide);
+            for (size_t i = 0; i < message->n_missing; i++) {
+                command_put_note(message->missing[i],
+                                 "missing: it was a member, and has not come back");
+            }
             put_paragraph(message->copies);
         }
     }

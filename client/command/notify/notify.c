@@ -40,6 +40,10 @@ static void put_delivery(const char *title, const Fly__V1__Delivery *d)
 
 static void put_status(const Fly__V1__WebhookStatus *s)
 {
+    if (s->heartbeat_origin[0] != '\0') {
+        put_line("Heartbeats go to %s.", s->heartbeat_origin);
+        put_delivery("Last heartbeat", s->heartbeat);
+    }
     if (s->origin[0] == '\0') {
         put_line("Notifications are off.");
         return;
@@ -57,7 +61,7 @@ static void put_status(const Fly__V1__WebhookStatus *s)
     }
 }
 
-enum action { SHOW, SET, OFF, TEST };
+enum action { SHOW, SET, OFF, TEST, HEARTBEAT };
 
 /* "-" reads the URL from stdin, which keeps it out of the shell's history. */
 static const char *url_of(const char *word)
@@ -73,7 +77,7 @@ static const char *url_of(const char *word)
             return word;
         }
     }
-    command_usage("the webhook must be an http or https URL, without spaces and in ASCII");
+    command_usage("expected an http or https URL, without spaces and in ASCII");
 }
 
 static int run(struct command_spec spec, enum action action, int argc, char **argv)
@@ -84,11 +88,14 @@ static int run(struct command_spec spec, enum action action, int argc, char **ar
     struct failure failure = {0};
     int code = EXIT_DONE;
 
-    spec.words_min = spec.words_max = action == SET;
+    spec.words_min = spec.words_max = action == SET || action == HEARTBEAT;
     command_begin(&command, &spec, argc, argv);
-    const char *url = action == SET ? url_of(command.words[0]) : "";
+    const char *url = spec.words_min > 0 ? url_of(command.words[0]) : "";
     const enum fly_status status =
         action == SHOW ? command_try(&command, &rpc_notifications_get, &get.base, &reply, &failure)
+        : action == HEARTBEAT
+            ? webhook_set_heartbeat(&command.session, strcmp(url, "off") == 0 ? "" : url, &reply,
+                                    &failure)
         : action == TEST ? webhook_test(&command.session, &reply, &failure)
                          : webhook_set(&command.session, url, &reply, &failure);
     const Fly__V1__WebhookStatus *s = (const Fly__V1__WebhookStatus *)reply.message;
@@ -97,7 +104,10 @@ static int run(struct command_spec spec, enum action action, int argc, char **ar
         code = command_fail(&command, &failure);
     } else {
         command.json ? command_put_json(webhook_json(reply.message)) : put_status(s);
-        code = action == TEST && s->test->error[0] != '\0' ? EXIT_ERROR : EXIT_DONE;
+        const Fly__V1__Delivery *attempt = action == TEST        ? s->test
+                                           : action == HEARTBEAT ? s->heartbeat
+                                                                 : NULL;
+        code = attempt != NULL && attempt->error[0] != '\0' ? EXIT_ERROR : EXIT_DONE;
     }
     failure_fini(&failure);
     rpc_reply_fini(&reply);
@@ -142,12 +152,27 @@ static int notify_off(int argc, char **argv)
     return run(spec, OFF, argc, argv);
 }
 
+static int notify_heartbeat(int argc, char **argv)
+{
+    const struct command_spec spec = {
+        .name = "flyrpc notify heartbeat",
+        .args_doc = "URL|off",
+        .doc = "Sets a URL that the cluster requests every minute.\v"
+               "An outside service can then tell you when the whole cluster is down. With - as "
+               "the URL, reads the URL from stdin. If the first request fails, keeps the URL and "
+               "exits 1."};
+
+    return run(spec, HEARTBEAT, argc, argv);
+}
+
 COMMAND_MAIN(command_notify)
 {
     static const struct command_entry commands[] = {
         {"set", notify_set, "Set the webhook", "https://chat.example/hooks/abc"},
         {"show", notify_show, "Show the webhook and the open alerts", NULL},
         {"test", notify_test, "Send a test notification", NULL},
+        {"heartbeat", notify_heartbeat, "Set a URL to request every minute",
+         "https://ping.example/abc"},
         {"off", notify_off, "Turn notifications off", NULL},
     };
 

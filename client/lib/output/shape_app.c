@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/lib/output/app_state.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_address.h"
 #include "client/lib/output/shape_size.h"
@@ -127,7 +128,7 @@ static json_t *events(Fly__V1__AppEvent *const *list, size_t count)
 json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
 {
     const Fly__V1__Vm *vm = replica->vm;
-    char state[SHAPE_VM_WORDS_SIZE];
+    char cause[RUNNING_WHY_SIZE];
 
     if (vm == NULL) {
         return NULL;
@@ -135,11 +136,14 @@ json_t *shape_app_replica(const Fly__V1__AppReplica *replica)
     const struct running running = running_of_vm(vm);
     const bool healthy = vm->healthy && vm->state == FLY__V1__VM_STATE__VM_STATE_STARTED &&
                          vm->reason != FLY__V1__VM_REASON__VM_REASON_HOST;
-    shape_vm_words(&running, state);
-    return json_pack("{s:o,s:o,s:s,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(vm->id), "release",
-                     number(replica->release), "state", state, "region", shape_text(vm->region),
-                     "machine", shape_text(vm->machine), "process", text_or_null(replica->process),
-                     "healthy", healthy, "restarts", number(vm->restarts));
+    const bool is_known = app_state_of_replica(vm) != REPLICA_UNKNOWN;
+    running_why(&running, cause);
+    return json_pack("{s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:o}", "id", shape_text(vm->id), "release",
+                     number(replica->release), "state",
+                     is_known ? shape_vm_word(&running) : "unknown", "cause", text_or_null(cause),
+                     "region", shape_text(vm->region), "machine", shape_text(vm->machine),
+                     "process", text_or_null(replica->process), "healthy", healthy, "restarts",
+                     number(vm->restarts));
 }
 
 static json_t *process_of(const Fly__V1__AppProcess *process)
@@ -247,17 +251,33 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
     return vm != NULL && running_url(vm, url) ? json_string(url) : json_null();
 }
 
+static json_t *problems_of(const Fly__V1__AppHealth *health)
+{
+    static const char *const kinds[] = {"unknown", "replicas", "path",     "restarts",
+                                        "disk",    "memory",   "schedule", "stopped"};
+    json_t *array = json_array();
+
+    for (size_t i = 0; health != NULL && i < health->n_problems; i++) {
+        const Fly__V1__AppProblem *problem = health->problems[i];
+        append(&array, json_pack("{s:s,s:o,s:o}", "kind", NAME_OF(kinds, problem->kind), "text",
+                                 shape_text(problem->text), "fix", shape_text(problem->fix)));
+    }
+    return array;
+}
+
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
 {
     return merge(merge(record_of(status->app, status),
                        shape_address(status, shape_app_release(status->app))),
-                 json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o}", "state",
+                 json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:o}", "state",
                            shape_text(status->state), "desired", number(status->desired), "healthy",
                            number(status->healthy), "cause", text_or_null(status->cause), "copies",
                            number(status->n_replicas), "well", number(status->healthy), "url",
                            url_of(status), "settled", status->settled, "unreachable",
                            texts(status->unreachable, status->n_unreachable), "sleeping",
-                           number(status->sleeping)));
+                           number(status->sleeping), "health",
+                           status->health != NULL ? shape_text(status->health->level) : json_null(),
+                           "problems", problems_of(status->health)));
 }
 
 json_t *shape_app_status(const Fly__V1__AppStatus *status)

@@ -55,8 +55,14 @@ static enum app_replica_state explain_replicas(const Fly__V1__App *app, const st
     }
     if (first != NULL) {
         app_vm_describe(first->vm, how);
-        (void)snprintf(cause, CAUSE_SIZE, "replica %s %s", first->vm->id, how);
-        return view_state(v, first);
+        const bool restarts = view_state(v, first) == APP_REPLICA_STARTING &&
+                              first->vm->restarts > 0 &&
+                              first->vm->reason == FLY__V1__VM_REASON__VM_REASON_NONE;
+        (void)snprintf(cause, CAUSE_SIZE, "replica %s %s%s", first->vm->id, how,
+                       restarts ? " and is starting again" : "");
+        const bool has_quit = p->service != NULL && view_state(v, first) == APP_REPLICA_STOPPED &&
+                              first->vm->want == FLY__V1__VM_WANT__VM_WANT_RUN;
+        return has_quit ? APP_REPLICA_FAILED : view_state(v, first);
     }
     if (place_choose(app, v, p, 0) != 0 ||
         (app->rollout != NULL && (app_is_pinned(p) || app->rollout->in_place))) {
@@ -202,7 +208,8 @@ static bool is_completed(const Fly__V1__App *app, const struct app_view *v,
                          const Fly__V1__AppProcess *p)
 {
     return p->service != NULL && !app_is_stopped(app, p) &&
-           (p->completed || depends_has_completed(app, v, p));
+           (p->completed || depends_has_completed(app, v, p)) &&
+           !depends_must_keep_running(app_release_of(app, p), p);
 }
 
 /* Returns the state of the process's most telling replica. */
@@ -285,6 +292,7 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
     const char *state = "destroyed";
     bool completed = false; /* some service has */
     bool stopped = app->stopped;
+    enum app_replica_state states[APP_PROCESSES_MAX] = {APP_REPLICA_HEALTHY};
 
     *pb = (Fly__V1__AppStatus)FLY__V1__APP_STATUS__INIT;
     pb->app = (Fly__V1__App *)(uintptr_t)app;
@@ -303,6 +311,7 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         const Fly__V1__AppProcess *p = release->processes[i];
         const enum app_replica_state its = fill_process(out, app, v, p);
         const bool lacks = out->processes[i].cause[0] != '\0';
+        states[i] = its;
         completed = completed || is_completed(app, v, p);
         stopped = stopped || p->stopped;
         state = cause[0] == '\0' ? state_name(its) : state;
@@ -331,4 +340,5 @@ void app_status_fill(struct app_status *out, const Fly__V1__App *app, const stru
         state = "sleeping";
     }
     pb->state = (char *)(uintptr_t)state;
+    app_health_judge(&out->health, pb, states, v);
 }

@@ -4,6 +4,7 @@
 #ifndef FLY_NODE_APPS_DECIDE_STATUS_H
 #define FLY_NODE_APPS_DECIDE_STATUS_H
 
+#include "node/apps/health/health.h"
 #include "node/apps/view.h"
 
 enum { APP_UNREACHABLE_MAX = 32 };
@@ -15,6 +16,7 @@ struct app_status {
     Fly__V1__AppProcessStatus *pointers[APP_PROCESSES_MAX];
     char causes[APP_PROCESSES_MAX + 1][2 * APP_TEXT_SIZE];
     char *unreachable[APP_UNREACHABLE_MAX];
+    struct app_health health;
 };
 
 /* Also sets `process` in the view's replicas. */

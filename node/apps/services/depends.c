@@ -131,6 +131,7 @@ struct dependents {
     uint32_t all;
     uint32_t optional;
     uint32_t awaiting_completion;
+    uint32_t requiring_health;
 };
 
 static struct dependents dependents_of(const Fly__V1__AppRelease *release,
@@ -146,6 +147,7 @@ static struct dependents dependents_of(const Fly__V1__AppRelease *release,
                 found.all++;
                 found.optional += on->optional != 0;
                 found.awaiting_completion += on->condition == CONDITION(COMPLETED);
+                found.requiring_health += on->condition == CONDITION(HEALTHY) && !on->optional;
             }
         }
     }
@@ -167,6 +169,13 @@ bool depends_is_optional(const Fly__V1__AppRelease *release, const Fly__V1__AppP
 bool depends_is_job(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)
 {
     return dependents_of(release, p).awaiting_completion > 0;
+}
+
+bool depends_must_keep_running(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)
+{
+    const struct dependents found = dependents_of(release, p);
+
+    return found.awaiting_completion == 0 && (p->web || found.requiring_health > 0);
 }
 
 /* --- the replicas --- */

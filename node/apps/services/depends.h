@@ -23,6 +23,9 @@ bool depends_has_dependents(const Fly__V1__AppRelease *release, const Fly__V1__A
 bool depends_is_optional(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
 /* Whether another service waits for this one to complete. */
 bool depends_is_job(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
+/* Whether an exit with code 0 is a failure: the service has the app's address, or another service
+ * needs it healthy. */
+bool depends_must_keep_running(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
 
 struct depends_wait {
     const Fly__V1__AppProcess *on; /* NULL: every dependency is met */

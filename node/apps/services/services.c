@@ -154,7 +154,10 @@ void services_start(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
 static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppProcess *p)
 {
     bool interrupted = false;
-    bool completed = p->completed || depends_has_completed(&d->app, v, p);
+    /* The verdict on a rollout skips completed services. */
+    const bool fails = d->app.rollout != NULL && app_release_of(&d->app, p) == &d->next.pb &&
+                       depends_must_keep_running(&d->next.pb, p);
+    bool completed = !fails && (p->completed || depends_has_completed(&d->app, v, p));
 
     for (size_t i = 0; i < v->replica_count; i++) {
         const Fly__V1__AppReplica *r = v->replicas[i];

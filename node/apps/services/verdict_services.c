@@ -26,7 +26,7 @@ enum service_outcome verdict_of_service(const Fly__V1__App *app, const Fly__V1__
     if (app_vm_interrupted(vm) || app_restarts_vm(app, vm)) {
         return SERVICE_PENDING;
     }
-    if (!stopped && (state == APP_REPLICA_STOPPED ||
+    if (!stopped && ((state == APP_REPLICA_STOPPED && !depends_must_keep_running(next, p)) ||
                      (state == APP_REPLICA_HEALTHY && !depends_is_job(next, p)))) {
         return SERVICE_GOOD;
     }

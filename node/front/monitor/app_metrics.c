@@ -31,6 +31,13 @@ static void put_state(void *user, const Fly__V1__AppStatus *status)
     (void)fputs("} 1\n", user);
 }
 
+static void put_health(void *user, const Fly__V1__AppStatus *status)
+{
+    put_app(user, "flynode_app_health", status);
+    prometheus_put_label(user, ",health", status->health->level);
+    (void)fputs("} 1\n", user);
+}
+
 void app_metrics_write(const struct front *f, FILE *out)
 {
     static const struct {
@@ -41,6 +48,7 @@ void app_metrics_write(const struct front *f, FILE *out)
         {"flynode_app_replicas_desired", "Replicas that the app should have.", put_desired},
         {"flynode_app_replicas_healthy", "Healthy replicas of the app.", put_healthy},
         {"flynode_app_state", "The app's state and its cause. The value is always 1.", put_state},
+        {"flynode_app_health", "The app's health. The value is always 1.", put_health},
     };
 
     for (size_t i = 0; apps_coordinates(f) && i < FLY_ARRAY_COUNT(metrics); i++) {

@@ -36,6 +36,7 @@ void notify_destroy(struct front *f)
     checks_destroy(n);
     notify_run_abandon(&n->observation);
     notify_run_abandon(&n->delivery);
+    heartbeat_reset(n);
     notify_record_close(n);
     sodium_memzero(n, sizeof *n);
     free(n);
@@ -78,7 +79,8 @@ static bool observe(struct notify *n, const json_t *alerts, const json_t *unknow
     for (size_t i = 0; i < seen.problem_count; i++) {
         const json_t *one = json_array_get(alerts, i);
         problems[i] = (struct alert_problem){text_in(one, "key"), text_in(one, "summary"),
-                                             text_in(one, "fix")};
+                                             text_in(one, "fix"),
+                                             json_is_true(json_object_get(one, "overdue"))};
     }
     for (size_t i = 0; i < seen.unknown_count; i++) {
         keys[i] = json_string_value(json_array_get(unknown, i));
@@ -89,48 +91,12 @@ static bool observe(struct notify *n, const json_t *alerts, const json_t *unknow
     return changed;
 }
 
-/* Gossip drops a dead member after a day, and a restarted node does not learn of it. */
-static bool has_vanished(const struct front *f, const char *name)
-{
-    const struct peers *peers = f->config.peers;
-
-    for (uint32_t i = 0; i < f->config.directory->member_count; i++) {
-        if (strcmp(f->config.directory->members[i].credential.name, name) == 0) {
-            return false;
-        }
-    }
-    for (uint32_t i = 0; peers != NULL && f->config.key_store != NULL && i < peers_count(peers);
-         i++) {
-        const struct peers_member *p = peers_at(peers, i);
-        if (strcmp(p->name, name) == 0 && key_store_accepts(f->config.key_store, &p->id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The checks see only members, so they would take a vanished host for a recovered one. */
-static void add_vanished_hosts(const struct notify *n, json_t *unknown)
-{
-    static const char prefix[] = "host:";
-
-    for (size_t i = 0; i < n->alerts->count; i++) {
-        const char *key = n->alerts->list[i].key;
-        if (strncmp(key, prefix, strlen(prefix)) == 0 && has_vanished(n->f, key + strlen(prefix))) {
-            (void)json_array_append_new(unknown, json_string(key));
-        }
-    }
-}
-
 /* Takes `printed` over, which may be NULL. */
 static void end_observation(struct notify *n, json_t *printed)
 {
     const json_t *alerts = json_object_get(printed, "alerts");
     const char *error = alerts != NULL ? "" : n->observation.error;
 
-    if (alerts != NULL && n->alerts != NULL) {
-        add_vanished_hosts(n, json_object_get(printed, "unknown"));
-    }
     if (alerts == NULL) {
         n->token_until_ms = 0; /* the cluster may have another key by now */
     } else if (n->alerts != NULL && observe(n, alerts, json_object_get(printed, "unknown"))) {
@@ -238,29 +204,43 @@ static void start_delivery(struct notify *n, const struct alert *alert, struct o
 
 /* --- turns --- */
 
-/* Of the live nodes that hold the keys, the one with the lowest id notifies. */
-static bool is_notifier(const struct notify *n, int64_t now_ms)
+/* The other nodes step in when the events stay undelivered. The record tells them what was sent. */
+static bool may_deliver(struct notify *n, size_t rank, bool is_due, int64_t now_ms)
 {
-    const struct backup_view view = backup_holders_view(n->f->backups, now_ms);
+    const Fly__V1__Delivery *last = n->last;
+    const bool failed = last != NULL && last->error[0] != '\0';
+    const bool sent_elsewhere = last != NULL && !failed && last->time_ms != n->seen_last_ms &&
+                                strcmp(last->node, n->f->config.node_name) != 0;
 
-    return now_ms >= n->awake_ms + SETTLE_MS && view.informed && view.rank == 0;
+    n->seen_last_ms = last != NULL ? last->time_ms : 0;
+    if (!is_due || sent_elsewhere || n->backlog_ms == 0) {
+        n->backlog_ms = is_due ? now_ms : 0;
+    }
+    if (!is_due && n->delivery.worker.pid == 0) {
+        n->failures = 0;
+        n->retry_ms = 0;
+    }
+    return is_due && now_ms >= n->retry_ms &&
+           now_ms - n->backlog_ms >= alerts_patience_ms(rank, failed);
 }
 
+/* Of the live nodes that hold the keys, the one with the lowest id runs the checks. */
 static void act(struct notify *n, struct owner_now now)
 {
-    const bool notifies = is_notifier(n, now.boot_ms);
+    const struct backup_view view = backup_holders_view(n->f->backups, now.boot_ms);
+    const bool informed = now.boot_ms >= n->awake_ms + SETTLE_MS && view.informed;
 
-    if (!notifies) {
+    if (!informed || view.rank != 0) {
         n->alerts->doubt_count = 0;
     } else if (n->observation.worker.pid == 0 && now.boot_ms >= n->observe_ms) {
         start_observation(n, now);
     }
     const struct alert *next = alerts_next(n->alerts, n->failures);
+    const bool delivers = may_deliver(n, view.rank, informed && next != NULL, now.boot_ms);
     if (n->delivery.worker.pid == 0 && n->test_wanted) {
         n->test_wanted = false;
         start_delivery(n, NULL, now);
-    } else if (n->delivery.worker.pid == 0 && notifies && next != NULL &&
-               now.boot_ms >= n->retry_ms) {
+    } else if (n->delivery.worker.pid == 0 && delivers) {
         start_delivery(n, next, now);
     }
 }
@@ -285,16 +265,18 @@ void notify_turn(struct front *f, struct owner_now now)
         end_delivery(n, json_string_value(json_object_get(printed, "status")), now.boot_ms);
         json_decref(printed);
     }
+    heartbeat_turn(n, now);
     if (f->issues && f->open && !f->stopping) {
         if (n->alerts != NULL) {
             act(n, now);
         }
         notify_exchange_turn(n, now.boot_ms);
     }
-    const bool running = checking || n->observation.worker.pid != 0 || n->delivery.worker.pid != 0;
-    n->due_ms = running              ? now.boot_ms + DEPLOY_WORKER_POLL_MS
-                : n->changed_ms != 0 ? now.boot_ms + LOOK_MS
-                                     : INT64_MAX;
+    const bool running = checking || n->observation.worker.pid != 0 ||
+                         n->delivery.worker.pid != 0 || n->beat.worker.pid != 0;
+    n->due_ms = running                  ? now.boot_ms + DEPLOY_WORKER_POLL_MS
+                : notify_has_settings(n) ? now.boot_ms + LOOK_MS
+                                         : INT64_MAX;
 }
 
 int64_t notify_deadline(const struct front *f)

@@ -43,6 +43,8 @@ struct notify {
     Fly__V1__Delivery *last; /* these three may be NULL */
     Fly__V1__Delivery *test;
     Fly__V1__Delivery *check;
+    char heartbeat_url[WEBHOOK_URL_SIZE];
+    int64_t heartbeat_ms; /* when it was set; 0: never */
     struct late_file *file;
     uint64_t version;         /* counts this node's changes of the record */
     uint64_t setting_version; /* at the last change of the URL */
@@ -64,7 +66,20 @@ struct notify {
     bool test_wanted;
     unsigned failures; /* consecutive */
     int64_t retry_ms;
+    int64_t
+        backlog_ms; /* since when events have waited without progress elsewhere; 0: none waits */
+    int64_t seen_last_ms; /* the time of `last` at the previous turn */
+
+    /* this node's heartbeat */
+    struct notify_run beat;
+    int64_t beat_ms;              /* when the next one is due */
+    Fly__V1__Delivery *last_beat; /* may be NULL */
 };
+
+static inline bool notify_has_settings(const struct notify *n)
+{
+    return n->changed_ms != 0 || n->heartbeat_ms != 0;
+}
 
 /* checks.c */
 /* False: it did not start, and `error` says why. `input` may be NULL. */
@@ -77,6 +92,11 @@ void notify_run_abandon(struct notify_run *run);
 bool checks_turn(struct notify *n, int64_t now_ms);
 void checks_destroy(struct notify *n);
 front_handler checks_serve;
+
+/* heartbeat.c */
+void heartbeat_turn(struct notify *n, struct owner_now now);
+/* Forgets the requests for the previous URL. */
+void heartbeat_reset(struct notify *n);
 
 /* record.c */
 void notify_record_open(struct notify *n);

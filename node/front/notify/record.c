@@ -33,6 +33,8 @@ Fly__V1__WebhookRecord notify_record(struct notify *n, bool all, struct pool *po
     record.last = n->last;
     record.test = n->test;
     record.check = n->check;
+    record.heartbeat_url = n->heartbeat_url;
+    record.heartbeat_ms = n->heartbeat_ms;
     record.alerts = (Fly__V1__Alert **)pool_take(pool, count + 1, sizeof(void *));
     for (size_t i = 0; i < count; i++) {
         struct alert *a = &n->alerts->list[i];
@@ -84,7 +86,7 @@ static void forget(struct notify *n)
     sodium_memzero(n->url, sizeof n->url);
 }
 
-static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
+static bool take_webhook(struct notify *n, const Fly__V1__WebhookRecord *other)
 {
     const bool newer = other->changed_ms > n->changed_ms ||
                        (other->changed_ms == n->changed_ms && strcmp(other->url, n->url) > 0);
@@ -111,6 +113,30 @@ static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
     changed = take_delivery(&n->last, other->last) || changed;
     changed = take_delivery(&n->test, other->test) || changed;
     return take_delivery(&n->check, other->check) || changed;
+}
+
+static bool take_heartbeat(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    const bool newer = other->heartbeat_ms > n->heartbeat_ms ||
+                       (other->heartbeat_ms == n->heartbeat_ms &&
+                        strcmp(other->heartbeat_url, n->heartbeat_url) > 0);
+
+    if (!newer || (other->heartbeat_url[0] != '\0' && !webhook_url_ok(other->heartbeat_url))) {
+        return false;
+    }
+    heartbeat_reset(n);
+    sodium_memzero(n->heartbeat_url, sizeof n->heartbeat_url);
+    (void)fly_copy_string(n->heartbeat_url, sizeof n->heartbeat_url, other->heartbeat_url);
+    n->heartbeat_ms = other->heartbeat_ms;
+    n->setting_version = n->version + 1;
+    return true;
+}
+
+static bool take(struct notify *n, const Fly__V1__WebhookRecord *other)
+{
+    const bool changed = take_heartbeat(n, other);
+
+    return take_webhook(n, other) || changed;
 }
 
 /* --- the file --- */
@@ -235,7 +261,7 @@ void notify_exchange_turn(struct notify *n, int64_t now_ms)
     Fly__V1__WebhookExchange request = FLY__V1__WEBHOOK_EXCHANGE__INIT;
     struct pool pool = {0};
 
-    if (n->changed_ms == 0 || n->exchanges > 0 ||
+    if (!notify_has_settings(n) || n->exchanges > 0 ||
         (n->round_version == n->version && now_ms < n->exchange_ms)) {
         return;
     }

@@ -167,7 +167,7 @@ void gather_begin(struct reconciler *r, struct gather *g, gather_done *done)
     g->targets[g->target_count++] = (struct gather_target){.slice = r->f->config.tag};
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
-        /* edges store records too, but have nothing to report */
+        /* edges store records too, but report only what their proxies cannot reach */
         const bool edges = g->with_edges || g->pushed != NULL || g->port_count > 0;
         if (!m->self && members_stores(m, NODE_ROLE_PEER | (edges ? NODE_ROLE_EDGE : 0))) {
             g->targets[g->target_count++] =
@@ -206,12 +206,9 @@ bool gather_is_contested(const struct gather *g)
 
 /* --- the view --- */
 
-static const Fly__V1__AppReport *report_of(const struct gather *g, size_t index,
+static const Fly__V1__AppReport *report_in(const Fly__V1__AppExchangeReply *reply,
                                            const Fly__V1__App *app)
 {
-    const Fly__V1__AppExchangeReply *reply =
-        index == 0 || g->targets[index].peer ? g->targets[index].reply : NULL;
-
     for (size_t i = 0; reply != NULL && i < reply->n_reports; i++) {
         if (strcmp(reply->reports[i]->name, app->name) == 0 &&
             strcmp(reply->reports[i]->owner, app->owner) == 0) {
@@ -219,6 +216,24 @@ static const Fly__V1__AppReport *report_of(const struct gather *g, size_t index,
         }
     }
     return NULL;
+}
+
+/* Only peers know about replicas. */
+static const Fly__V1__AppReport *report_of(const struct gather *g, size_t index,
+                                           const Fly__V1__App *app)
+{
+    return index == 0 || g->targets[index].peer ? report_in(g->targets[index].reply, app) : NULL;
+}
+
+static void take_reports(struct gather *g, const Fly__V1__App *app, struct app_view *v)
+{
+    const Fly__V1__AppReport **all = pool_take(&g->pool, g->target_count, sizeof(void *));
+
+    for (size_t i = 0; i < g->target_count; i++) {
+        all[v->report_count] = report_in(g->targets[i].reply, app);
+        v->report_count += all[v->report_count] != NULL;
+    }
+    v->reports = all;
 }
 
 static void take_replicas(struct gather *g, const Fly__V1__App *app, struct app_view *v)
@@ -276,5 +291,6 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     v.hosts = hosts;
     v.store = store_outlook(r, app);
     take_replicas(g, app, &v);
+    take_reports(g, app, &v);
     return v;
 }

@@ -18,6 +18,7 @@ char *listing_page(struct reconciler *r, struct gather *g, const char *after)
     char name[FLY_NAME_SIZE];
     size_t size = 0;
 
+    g->with_edges = true;
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(after, "/"), after);
     for (size_t i = table_seek(t, name, slash != NULL ? slash + 1 : ""); i < t->count; i++) {
         const struct app_entry *entry = t->entries[i];

@@ -25,6 +25,7 @@ void progress_free(struct app_entry *entry)
         probe_reset(&entry->progress->probes[1]);
         free(entry->progress->stocks);
         free(entry->progress->starts);
+        observations_fini(&entry->progress->observations);
         free(entry->progress);
         entry->progress = NULL;
     }

@@ -6,6 +6,7 @@
 #define FLY_NODE_FRONT_RECONCILE_PROGRESS_H
 
 #include "node/apps/decide/host.h"
+#include "node/front/apps/observations.h"
 #include "node/front/apps/probe.h"
 #include "node/front/reconcile/parts.h"
 #include "node/keeper/base/start_state.h"
@@ -41,6 +42,7 @@ struct app_progress {
     int64_t starts_ms; /* when the agent reported them */
     int64_t starts_due_ms;
     bool asks_starts;
+    struct observations observations;
 };
 
 /* Creates it on first use. */

@@ -193,7 +193,7 @@ static void get(struct front *f, const struct front_request *in)
     struct read *read = hold(f, in->call);
     if (read != NULL) {
         gather_add(&read->gather, q->name, q->owner);
-        read->gather.with_records = true;
+        read->gather.with_records = read->gather.with_edges = true;
         gather_begin(f->reconciler, &read->gather, on_got);
     }
 }

@@ -1,9 +1,11 @@
 #include "node/front/reconcile/report.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "node/apps/adopt.h"
 #include "node/front/apps/app_ports.h"
+#include "node/front/apps/schedule_runs.h"
 #include "node/front/reconcile/describe.h"
 #include "node/front/reconcile/local.h"
 #include "node/front/reconcile/progress.h"
@@ -125,6 +127,44 @@ static void add_progress(const struct builder *b, struct app_entry *entry,
     add_stocks(b, entry, report);
 }
 
+static void add_blocked(const struct builder *b, Fly__V1__AppReport *report)
+{
+    const struct front_config *config = &b->r->f->config;
+    size_t count = 0;
+    struct blocked_replica *all = ingress_blocked(config->ingress, report->name, &count);
+
+    report->blocked = pool_take(b->pool, count, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        Fly__V1__AppBlockedReplica *one =
+            pool_message(b->pool, &fly__v1__app_blocked_replica__descriptor);
+        one->vm = pool_take(b->pool, VMID_TEXT_SIZE, 1);
+        vmid_format(all[i].vm, one->vm);
+        one->edge = pool_text(b->pool, config->node_name);
+        one->port = all[i].port;
+        report->blocked[report->n_blocked++] = one;
+    }
+    free(all);
+}
+
+static void add_health(const struct builder *b, const struct app_entry *entry,
+                       Fly__V1__AppReport *report)
+{
+    const struct reconciler *r = b->r;
+    const Fly__V1__AppRelease *release = entry->app->current;
+
+    if (entry->progress != NULL) {
+        observations_report(&entry->progress->observations, b->now_ms, b->pool, report);
+    }
+    for (size_t i = 0; release != NULL && release->n_schedules > 0 && i < r->led_count; i++) {
+        struct owner *owner =
+            r->led[i].leads ? router_owner(r->f->config.router, r->led[i].tag) : NULL;
+        if (owner != NULL) {
+            schedule_runs_report(slice_work(owner_state(owner)), r->led[i].tag, b->pool, report);
+        }
+    }
+    add_blocked(b, report);
+}
+
 static void add_app(struct builder *b, const char *name, const char *owner, bool with_record)
 {
     struct app_entry *entry = table_find(&b->r->table, name, owner);
@@ -142,6 +182,7 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
     }
     if (entry != NULL) {
         b->r->standby->report(b->r->f, entry->app, b->pool, report);
+        add_health(b, entry, report);
     }
     reply->reports[reply->n_reports++] = report;
     if (entry != NULL && with_record) {

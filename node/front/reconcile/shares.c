@@ -113,6 +113,10 @@ static bool step(struct pass *pass, struct app_entry *entry, const struct led_sl
     bool all = true;
 
     app_host_step(&share, &actions);
+    if (own && (entry->progress != NULL || share.replica_count > 0 ||
+                app_slots(entry->app, NULL, share.slice, SLOTS_ACTIVE) > 0)) {
+        observations_note(&progress_of(entry)->observations, &share, pass->now.boot_ms);
+    }
     if (own) {
         probe_both(pass, entry, slice, &share);
     }

@@ -6,7 +6,7 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { PAUSE_MS = 1000, REFRESH_MS = 60000 };
+enum { PAUSE_MS = 1000, REFRESH_MS = 15000 };
 
 struct summary {
     struct gather gather;

@@ -91,11 +91,13 @@ static void test_vms_are_grouped_by_name_and_owner(void **state)
     app_groups_fini(&groups);
 }
 
-static void collect(void *user, const char *problem, const char *fix)
+static void collect(void *user, const char *problem, const char *fix,
+                    const Fly__V1__AppProblem *judged)
 {
     char *text = user;
     const size_t used = strlen(text);
 
+    (void)judged;
     (void)snprintf(text + used, FINDINGS_SIZE - used, "%s (%s)\n", problem, fix);
 }
 

@@ -44,6 +44,7 @@ static const struct {
     {"fly.v1.Checks/Get", SOME, TOKEN_SCOPE_READ, 0},
     {"fly.v1.Notifications/Get", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Notifications/Set", SOME, TOKEN_SCOPE_ADMIN, 0},
+    {"fly.v1.Notifications/SetHeartbeat", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Notifications/Test", SOME, TOKEN_SCOPE_ADMIN, 0},
     {"fly.v1.Notifications/Exchange", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER},
     {"fly.v1.SignInCodes/Create", SOME, TOKEN_SCOPE_READ, 0},

@@ -32,7 +32,7 @@ static void observe(struct alerts *t, const char *seen, int64_t time_ms)
 
     for (size_t k = 0; k < KEYS && seen[k] != '\0'; k++) {
         if (seen[k] == 'x') {
-            problems[o.problem_count++] = (struct alert_problem){keys[k], "down", "fix it"};
+            problems[o.problem_count++] = (struct alert_problem){keys[k], "down", "fix it", false};
         } else if (seen[k] == '?') {
             unknown[o.unknown_count++] = keys[k];
         }
@@ -197,11 +197,28 @@ static void test_webhook(void **state)
     free(config);
 }
 
+static void test_an_overdue_problem_needs_one_observation(void **state)
+{
+    static struct alerts table;
+    const struct alert_problem problem = {"app:ada/shop", "down", "fix it", true};
+    const struct alert_observation down = {&problem, 1, NULL, 0, 1000};
+    const struct alert_observation well = {NULL, 0, NULL, 0, 2000};
+
+    (void)state;
+    assert_true(alerts_observe(&table, &down));
+    assert_false(alerts_observe(&table, &down));
+    assert_int_equal(table.list[0].decided, 1);
+    assert_false(alerts_observe(&table, &well));
+    assert_true(alerts_observe(&table, &well));
+    assert_int_equal(table.list[0].decided, 2);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_rules),
-                                       cmocka_unit_test(test_simulation),
-                                       cmocka_unit_test(test_webhook)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_an_overdue_problem_needs_one_observation),
+        cmocka_unit_test(test_simulation), cmocka_unit_test(test_webhook)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,7 +54,7 @@
         <ul class="replicas">
           {#each expanded ? replicas : replicas.slice(0, SHOWN) as replica (replica.id)}
             <li data-vm={replica.id}>
-              <span class="tag"><Shape tone={replica.healthy ? 'ok' : replica.state.startsWith('fail') ? 'bad' : replica.state === 'stopped' ? 'idle' : 'busy'} />{replica.healthy ? 'healthy' : replica.state}</span>
+              <span class="tag"><Shape tone={replica.healthy ? 'ok' : replica.state.startsWith('fail') ? 'bad' : replica.state === 'stopped' ? 'idle' : 'busy'} />{replica.healthy ? 'healthy' : replica.cause ? `${replica.state}: ${replica.cause}` : replica.state}</span>
               <a class="name" href="/vm/{replica.id}">{replica.machine} <span class="mono muted small">{replica.id}</span></a>
               <span class="muted small numbers">release {replica.release}{replica.restarts > 0 ? `, ${plural(replica.restarts, 'restart')}` : ''}</span>
             </li>

@@ -17,6 +17,7 @@ export interface Replica {
   readonly id: string
   readonly release: number
   readonly state: string
+  readonly cause: string | null
   readonly machine: string
   readonly process: string | null
   readonly healthy: boolean

@@ -56,6 +56,9 @@ const TONES: Readonly<Record<string, Tone>> = {
   unhealthy: 'bad',
 }
 
+/** The cluster's judgement prevails over the state's own tone. The checks report warnings. */
+const HEALTH_TONES: Readonly<Record<string, Tone>> = { pending: 'busy', degraded: 'warn', unknown: 'warn', down: 'bad' }
+
 function listOf(from: Json, name: string): unknown[] {
   const value: unknown = from[name]
   return Array.isArray(value) ? value : []
@@ -63,13 +66,14 @@ function listOf(from: Json, name: string): unknown[] {
 
 function lookOf(from: Json, rollout: number): Look {
   const state = text(from, 'state')
+  const tone = HEALTH_TONES[text(from, 'health')]
   if (rollout !== 0) {
-    return { tone: 'busy', word: `deploying release ${rollout}` }
+    return { tone: tone === 'bad' ? tone : 'busy', word: `deploying release ${rollout}` }
   }
   if (number(from, 'desired') === 0 && from['stopped'] !== true && (state === 'stopped' || state === 'running')) {
     return { tone: 'idle', word: 'scaled to 0' }
   }
-  return { tone: TONES[state] ?? 'warn', word: state }
+  return { tone: tone ?? TONES[state] ?? 'warn', word: state }
 }
 
 function replicaNamesOf(from: Json): Map<string, string> {

@@ -87,6 +87,8 @@ export function cpuText(vm: Vm): string {
 const REASONS: Readonly<Record<string, string>> = {
   disk: 'the disk is full',
   host_memory: 'was killed above its reservation when the host ran out of memory',
+  child_memory: 'one of its processes was killed for lack of memory',
+  volume_lease: 'waiting until the host may write to the volume',
   sleeping: 'the next connection wakes the program',
   processes: 'process limit reached',
   unhealthy: 'the program does not answer its health check',

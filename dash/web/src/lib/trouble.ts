@@ -126,7 +126,7 @@ export function withFindings(known: readonly Trouble[], findings: readonly Findi
   const names = (view: View): string[] => known.filter((one) => one.view === view).map((one) => one.href.split(/[/=]/).at(-1) ?? '')
   const shown: Readonly<Record<string, readonly string[]>> = { apps: names('apps'), nodes: names('members') }
   const repeats = ({ about, what }: Finding): boolean =>
-    shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
+    shown[about]?.some((name) => what.startsWith(`${name} is `) || what.startsWith(`${name} has `) || known.some((one) => what.startsWith(`${name}: `) && one.why.endsWith(what.slice(name.length))) || (what.startsWith('replica ') && what.includes(` of ${name}: `))) ?? false
   const failed = findings.filter((one) => !one.ok && !repeats(one))
   const byRemedy = new Map<string, Finding[]>()
   for (const one of failed) {

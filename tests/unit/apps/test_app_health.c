@@ -1,0 +1,227 @@
+/* The health of an app: time limits, what edges and hosts observe, and restart loops. */
+#include "node/apps/decide/status.h"
+#include "node/apps/health/observe.h"
+#include "tests/unit/apps/fixture.h"
+
+#define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name
+#define REASON(name) FLY__V1__VM_REASON__VM_REASON_##name
+
+static struct app_status status;
+
+/* `text` must be part of the cause; NULL: the app must have no problem. */
+static void expect_health(const char *what, const char *state, const char *level, const char *text,
+                          bool alerts)
+{
+    app_status_fill(&status, x.app, &x.view);
+    const Fly__V1__AppHealth *health = status.pb.health;
+    const bool described = text == NULL
+                               ? health->n_problems == 0
+                               : health->n_problems > 0 && strstr(status.pb.cause, text) != NULL &&
+                                     (health->problems[0]->alerts != 0) == alerts;
+
+    if (strcmp(status.pb.state, state) != 0 || strcmp(health->level, level) != 0 || !described) {
+        fail_msg("%s: %s and %s, with %zu problems: %s", what, status.pb.state, health->level,
+                 health->n_problems, status.pb.cause);
+    }
+}
+
+static void set_wait(size_t replica, const char *process, uint32_t waited_ms)
+{
+    static Fly__V1__AppWait wait;
+    static Fly__V1__AppWait *waits[] = {&wait};
+    Fly__V1__AppReport *report = &x.reports[x.replicas[replica].slice - 1];
+
+    fly__v1__app_wait__init(&wait);
+    wait.process = TEXT(process);
+    wait.waited_ms = waited_ms;
+    report->waits = waits;
+    report->n_waits = 1;
+}
+
+static void test_every_start_has_a_time_limit(void **state)
+{
+    static const struct {
+        const char *what;
+        bool web;
+        uint32_t count;
+        uint32_t start_period_ms;
+        uint32_t waited_ms;
+        const char *state;
+        const char *level;
+        const char *text;
+    } rows[] = {
+        {"a short outage", true, 1, 0, 39999, "starting", "pending", NULL},
+        {"a long outage", true, 1, 0, 40000, "unhealthy", "down", "down for more than 40 s"},
+        {"visitors know no start period", true, 1, 300000, 40000, "unhealthy", "down", "40 s"},
+        {"another replica serves", true, 2, 0, 59999, "degraded", "pending", NULL},
+        {"a long shortage", true, 2, 0, 60000, "degraded", "degraded", "lacked a replica"},
+        {"a worker's start period", false, 1, 30000, 89999, "starting", "pending", NULL},
+        {"a stuck worker", false, 1, 30000, 90000, "unhealthy", "down", "more than 90 s"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        reset();
+        x.web.web = rows[i].web;
+        x.web.count = rows[i].count;
+        x.web.start_period_ms = rows[i].start_period_ms;
+        deploy();
+        expect_health(rows[i].what, "running", "healthy", NULL, false);
+        x.vms[0].state = STATE(CREATING);
+        set_wait(0, "web", rows[i].waited_ms);
+        expect_health(rows[i].what, rows[i].state, rows[i].level, rows[i].text, rows[i].count == 1);
+    }
+}
+
+static void test_a_replica_that_waits_for_its_lease_says_so(void **state)
+{
+    (void)state;
+    reset();
+    deploy();
+    x.vms[0].state = STATE(CREATING);
+    x.vms[0].reason = REASON(VOLUME_LEASE);
+    x.vms[0].restarts = 1;
+    set_wait(0, "web", 40000);
+    expect_health("no lease", "unhealthy", "down", "may write to its volume", true);
+    lose_host(x.replicas[0].slice, 1000);
+    expect_health("no host", "unknown", "unknown", "unreachable", true);
+}
+
+static void test_a_deploy_is_a_problem_only_after_a_long_outage(void **state)
+{
+    (void)state;
+    reset();
+    assert_true(submit());
+    x.vms[0].state = STATE(CREATING);
+    expect_health("the first deploy", "starting", "pending", NULL, false);
+    reset();
+    deploy();
+    prepare(CHANGE(DEPLOY));
+    assert_true(submit());
+    expect_health("both releases run", "updating", "healthy", NULL, false);
+    for (size_t i = 0; i < x.view.replica_count; i++) {
+        x.vms[i].state = STATE(CREATING);
+    }
+    set_wait(0, "web", 5000);
+    expect_health("a short pause", "updating", "pending", NULL, false);
+    set_wait(0, "web", 40000);
+    expect_health("a long pause", "updating", "down", "web has been down", true);
+}
+
+static void test_what_nodes_observe_of_running_replicas(void **state)
+{
+    Fly__V1__AppReport edge = FLY__V1__APP_REPORT__INIT;
+    const Fly__V1__AppReport *reports[] = {&edge};
+    Fly__V1__AppBlockedReplica blocked[2];
+    Fly__V1__AppBlockedReplica *pointers[] = {&blocked[0], &blocked[1]};
+
+    (void)state;
+    reset();
+    x.web.count = 2;
+    deploy();
+    x.view.reports = reports;
+    x.view.report_count = 1;
+    for (size_t i = 0; i < 2; i++) {
+        fly__v1__app_blocked_replica__init(&blocked[i]);
+        blocked[i].vm = x.vms[i].id;
+        blocked[i].edge = TEXT("gate");
+        blocked[i].port = 7406;
+        x.vms[i].port = 20000;
+        x.vms[i].reason = REASON(SLEEPING);
+    }
+    expect_health("asleep", "sleeping", "healthy", NULL, false);
+    edge.blocked = pointers;
+    edge.n_blocked = 1;
+    expect_health("one path", "degraded", "degraded", "edge gate cannot reach port 7406", false);
+    edge.n_blocked = 2;
+    expect_health("all paths", "degraded", "degraded", "cannot serve the app", true);
+    edge.n_blocked = 0;
+    x.vms[0].reason = x.vms[1].reason = REASON(MEMORY);
+    expect_health("old memory kills", "running", "healthy", NULL, false);
+    x.replicas[0].restarted_lately = true;
+    x.vms[1].reason = REASON(CHILD_MEMORY);
+    expect_health("new memory kills", "running", "warning", "(and 1 more)", true);
+    x.replicas[1].restart_loop = true;
+    expect_health("a loop", "degraded", "degraded", "web keeps restarting", true);
+    assert_int_equal(status.pb.health->n_problems, 2);
+}
+
+static void test_services_that_exit_or_are_stopped(void **state)
+{
+    static Fly__V1__Service services[2];
+
+    (void)state;
+    reset();
+    x.release.n_processes = 2;
+    for (size_t i = 0; i < 2; i++) {
+        fly__v1__service__init(x.processes[i]->service = &services[i]);
+        services[i].app = TEXT("shop");
+        services[i].process = x.processes[i]->name;
+    }
+    deploy();
+    const size_t web = strcmp(x.replicas[0].digest, x.web.digest) != 0;
+    x.app->current->processes[1]->stopped = true;
+    expect_health("a stopped service", "running", "warning", "worker is stopped", false);
+    x.app->current->processes[1]->stopped = false;
+    x.vms[1 - web].state = STATE(STOPPED);
+    expect_health("a one-shot service", "running", "healthy", NULL, false);
+    x.vms[web].state = STATE(STOPPED);
+    x.app->current->processes[0]->completed = true;
+    expect_health("the web service", "failed", "down", "exited with code 0", true);
+    x.app->stopped = true;
+    expect_health("a stopped app", "stopped", "idle", NULL, false);
+}
+
+static void test_restart_loops(void **state)
+{
+    static const struct {
+        const char *what;
+        int64_t crashes_s[5]; /* each restart follows one second later; 0 ends the list */
+        int64_t now_s;
+        bool counts;
+        bool loop;
+    } rows[] = {
+        {"a crash every 25 s", {25, 50, 75}, 99, true, true},
+        {"it has run for much longer since", {25, 50, 75}, 140, true, false},
+        {"two crashes", {25, 75}, 80, true, false},
+        {"a start that waited for a database", {2, 4, 8, 16}, 20, true, false},
+        {"rare crashes", {400, 800, 1200}, 1210, true, false},
+        {"during a rollout", {25, 50, 75}, 99, false, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        Fly__V1__Vm vm = FLY__V1__VM__INIT;
+        Fly__V1__AppReplica replica = FLY__V1__APP_REPLICA__INIT;
+        struct restart_log log = {.seen = false};
+        vm.state = STATE(STARTED);
+        vm.healthy = true;
+        vm.restarts = 7;
+        restart_log_note(&log, &vm, rows[i].counts, 1);
+        for (const int64_t *at = rows[i].crashes_s; *at != 0; at++) {
+            vm.state = STATE(CREATING);
+            restart_log_note(&log, &vm, rows[i].counts, *at * 1000);
+            vm.state = STATE(STARTED);
+            vm.restarts++;
+            restart_log_note(&log, &vm, rows[i].counts, *at * 1000 + 1000);
+        }
+        restart_log_report(&log, rows[i].now_s * 1000, &replica);
+        if ((replica.restart_loop != 0) != rows[i].loop) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_start_has_a_time_limit),
+        cmocka_unit_test(test_a_replica_that_waits_for_its_lease_says_so),
+        cmocka_unit_test(test_a_deploy_is_a_problem_only_after_a_long_outage),
+        cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
+        cmocka_unit_test(test_services_that_exit_or_are_stopped),
+        cmocka_unit_test(test_restart_loops),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
