@@ -33,6 +33,7 @@ no_standby() {
 
 # keep NAME - `new` is that from now on
 keep() {
+    [ "$1" != disk ] || rm -f merge # it describes the previous data
     sync new && mv new "$1" && sync . || fail "cannot write to the host's disk"
 }
 

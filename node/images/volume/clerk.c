@@ -23,7 +23,7 @@
 enum { CLERK_FD = 3 };
 
 /* The first byte of a packet. The clerk answers all but DATA with an entry's id, or "". */
-enum tag { TAG_BEGIN, TAG_DATA, TAG_COMMIT, TAG_REPORT };
+enum tag { TAG_BEGIN, TAG_DATA, TAG_COMMIT, TAG_REPORT, TAG_FIRST_REPORT };
 
 struct beginning {
     uint64_t bytes;
@@ -142,7 +142,7 @@ static _Noreturn void serve(struct desk *d)
             begin(d, packet + 1);
         } else if (packet[0] == TAG_COMMIT) {
             commit(d);
-        } else {
+        } else if (packet[0] == TAG_REPORT || access(REPORT, F_OK) != 0) {
             store_report(packet + 1, (size_t)size);
         }
         (void)send(CLERK_FD, d->entry.id, sizeof d->entry.id, MSG_NOSIGNAL);
@@ -232,9 +232,9 @@ void clerk_commit(char id[static TRASH_ID_SIZE])
     call(TAG_COMMIT, "", 0, id);
 }
 
-void clerk_report(const void *bytes, size_t size)
+void clerk_report(const void *bytes, size_t size, bool replaces)
 {
     char id[TRASH_ID_SIZE];
 
-    call(TAG_REPORT, bytes, size, id);
+    call(replaces ? TAG_REPORT : TAG_FIRST_REPORT, bytes, size, id);
 }

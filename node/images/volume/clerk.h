@@ -23,7 +23,8 @@ void clerk_write(const void *bytes, size_t size);
 /* Returns when the archive is on the disk. `id` is that of its entry; "": it could not be stored.
  */
 void clerk_commit(char id[static TRASH_ID_SIZE]);
-/* Stores a packed fly.v1.VolumeMerge of at most CLERK_PACKET_BYTES, and waits for that. */
-void clerk_report(const void *bytes, size_t size);
+/* Stores a packed fly.v1.VolumeMerge of at most CLERK_PACKET_BYTES, and waits for that. Without
+ * `replaces`, a report that exists stays. */
+void clerk_report(const void *bytes, size_t size, bool replaces);
 
 #endif

@@ -49,7 +49,7 @@ static void add_followed(Fly__V1__VolumeMerge *merge, struct report *r)
     }
 }
 
-void report_store(struct report *r)
+void report_store(struct report *r, bool replaces)
 {
     static uint8_t packed[CLERK_PACKET_BYTES];
     Fly__V1__VolumeMerge merge = FLY__V1__VOLUME_MERGE__INIT;
@@ -74,5 +74,5 @@ void report_store(struct report *r)
     merge.n_unused = r->unused_count < REPORT_PATHS_MAX ? r->unused_count : REPORT_PATHS_MAX;
     add_followed(&merge, r);
     FLY_CHECK(fly__v1__volume_merge__get_packed_size(&merge) <= sizeof packed);
-    clerk_report(packed, fly__v1__volume_merge__pack(&merge, packed));
+    clerk_report(packed, fly__v1__volume_merge__pack(&merge, packed), replaces);
 }

@@ -28,7 +28,7 @@ void report_removed(struct report *r, const char *path);
 void report_unused(struct report *r, const char *path, Fly__V1__UnusedEditCause cause);
 /* A file that a later merge removes if the project loses it. */
 void report_followed(struct report *r, char *path);
-/* Stores it for the deploy to read (clerk.h). An empty one replaces an outdated one. */
-void report_store(struct report *r);
+/* Stores it for the deploy to read (clerk.h). Without `replaces`, only if there is none. */
+void report_store(struct report *r, bool replaces);
 
 #endif

@@ -348,12 +348,13 @@ void volume_seed(char **arguments)
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
-    if (differs(&s) || brings_first_attributes()) {
+    const bool merges = differs(&s) || brings_first_attributes();
+    if (merges) {
         plan(&s);
         apply(&s);
-        list_followed(&s);
-        report_store(&s.report);
     }
+    list_followed(&s);
+    report_store(&s.report, merges); /* a restored volume has none */
     hand_over(&s, (uid_t)strtoul(arguments[0], NULL, 10), (gid_t)strtoul(arguments[1], NULL, 10));
     if (s.report.unused_count > NOTES_MAX) {
         (void)printf("%u more files of the project are not updated\n",
