@@ -102,6 +102,25 @@ static void leave_out_resting(struct deploy_target *t, Fly__V1__ChangeAppRequest
     }
 }
 
+/* A service without replicas merges the project's files only when it gets one. */
+static int watch_merges(struct deploy_target *t)
+{
+    bool merges = false;
+
+    for (size_t i = 0; i < t->process_count && t->current != NULL; i++) {
+        const Fly__V1__AppProcess *live = find_live(t, i);
+        merges = merges || (live->service != NULL && live->n_volumes > 0 && live->count == 0 &&
+                            t->processes[i].count > 0);
+    }
+    const int code = merges && t->processes[0].program == NULL ? deploy_target_load(t) : EXIT_DONE;
+    if (merges && code == EXIT_DONE) {
+        const struct merges_target target = deploy_target_merges(t);
+        t->merges = persistent_hold(merges_before(&target));
+        t->sent_entries = SIZE_MAX; /* the history has no rollout to complete */
+    }
+    return code;
+}
+
 static int scale(struct deploy_target *t)
 {
     Fly__V1__ChangeAppRequest request = new_request(t, FLY__V1__APP_CHANGE__APP_CHANGE_START);
@@ -137,7 +156,8 @@ static int scale(struct deploy_target *t)
                       (strcmp(t->view.status->state, "running") == 0 ||
                        strcmp(t->view.status->state, "sleeping") == 0);
     databases_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &databases);
-    int code = submit(t, &request, &reply, &refused, NULL);
+    int code = watch_merges(t);
+    code = code == EXIT_DONE ? submit(t, &request, &reply, &refused, NULL) : code;
     if (code == EXIT_DONE && request.dry_run) {
         deploy_report_done(t, t->view.status, t->live->number);
     } else if (code == EXIT_DONE) {
@@ -147,6 +167,7 @@ static int scale(struct deploy_target *t)
         databases_warn(t->command, &databases, t->live, app->current, t->summary);
         code = deploy_watch_scale(t, app);
     }
+    t->merges = NULL;
     rpc_reply_fini(&databases);
     rpc_reply_fini(&reply);
     return code;
