@@ -19,6 +19,7 @@ from observer import Observer
 from prediction import check_trash, learn_releases, match
 from registry import output_of
 from sources import Sources
+from summary import check_summaries
 from turn import OPERATIONS, Skip, Turn
 
 APPS = (("shop",), ("cache", "site"), ("shop", "cache"), ("shop", "site"))
@@ -35,7 +36,7 @@ class Player:
         self.driver = Driver(self.cluster)
         self.observer = Observer(self.driver, owners)
         self.steps, self.lines, self.operations, self.summaries = [], [], [], 0
-        self.trash_ids = set()
+        self.trash_ids, self.histories = set(), {}
         self.last_turn = None
 
     def log(self, line):
@@ -77,7 +78,12 @@ class Player:
         seen, state = eventually(look)
         check_trash(t, state, seen, self.trash_ids)
         learn_releases(t, state, seen)
-        self.model, self.trash_ids = state, set(seen.trash)
+        histories = {name: app["history"] for name, app in seen.apps.items()}
+        name = t.app and t.app.name
+        known = {(event["time"], event["text"]) for event in self.histories.get(name, [])}
+        events = [event for event in histories.get(name, []) if (event["time"], event["text"]) not in known]
+        self.summaries += check_summaries(t, state, events)
+        self.model, self.trash_ids, self.histories = state, set(seen.trash), self.histories | histories
 
     def play_random(self, length):
         """Each seed favours some operations, so that rare ones meet. The operations draw their own lots, so a new

@@ -42,6 +42,11 @@ def undone(before, after):
 
 def allowed_states(t, seen):
     """The release's number tells whether an interrupted rollout has succeeded."""
+    for service in t.may_stay_stopped:
+        for state in list(t.outcomes):
+            t.outcomes.insert(0, deepcopy(state))
+            t.outcomes[0].apps[t.app.name].stopped.add(service)
+    t.may_stay_stopped = set()
     for state in [t.model, *t.outcomes]:
         state.start_replicas()
     if not t.unfinished:

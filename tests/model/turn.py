@@ -39,6 +39,9 @@ class Turn:
         self.refused = False
         self.unfinished = False  # a rollout has failed or was interrupted
         self.explicit = False  # the command has no summary, and its arguments name all that it changes
+        self.only_history = False  # the command's result has no summary
+        self.only_plan = False  # the step has several commands, and only the plan covers them all
+        self.may_stay_stopped = set()  # services that stay stopped unless the cluster finds that they have changed
         self.plan = None  # the result of --plan
         self.emptied = []  # the IDs of entries that must have left the trash
 
@@ -80,6 +83,13 @@ class Turn:
         return self.user == self.app.owner or (self.user in self.app.collaborators and
                                                self.app.volumes() <= before.volumes())
 
+    def start_app(self, untouched=()):
+        """A change starts a stopped app. A Compose service that was stopped by itself starts only if it changes."""
+        app, was = self.app, self.before.apps[self.app.name]
+        stopped = was.stopped & app.services.keys() if app.is_project else set()
+        app.stopped = stopped.intersection(untouched) if was.stopped != was.services.keys() else set()
+        self.may_stay_stopped = stopped - app.stopped
+
     def command(self, words, request=None, interruption=None):
         """Runs the command, through HTTP if the step has chosen that. `words` follow "flyrpc"."""
         if request and self.step.get("http"):
@@ -107,7 +117,7 @@ class Turn:
         self.command(words, request)
         self.expect(allowed)
         if not allowed:
-            self.refused, self.outcomes = True, [deepcopy(self.before)]
+            self.refused, self.outcomes, self.may_stay_stopped = True, [deepcopy(self.before)], set()
         return self.result
 
     def roll_out(self, words, request=None, allowed=True, crashes=False):

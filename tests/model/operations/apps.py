@@ -21,7 +21,10 @@ def change_variable(t, command, names, value):
     present = {name for each, variables in app.variables.items() if service in (WHOLE_APP, each) for name in variables}
     name = t.pick("name", [name for name in names if value or name in present])
     app.set_variable(service, name, value)
-    app.stopped -= {service} if service else app.services.keys()
+    if service:
+        app.stopped.discard(service)
+    else:
+        t.start_app()
     body.update({"set": {name: value}} if value else {"unset": [name]})
     t.roll_out([command, "set", target, f"{name}={value}"] if value else [command, "unset", target, name],
                Request("POST", f"apps/{app.name}/{command}", body))
@@ -51,8 +54,8 @@ def unset_variable(t):
 def scale(t):
     app = t.pick_app()
     name = t.pick("service", app.services)
-    count = app.counts[name] = t.pick("count", [1, 1, 1, 2, 0])
-    app.stopped = set()
+    count = app.counts[name] = t.pick("count", [1, 1, 1, 2, 0] if name not in app.stopped else [1, 2])
+    t.start_app(untouched=app.services.keys() - {name})
     if app.name == "cache" and set(app.services[name].mounts) == {IMAGE_VOLUME} and count > 1:
         app.detached = True
     elif count == 1 and t.user == app.owner:
@@ -67,7 +70,7 @@ def resize(t):
     app = t.pick_app()
     name = t.pick("service", app.services)
     size = app.memory[name] = t.pick("memory", [size for size in (64, 96) if size != app.memory.get(name)])
-    app.stopped = set()
+    t.start_app(untouched=app.services.keys() - {name})
     t.roll_out(["scale", app.name, "--process", name, "--memory", f"{size}MB"],
                Request("POST", f"apps/{app.name}/scale", {"process": name, "memory_mb": size}))
 
@@ -75,13 +78,16 @@ def resize(t):
 def stop_or_start(t, verb):
     """Returns the names of the services."""
     service, target, _ = pick_target(t)
+    t.only_history = True
     t.send([verb, target], not service and Request("POST", f"apps/{t.app.name}/{verb}"), t.may_change())
     return {service} if service else set(t.app.services)
 
 
 @operation(weight=3)
 def stop(t):
-    t.pick_app().stopped |= stop_or_start(t, "stop")
+    app = t.pick_app()
+    t.require(all(app.counts.values()))  # the stop of a service without replicas cannot be observed
+    app.stopped |= stop_or_start(t, "stop")
 
 
 @operation(weight=3)
@@ -114,6 +120,7 @@ def rollback(t):
     named = not (app.previous_deploy and t.chance("without_number", 2))
     number = earlier_release(t, app) if named else app.previous_deploy
     restore_release(app, number)
+    t.start_app()
     t.roll_out(["rollback", app.name, *[number] * named],
                Request("POST", f"apps/{app.name}/rollback", {"release": number} if named else {}), fits_replicas(app))
 

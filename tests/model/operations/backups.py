@@ -4,7 +4,7 @@ from copy import deepcopy
 from pathlib import Path
 
 from failure import Violation
-from model import Backup
+from model import App, Backup
 from registry import output_of
 from turn import operation
 
@@ -61,7 +61,7 @@ def restore_volume(t):
     backup = pick_backup(t)
     name = t.pick("volume", backup.volumes)
     restore_volume_from(t, backup, name)
-    t.explicit = True
+    t.app = App("", backup.volumes[name].owner)
     t.send(["backup", "restore", "--volume", name, "--from", backup.id, "--yes"])
 
 
@@ -93,14 +93,17 @@ def restore_app(t):
         restore_volume_from(t, backup, name)
     if live:  # access and stops are today's decisions
         app.collaborators, app.releases = live.collaborators, live.releases
-        app.stopped = {name for name in app.services if name in live.stopped or live.stopped == live.services.keys()}
+        app.stopped = live.stopped & app.services.keys()
+        if live.stopped == live.services.keys():  # the user has stopped either the app or each service
+            t.may_stay_stopped = app.services.keys() - app.stopped
     elif app.collaborators:  # the history may be too short to show that they still had access
         t.outcomes.append(deepcopy(t.model))
         t.outcomes[-1].apps[app.name].collaborators = set()
     words = ["backup", "restore", "--app", app.name, "--from", backup.id]
     if len(volumes) > 1 and t.chance("break_off", 3):
-        planned = t.command([*words, "--dry-run"]).value["planned"]
-        break_off(t, [*words, "--yes"], [each.split()[1] for each in planned if each.startswith("volume ")][-1])
+        t.plan, t.only_plan = t.command([*words, "--dry-run"]), True
+        planned = [each.split()[1] for each in t.plan.value["planned"] if each.startswith("volume ")]
+        break_off(t, [*words, "--yes"], planned[-1])
         t.send([*words, "--skip-existing"])
     else:
         t.send([*words, "--yes"])

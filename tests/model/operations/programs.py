@@ -89,7 +89,8 @@ def deploy_directory(t):
 
 
 def reconfigure(t, option, value, route, body):
-    t.app.stopped, t.app.previous_deploy = set(), 0
+    t.app.previous_deploy = 0
+    t.start_app()
     t.roll_out(["apps", "set", t.app.name, f"--{option}", value], Request("POST", f"apps/{t.app.name}/{route}", body),
                fits_replicas(t.app))
 
