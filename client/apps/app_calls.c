@@ -307,6 +307,19 @@ bool app_has_no_rollout(void *user, const Fly__V1__AppStatus *status)
     return status->app->rollout == NULL;
 }
 
+/* An interruption is not the command's result, whether it meets a call or a pause. */
+static int get_while_waiting(struct command *command, const char *owner, const char *name,
+                             struct app_view *view)
+{
+    struct failure failure = {0};
+    const int code = get(command, owner, name, RETRY_MS, view, &failure) == FLY_OK ? EXIT_DONE
+                     : session_interrupted() ? EXIT_INTERRUPTED
+                                             : app_fail(command, &failure);
+
+    failure_fini(&failure);
+    return code;
+}
+
 int app_wait(struct command *command, const char *owner, const char *name,
              const struct app_wait *wait, struct app_view *view)
 {
@@ -317,7 +330,7 @@ int app_wait(struct command *command, const char *owner, const char *name,
 
     app_departures_see_vm(&departures, wait->replica);
     app_departures_see(&departures, view->status);
-    int code = app_get(command, owner, name, view);
+    int code = get_while_waiting(command, owner, name, view);
     while (code == EXIT_DONE && view->status != NULL) {
         app_departures_see(&departures, view->status);
         const bool done = wait->done(wait->user, view->status);
@@ -336,7 +349,7 @@ int app_wait(struct command *command, const char *owner, const char *name,
         } else if (!session_pause(pause_ms < POLL_MAX_MS ? pause_ms : POLL_MAX_MS)) {
             code = EXIT_INTERRUPTED;
         } else {
-            code = app_get(command, view->app->owner, view->app->name, view);
+            code = get_while_waiting(command, view->app->owner, view->app->name, view);
         }
     }
     app_departures_fini(&departures);
