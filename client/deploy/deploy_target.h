@@ -85,9 +85,9 @@ struct deploy_target {
     bool is_worker;
 
     /* Summaries, as in client/lib/output/shape_summary.h. Each may be NULL. */
-    json_t *ignored;     /* edits without effect, which the command has already mentioned */
-    json_t *summary;     /* of the change that the cluster was given */
-    json_t *merges;      /* from merges_before, until the rollout's files are reported */
+    json_t *ignored; /* entries that the command mentions itself, such as edits without effect */
+    json_t *summary; /* of the change that the cluster was given */
+    json_t *merges;  /* from merges_before, until the rollout's files are reported */
     size_t sent_entries; /* of `summary`, when the rollout began */
 };
 

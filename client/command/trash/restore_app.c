@@ -5,6 +5,7 @@
 
 #include "client/command/trash/restore.h"
 #include "client/deploy/deploy_rollout.h"
+#include "client/lib/output/shape_summary.h"
 #include "fly/v1/edge.rpc.h"
 #include "fly/v1/trash.rpc.h"
 #include "proto/base/check.h"
@@ -160,6 +161,19 @@ static int want_release(struct revival *r)
     return EXIT_DONE;
 }
 
+/* The deploy prints the result, and the command mentions these entries when it applies them. */
+static void summarise_access(const struct revival *r)
+{
+    for (size_t i = 0; i < r->app->n_collaborators; i++) {
+        const char *user = r->app->collaborators[i];
+        const struct summary_entry entry = {
+            .action = SUMMARY_ADDED, .kind = "access", .service = "", .name = user};
+        (void)shape_summary_add(
+            r->target.ignored, entry,
+            "%s becomes a collaborator again, who can change the app and read its secrets", user);
+    }
+}
+
 static int deploy_once(struct revival *r)
 {
     struct deploy_target *t = &r->target;
@@ -177,6 +191,7 @@ static int deploy_once(struct revival *r)
             t->command, FLY_FAILED_PRECONDITION, NO_REASON,
             "an app %s exists again: destroy it first, which puts it into the trash", t->name);
     }
+    summarise_access(r);
     code = want_release(r);
     code = code == EXIT_DONE ? bring_volumes(r) : code;
     return code == EXIT_DONE ? deploy_rollout_run(t) : code;
