@@ -59,6 +59,8 @@ class Driver:
             out.seek(0)
             err.seek(0)
             printed = out.read()
+            if "--json" in words and printed and parse(printed) is None:
+                raise Violation("a command prints more than its JSON result", printed)
             return Result(process.returncode, parse(printed), err.read() + printed)
 
     def output(self, user, *words):

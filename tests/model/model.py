@@ -36,10 +36,14 @@ class Service:
     uploads: dict = empty()  # the project's files for UPLOADS
     optional: bool = False  # it belongs to the profile
 
+    @property
+    def repository(self):
+        return self.image.partition(":")[0]
+
     def identity(self):
         """What makes a service under another name the same service."""
         volumes = {volume for path, volume in self.mounts.items() if path != IMAGE_VOLUME}
-        return (self.image.partition(":")[0], volumes) if volumes else None
+        return (self.repository, volumes) if volumes else None
 
 
 @dataclass
@@ -104,34 +108,39 @@ class App:
                 live.environment.pop(name, None)
 
     def earlier_name(self, name, services, inactive):
-        """The name under which the app keeps the variables of this service of a new release; None: it is new."""
+        """None, unless this service of a new release is a known one under another name."""
         known = {**self.removed, **self.services}
-        if name in known:
-            return name
+        continuing = {each for each in known.keys() & services if known[each].repository == services[each].repository}
         wanted = services[name].identity()
-        old = [each for each in known if known[each].identity() == wanted and each not in {*services, *inactive}]
-        new = [each for each in services if services[each].identity() == wanted and each not in known]
-        return old[0] if wanted and len(old) == len(new) == 1 else None
+        old = [each for each in known.keys() - {*continuing, *inactive} if known[each].identity() == wanted]
+        new = [each for each in services.keys() - continuing if services[each].identity() == wanted]
+        return old[0] if wanted and new == [name] and len(old) == 1 else None
 
     def latest_name(self, name):
         while name in self.renamed:
             name = self.renamed[name]
         return name
 
-    def replace_release(self, release, inactive=(), rolls_back=False):
+    def pass_on_variables(self, new, inactive, rolls_back):
         """Each service keeps its secrets, also while it is removed, and through a rename."""
-        known, new = {**self.removed, **self.services}, release.services
-        sources = {name: self.earlier_name(name, new, inactive) for name in new if self.is_project}
+        known, kept = {**self.removed, **self.services}, dict(self.variables)
+        sources = {name: self.earlier_name(name, new, inactive) for name in new}
+        for name in [name for name in new if sources[name] is None]:
+            source = self.latest_name(name) if rolls_back else name
+            if source in known and source not in sources.values() and (source == name or source not in new):
+                sources[name] = source
         for name, source in sources.items():
-            latest = self.latest_name(name)
-            if source is None and rolls_back and latest in known and latest not in {*new, *sources.values()}:
-                source = sources[name] = latest
+            self.variables[name] = dict(kept[source or WHOLE_APP])
             self.renamed.pop(name, None)
-            self.variables[name] = dict(self.variables[source or WHOLE_APP])
-            if source not in (None, name):
+            if source and source not in new:
                 self.renamed[source] = name
                 del self.variables[source], known[source]
-        self.removed = {name: service for name, service in known.items() if name not in new and self.is_project}
+        self.removed = {name: service for name, service in known.items() if name not in new}
+
+    def replace_release(self, release, inactive=(), rolls_back=False):
+        new = release.services
+        if self.is_project:
+            self.pass_on_variables(new, inactive, rolls_back)
         self.counts = {name: self.counts.get(name, 1) for name in new}
         self.memory = {name: (self if name in self.services else release).memory.get(name) for name in new}
         self.stopped = set()

@@ -81,4 +81,6 @@ def restore_from_trash(t):
 @operation(weight=1)
 def empty_trash(t):
     entry = take_entry(t)
-    t.send(["trash", "empty", entry.id], Request("DELETE", f"trash/{entry.id}"), t.user == entry.owner)
+    # For another user's entry, the HTTP API succeeds with an empty list of what it has deleted.
+    t.send(["trash", "empty", entry.id], t.user == entry.owner and Request("DELETE", f"trash/{entry.id}"),
+           t.user == entry.owner)
