@@ -98,6 +98,8 @@ struct settings_args {
                 "wait until the authoritative servers have a DNS-01 record [on]"),                 \
         SETTING("trusted-proxies", OPTION_FIRST + 83, "A,B",                                       \
                 "addresses or networks of proxies that may pass the client's address"),            \
+        SETTING("lan-networks", OPTION_FIRST + 98, "A,B",                                          \
+                "public networks that may also use .local and .localhost names"),                  \
         SETTING("proxy-protocol", OPTION_FIRST + 84, NULL,                                         \
                 "require the PROXY protocol from --trusted-proxies")
 
@@ -124,7 +126,8 @@ static error_t parse_setting(int key, char *value, struct argp_state *state)
     struct fly_error error;
 
     if (key == ARGP_KEY_ARG) {
-        argp_error(state, "unexpected argument '%s'", value);
+        argp_error(state, "unexpected argument '%.16s%s'", value, /* it may be a token */
+                   strlen(value) > 16 ? "..." : "");
         return 0;
     }
     for (const struct argp_option *o = args->options; o->name != NULL; o++) {
@@ -364,6 +367,6 @@ int main(int argc, char **argv)
             return commands[i].run(argc - 1, argv + 1);
         }
     }
-    fly_program_say("unknown command '%s'", argv[1]);
+    fly_program_say("unknown command '%.16s'", argv[1]);
     return usage(stderr);
 }

@@ -73,6 +73,8 @@ static const struct setting settings[] = {
      NULL, SWITCH},
     {"trusted-proxies", "FLYNODE_TRUSTED_PROXIES", offsetof(struct node_config, trusted_proxies),
      "", NULL, LIST},
+    {"lan-networks", "FLYNODE_LAN_NETWORKS", offsetof(struct node_config, lan_networks), "", NULL,
+     LIST},
     {"proxy-protocol", "FLYNODE_PROXY_PROTOCOL", offsetof(struct node_config, proxy_protocol),
      "off", NULL, SWITCH},
     {"launches-per-minute", "FLYNODE_LAUNCHES_PER_MINUTE",
@@ -151,7 +153,9 @@ static enum fly_status set_list(struct node_config *c, const struct setting *set
                                 const char *value, enum source source, struct fly_error *error)
 {
     char *to = (char *)c + setting->offset;
-    bool *by_flag = to == c->join ? &c->join_by_flag : &c->domain_by_flag;
+    bool *by_flag = to == c->join           ? &c->join_by_flag
+                    : to == c->lan_networks ? &c->lan_by_flag
+                                            : &c->domain_by_flag;
     size_t used = source == SOURCE_FLAG && *by_flag ? strlen(to) : 0;
     size_t size = strlen(value);
 

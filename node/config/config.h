@@ -64,6 +64,7 @@ struct node_config {
     char acme_resolvers[CONFIG_LIST_SIZE]; /* comma separated */
     char acme_dns_check[CONFIG_TEXT_SIZE];
     char trusted_proxies[CONFIG_LIST_SIZE]; /* comma separated */
+    char lan_networks[CONFIG_LIST_SIZE];    /* likewise */
     char proxy_protocol[CONFIG_TEXT_SIZE];
     char launches_per_minute[CONFIG_TEXT_SIZE];
     char vms_max[CONFIG_TEXT_SIZE];
@@ -103,6 +104,7 @@ struct node_config {
     /* The first --join takes the place of other sources, the next add to it. */
     bool join_by_flag;
     bool domain_by_flag;
+    bool lan_by_flag;
 };
 
 /* Numeric. */

@@ -72,6 +72,10 @@ enum fly_status config_check_domains(const struct node_config *c, struct fly_err
         return invalid("trusted-proxies", c->trusted_proxies,
                        "a list of IP addresses or networks, such as 10.0.0.0/24", error);
     }
+    if (!all_parts(c->lan_networks, is_network)) {
+        return invalid("lan-networks", c->lan_networks,
+                       "a list of IP addresses or networks, such as 198.51.100.0/24", error);
+    }
     if (strcmp(c->proxy_protocol, "on") == 0 && c->trusted_proxies[0] == '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,
                              "proxy-protocol requires trusted-proxies");

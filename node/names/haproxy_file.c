@@ -95,13 +95,24 @@ static const char undelivered[] = "HTTP/1.1 425 Too Early\r\n"
     "  use_backend %%[var(txn.pool)] if { var(txn.pool) -m found }\n"                              \
     "  default_backend nobody\n"
 
+/* Names that only this machine and the LAN may use. Another proxy on the LAN hides its client's
+ * address, so a public address in a forwarding header counts too, even if that proxy is not
+ * trusted. A client that forges the header only excludes itself. */
+#define LAN_NAME "{ var(txn.host) -m end .local .localhost }"
+#define NOT_FOUND_IF "  http-request return status 404 content-type text/html lf-file 404.html if "
+#define IS_PUBLIC(address) " { " address ",map_ip(lan.map,public) -m str public }"
+#define LAN_RULES                                                                                  \
+    NOT_FOUND_IF LAN_NAME IS_PUBLIC("src") " !{ src_is_local }\n" NOT_FOUND_IF LAN_NAME            \
+        IS_PUBLIC("req.hdr_ip(x-forwarded-for)") "\n" NOT_FOUND_IF LAN_NAME IS_PUBLIC(             \
+            "req.hdr_ip(x-real-ip)") "\n"
+
 /* Behind "frontend names" and its addresses. Each rule here costs every request something: what is
  * for a name that nobody has stands in a backend of its own. */
 static const char names_rules[] =
     "  option idle-close-on-response\n" /* a reload fails no request on an idle connection */
     "  timeout client 1h\n" /* a gRPC stream may be idle while its request is still open */
     "  http-response return status 503 content-type text/html file 503.html if "
-    "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n" SET_HOST
+    "{ status 425 } { res.hdr(x-flylight-undelivered) -m found }\n" SET_HOST LAN_RULES
     "  http-request del-header x-forwarded -m beg\n"
     "  http-request del-header x_forwarded -m beg\n" /* the same to many programs */
     "  http-request del-header forwarded\n"
@@ -181,7 +192,8 @@ static const char not_found[] = PAGE(
     "App not found",
     "<p>No app or VM is running at <b>%[var(txn.host),url_enc]</b>. The app may be scaled to 0. "
     "Run <code>flyrpc apps</code> or <code>flyrpc list</code> to see what is running. Names "
-    "consist of the letters a to z, digits and hyphens.</p>");
+    "consist of the letters a to z, digits and hyphens. Names that end in .local or .localhost "
+    "work only on the LAN.</p>");
 
 static const char not_healthy[] =
     PAGE("The app is not responding",
@@ -226,6 +238,25 @@ static bool write_domains(const struct config_names *names, int dir)
         (void)fputs("localhost\nlocal\n", file);
         for (uint32_t i = 0; i < names->domain_count; i++) {
             (void)fprintf(file, "%s\n", names->domains[i]);
+        }
+    }
+    return end(file);
+}
+
+/* The loopback, private (RFC 1918, 4193), shared (RFC 6598) and link-local ranges, and the setting
+ * lan-networks. */
+static bool write_lan_map(const char *setting, int dir)
+{
+    const char *lists[] = {"127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,"
+                           "169.254.0.0/16,::1/128,fc00::/7,fe80::/10",
+                           setting[0] != '\0' ? setting : NULL};
+    FILE *file = begin(dir, "lan.map");
+    char network[CONFIG_ADDRESS_TEXT_SIZE];
+    bool fits = false;
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0] && file != NULL; i++) {
+        while (config_next_part(&lists[i], network, sizeof network, &fits)) {
+            (void)fprintf(file, "%s lan\n", network);
         }
     }
     return end(file);
@@ -430,8 +461,8 @@ enum fly_status haproxy_write(const struct haproxy_config *config, int dir, cons
     if (status == FLY_OK &&
         !(write_text(dir, "404.html", not_found) && write_text(dir, "503.html", not_healthy) &&
           write_text(dir, "undelivered.http", undelivered) && write_domains(&config->names, dir) &&
-          write_map(dir, plan) && write_remote_map(dir, plan) &&
-          write_configuration(config, dir, plan, layout))) {
+          write_lan_map(config->settings->lan_networks, dir) && write_map(dir, plan) &&
+          write_remote_map(dir, plan) && write_configuration(config, dir, plan, layout))) {
         status = fly_error_set(error, FLY_INTERNAL, "%s/names: %s", config->dir, strerror(errno));
     }
     return status;

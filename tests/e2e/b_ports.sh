@@ -38,8 +38,15 @@ expect_exit 0 client stream 127.0.0.1 "$names" shop.localhost
 expect_equal "$(cat "$out")" $'first line\nlast line'
 expect_exit 0 get large -H "Accept-Encoding: gzip"
 expect_equal "$(gunzip <"$out" | wc -c)" 50000
-expect_exit 0 get headers --compressed -H "X-Forwarded-For: 192.0.2.1"
+expect_exit 0 get headers --compressed -H "X-Forwarded-For: 10.0.2.1"
 expect_json '.["x-forwarded-for"] == "127.0.0.1" and .["x-flylight-pool"] == null'
+
+step "a local name is not served to the public client of another proxy"
+for header in "X-Forwarded-For: 192.0.2.1, 10.0.2.1" "X-Forwarded-For: 10.0.2.1, 2001:db8::1" "X-Real-IP: 192.0.2.1"; do
+    expect_exit 0 curl -s -m 20 --compressed -o /dev/null -w '%{http_code}' -H "Host: Shop.localhost." -H "$header" \
+        "http://127.0.0.1:$names/headers"
+    expect_equal "$(cat "$out")" 404 "the status with $header"
+done
 
 step "an HTTP/2 client is not told to repeat a POST that the program received"
 for encoding in identity gzip; do

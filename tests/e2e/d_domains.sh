@@ -148,7 +148,8 @@ api GET /v1/domains/api.example.io 404
 wait_for 30 "the proxy to drop the removed domain" answers 1 http://api.example.io/ 404
 
 step "an edge that joins later gets the certificates but no DNS credentials, and trusts a proxy"
-configure 2 "{\"trusted-proxies\": \"10.74.0.$laptop, 10.9.0.0/16\", \"domain\": \"apps.example.dev\"}"
+configure 2 "{\"trusted-proxies\": \"10.74.0.$laptop, 10.9.0.0/16\", \"lan-networks\": \"192.0.2.0/28\",
+    \"domain\": \"apps.example.dev\"}"
 expect_exit 0 at 2 flynode join --region SIN --roles edge "$join_token"
 start_edge 2
 wait_for 60 "host 2 to serve the domains" shows 2 https://any.example.net/ "this is blog"
@@ -164,6 +165,9 @@ expect_text "$out" "x-forwarded-proto: https"
 expect_exit 0 at "$laptop" curl -sS --connect-to ::10.74.0.2: "${forwarded[@]}" http://shop.local/ --next \
     --connect-to ::10.74.0.2: -H 'X-Forwarded-For: 192.0.2.8' http://shop.local/
 expect_text "$out" "x-real-ip: 192.0.2.8"
+answers 2 http://shop.local/ 404 -H 'X-Forwarded-For: 192.0.2.99' || fail "a public client gets a local name"
+answers 2 https://shop.example.org/ 404 --http1.1 -H 'Host: shop.localhost' -H 'X-Forwarded-For: 192.0.2.99' ||
+    fail "a public client gets a local name inside another domain's connection"
 answers 1 https://shop.example.org/ 200 "${forwarded[@]}" || fail "no page"
 expect_text "$out" "x-forwarded-for: 10.74.0.$laptop"
 refuse_text "$out" 192.0.2
