@@ -31,8 +31,10 @@ enum fly_status node_read(const char *folder, json_t **package, struct fly_error
 bool node_depends_on(const json_t *package, const char *name);
 /* NULL: the script is missing or empty. */
 const char *node_script(const json_t *package, const char *name);
-/* Takes scripts.start, unless that is a development server. */
-void node_find_start(struct app *app, const char *folder, const json_t *package);
+/* Takes scripts.start, unless that is a development server. NOT_FOUND: it is one, and there is no
+ * build to deploy instead. */
+enum fly_status node_find_start(struct app *app, const char *folder, const json_t *package,
+                                struct fly_error *error);
 /* Takes `main`, or a file with a usual name. */
 void node_find_file(struct app *app, const char *folder, const json_t *package);
 /* Writes the steps that install and build, once the start command is known. */
@@ -46,8 +48,19 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
 /* Takes a site generator's output as a site, or a bundler's as a single-page app. */
 void frontend_find_bundler(struct app *app, const json_t *package);
 
-/* Takes a Python file with a usual name. */
-void python_find_file(struct app *app, const char *folder);
+/* Takes a Python file with a usual name. NOT_FOUND: the file starts a debugger. */
+enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error);
+/* Whether the Python code starts a server with a call such as app.run(debug=True). */
+bool python_starts_debugger(const char *text);
+/* NOT_FOUND: the settings that manage.py names set DEBUG = True. */
+enum fly_status python_refuse_django_debug(const struct app *app, const char *folder,
+                                           struct fly_error *error);
+
+/* NOT_FOUND: the directory is the source of a site generator. */
+enum fly_status site_source_refuse_generator(struct app *app, const char *folder,
+                                             struct fly_error *error);
+/* NOT_FOUND: the directory contains a Compose file, at any depth. */
+enum fly_status site_source_refuse_compose(const char *folder, struct fly_error *error);
 
 /* NOT_FOUND, with app->dockerfile set: the app needs a language that Flylight does not build. */
 enum fly_status languages_refuse(struct app *app, const char *folder, struct fly_error *error);

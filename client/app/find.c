@@ -216,8 +216,9 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     const bool declared_site = app_has(folder, "Staticfile");
     const bool server = !declared_site && is_server(folder, package);
 
-    node_find_start(app, folder, package);
+    const enum fly_status started = node_find_start(app, folder, package, error);
     enum fly_status status = python_find(app, folder, error);
+    status = status == FLY_OK && app->kind == APP_UNKNOWN ? started : status;
     if (status == FLY_OK && !declared_site) {
         status = go_find(app, folder, error);
     }
@@ -234,7 +235,9 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
         frontend_find_bundler(app, package);
     }
     node_find_file(app, folder, package);
-    python_find_file(app, folder);
+    if (python_find_file(app, folder, error) != FLY_OK) {
+        return FLY_NOT_FOUND;
+    }
     if (app->kind == APP_UNKNOWN && !declared_site && node_depends_on(package, "@types/bun")) {
         app->dockerfile = "FROM oven/bun:1\nWORKDIR /app\nCOPY . .\nRUN bun install\n"
                           "CMD [\"bun\", \"run\", \"src/index.ts\"]\n";
@@ -243,13 +246,37 @@ static enum fly_status find_start(struct app *app, const char *folder, const jso
     return app->kind == APP_UNKNOWN && !server ? find_site(app, folder, error) : FLY_OK;
 }
 
+/* An index.html alone does not say that all files beside it are public. A Staticfile does. */
+static enum fly_status find_start_or_refuse(struct app *app, const char *folder,
+                                            const json_t *package, struct fly_error *error)
+{
+    const enum fly_status status = find_start(app, folder, package, error);
+    const bool builds =
+        node_script(package, "build") != NULL || node_script(package, "heroku-postbuild") != NULL;
+    const bool guessed =
+        status == FLY_OK && app->kind == APP_SITE && !builds && strcmp(app->why, "index.html") == 0;
+    const bool nothing = app->kind == APP_UNKNOWN &&
+                         (status == FLY_OK || (status == FLY_NOT_FOUND && app->dockerfile != NULL &&
+                                               app_has(folder, "_config.yml")));
+
+    if ((guessed || nothing) && site_source_refuse_generator(app, folder, error) != FLY_OK) {
+        app->kind = APP_UNKNOWN;
+        return FLY_NOT_FOUND;
+    }
+    if (guessed && site_source_refuse_compose(folder, error) != FLY_OK) {
+        app->kind = APP_UNKNOWN;
+        return FLY_NOT_FOUND;
+    }
+    return status;
+}
+
 static enum fly_status find_language(struct app *app, const char *folder, struct fly_error *error)
 {
     char later[APP_TEXT_SIZE];
     json_t *package = NULL;
     enum fly_status status = node_read(folder, &package, error);
     const enum fly_status found =
-        status == FLY_OK ? find_start(app, folder, package, error) : status;
+        status == FLY_OK ? find_start_or_refuse(app, folder, package, error) : status;
 
     if (found != FLY_OK && found != FLY_NOT_FOUND) {
         json_decref(package);

@@ -50,47 +50,119 @@ static bool runs_start(const char *command)
     return false;
 }
 
-static bool has_words(const char *command, const char *words)
+/* The text after `words` in the command; NULL: the command does not contain them. */
+static const char *after_words(const char *command, const char *words)
 {
     const size_t size = strlen(words);
 
     for (const char *at = strstr(command, words); at != NULL; at = strstr(at + 1, words)) {
-        if ((at == command || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
+        if ((at == command || strchr(" \"';&", at[-1]) != NULL) &&
+            strchr(" \"';&", at[size]) != NULL) {
+            return at + size;
+        }
+    }
+    return NULL;
+}
+
+enum server { SERVES_PROGRAM, SERVES_BUILD, SERVES_SOURCE };
+
+static enum server classify(const char *command)
+{
+    static const char *const servers[] = {"vite",
+                                          "astro dev",
+                                          "next dev",
+                                          "ng serve",
+                                          "parcel",
+                                          "react-scripts start",
+                                          "craco start",
+                                          "vue-cli-service serve",
+                                          "nuxt dev",
+                                          "nuxi dev",
+                                          "remix dev",
+                                          "webpack serve",
+                                          "webpack-dev-server",
+                                          "docusaurus start",
+                                          "gatsby develop",
+                                          "hexo server",
+                                          "hugo server",
+                                          "jekyll serve",
+                                          "vitepress dev"};
+    enum server found =
+        after_words(command, "astro preview") != NULL ? SERVES_BUILD : SERVES_PROGRAM;
+
+    if (strstr(command, "eleventy") != NULL && after_words(command, "--serve") != NULL) {
+        return SERVES_SOURCE;
+    }
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
+        for (const char *rest = after_words(command, servers[i]); rest != NULL;
+             rest = after_words(rest, servers[i])) {
+            if (strncmp(rest, " build", 6) != 0 && strncmp(rest, " preview", 8) != 0) {
+                return SERVES_SOURCE;
+            }
+            found = SERVES_BUILD;
+        }
+    }
+    return found;
+}
+
+/* Whether the command runs the script, through a package manager or a task runner. */
+static bool runs_script(const char *command, const char *name)
+{
+    static const char *const runners[] = {"npm", "yarn", "run-p", "run-s"};
+    char prefixed[APP_WORD_SIZE];
+    char pattern[APP_WORD_SIZE];
+
+    (void)snprintf(prefixed, sizeof prefixed, "npm:%s", name);
+    (void)snprintf(pattern, sizeof pattern, "%.*s:*", (int)strcspn(name, ":"), name);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(runners); i++) {
+        const char *at = strstr(command, runners[i]);
+        if (at != NULL && (after_words(at, name) != NULL || after_words(at, prefixed) != NULL ||
+                           (strchr(name, ':') != NULL && strstr(at, pattern) != NULL))) {
             return true;
         }
     }
     return false;
 }
 
-/* Many templates call their development server "start". Their build is deployed instead. */
-static bool starts_development_server(const json_t *package, const char *start)
+/* Many templates call their development server "start", or run it from there through other scripts.
+ * Beside `node`, it only rebuilds the assets of that server. */
+static enum server classify_start(const json_t *package, const char *start)
 {
-    static const char *const servers[] = {"vite",
-                                          "astro dev",
-                                          "astro preview",
-                                          "next dev",
-                                          "ng serve",
-                                          "parcel",
-                                          "react-scripts start",
-                                          "vue-cli-service serve",
-                                          "nuxt dev",
-                                          "vite dev",
-                                          "webpack serve",
-                                          "webpack-dev-server",
-                                          "docusaurus start",
-                                          "gatsby develop",
-                                          "hexo server",
-                                          "vitepress dev"};
-    const char *dev = has_words(start, "run dev") ? node_script(package, "dev") : NULL;
-    const char *command = dev != NULL ? dev : start;
-    const bool eleventy = strstr(command, "eleventy") != NULL && has_words(command, "--serve");
+    enum { SCRIPTS_MAX = 32 };
+    const char *commands[SCRIPTS_MAX] = {start};
+    enum server found = SERVES_PROGRAM;
+    size_t count = 1;
+    const char *name = NULL;
+    const json_t *script = NULL;
 
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(servers); i++) {
-        if (eleventy || has_words(command, servers[i])) {
-            return node_script(package, "build") != NULL && strstr(start, "node ") == NULL;
+    for (size_t i = 0; i < count; i++) {
+        if (after_words(commands[i], "node") != NULL) {
+            return SERVES_PROGRAM;
+        }
+        const enum server kind = classify(commands[i]);
+        if (kind == SERVES_SOURCE || (i == 0 && kind == SERVES_BUILD)) {
+            found = kind;
+        }
+        json_object_foreach(json_object_get(package, "scripts"), name, script)
+        {
+            if (count < SCRIPTS_MAX && json_is_string(script) && name[0] != '\0' &&
+                runs_script(commands[i], name)) {
+                commands[count++] = json_string_value(script);
+            }
         }
     }
-    return false;
+    return found;
+}
+
+/* The debugger runs any code for whoever reaches its port. */
+static void drop_inspector(struct app *app)
+{
+    for (char *at = strstr(app->start, "--inspect"); at != NULL; at = strstr(at, "--inspect")) {
+        const size_t size = strcspn(at, " \"';&");
+        app_note(&(struct app_file){.app = app, .name = "package.json"}, 0,
+                 "%.*s is left out of scripts.start, because it opens a debugger", (int)size, at);
+        memmove(at, at + size, strlen(at + size) + 1);
+    }
 }
 
 static void add_export(struct app *app, const char *prefix, const char *name, const json_t *value)
@@ -127,7 +199,8 @@ static void export_package(struct app *app, const json_t *package)
     }
 }
 
-void node_find_start(struct app *app, const char *folder, const json_t *package)
+enum fly_status node_find_start(struct app *app, const char *folder, const json_t *package,
+                                struct fly_error *error)
 {
     const char *start = node_script(package, "start");
     const char *prestart = node_script(package, "prestart");
@@ -135,16 +208,30 @@ void node_find_start(struct app *app, const char *folder, const json_t *package)
     const char *then = prestart != NULL ? " && " : "";
 
     if (start == NULL) {
-        return;
+        return FLY_OK;
     }
     if (runs_start(app->start)) {
         (void)snprintf(app->start, sizeof app->start, "%s%s%s", before, then, start);
         export_package(app, package);
-    } else if (app->kind == APP_UNKNOWN && !app_has(folder, "manage.py") &&
-               !starts_development_server(package, start)) {
-        app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
-        export_package(app, package);
+        return FLY_OK;
     }
+    if (app->kind != APP_UNKNOWN || app_has(folder, "manage.py")) {
+        return FLY_OK;
+    }
+    const enum server kind = classify_start(package, start);
+    if (kind != SERVES_PROGRAM && node_script(package, "build") != NULL) {
+        return FLY_OK;
+    }
+    if (kind == SERVES_SOURCE) {
+        return fly_error_set(
+            error, FLY_NOT_FOUND,
+            "package.json: scripts.start runs a development server, which would "
+            "publish the app's source: add a build script, or give a start command");
+    }
+    app_start(app, "package.json: scripts.start", "%s%s%s", before, then, start);
+    drop_inspector(app);
+    export_package(app, package);
+    return FLY_OK;
 }
 
 /* Whether index.html loads the file, which is therefore meant for browsers. */

@@ -12,13 +12,23 @@
     "--root-user-action=ignore --target "
 #define PIP_INSTALL "need pip3 python3-pip && " PIP APP_PYTHON_PACKAGES
 
+#define UV_VENV "/data/.build/venv"
+
+/* Only `uv sync` takes each package from the locked index and verifies the locked hash. It needs a
+ * virtual environment, from which the packages and their commands are then copied. */
 static const char uv_install[] =
     "export UV_PYTHON=$(command -v python3) UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy "
     "SSL_CERT_FILE=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt} "
-    "PATH=$PATH:/data/.build/tool/bin && "
+    "PATH=$PATH:/data/.build/tool/bin UV_PROJECT_ENVIRONMENT=" UV_VENV " && "
     "{ command -v uv >/dev/null || { need pip3 python3-pip && " PIP "/data/.build/tool uv; }; } && "
-    "run uv export --quiet --locked --no-dev --no-editable --no-hashes -o /data/.build/uv.txt && "
-    "run uv pip install --target " APP_PYTHON_PACKAGES " -r /data/.build/uv.txt";
+    "run uv sync --locked --no-dev --no-editable && "
+    "(cd " UV_VENV " && rm -rf bin/python bin/python3 bin/python3.* bin/activate* bin/*.bat "
+    "lib/*/site-packages/_virtualenv.* lib/*/site-packages/__pycache__/_virtualenv.* && "
+    "find bin -type f -exec sed -i '1s,^#!" UV_VENV
+    "/bin/python.*,#!/usr/bin/env python3,' {} + && "
+    "mv lib/*/site-packages ../packages && rm -rf lib lib64 pyvenv.cfg CACHEDIR.TAG) && "
+    "mkdir -p " APP_PYTHON_PACKAGES " && "
+    "cp -al /data/.build/packages/. " UV_VENV "/* " APP_PYTHON_PACKAGES " --remove-destination";
 
 /* Its arguments are a file's name and a version specifier. */
 static const char check_version[] =
@@ -90,9 +100,14 @@ static void find_framework(struct app *app, const char *folder, const char *need
             continue;
         } else if (strcasestr(needs, "gunicorn") != NULL) {
             app_start(app, file, "python3 -m gunicorn -b 0.0.0.0:$PORT %s:%s", module, name);
-        } else if (strstr(text, "__main__") == NULL) {
-            app_start(app, file, "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT", module,
+        } else if (strstr(text, "__main__") == NULL || python_starts_debugger(text)) {
+            app_start(app, file,
+                      "python3 -m flask --app %s:%s run -h 0.0.0.0 -p $PORT --no-debugger", module,
                       name);
+            if (strstr(text, "__main__") != NULL) {
+                app_note(&(struct app_file){.app = app, .name = file}, 0,
+                         "the __main__ block does not run, because it would publish the debugger");
+            }
         }
     }
 }
@@ -236,6 +251,10 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
         app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
                  "its packages are not installed: run pipenv requirements >requirements.txt");
     }
+    if (!uv && listed != FLY_OK && app_has(folder, "pdm.lock")) {
+        app_note(&(struct app_file){.app = app, .name = "pdm.lock"}, 0,
+                 "its versions are ignored: run pdm export -o requirements.txt");
+    }
     if (declared == FLY_OK) {
         toml_fini(&toml);
     }
@@ -245,13 +264,32 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
                    : FLY_OK;
 }
 
-void python_find_file(struct app *app, const char *folder)
+enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error)
 {
-    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN; i++) {
-        if (app_has(folder, files[i])) {
-            app_start(app, files[i], "python3 %s", files[i]);
+    char *text = malloc(APP_FILE_MAX);
+    struct fly_error ignored = {0};
+    enum fly_status status = FLY_OK;
+
+    FLY_CHECK(text != NULL);
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(files) && app->kind == APP_UNKNOWN && status == FLY_OK;
+         i++) {
+        if (!app_has(folder, files[i])) {
+            continue;
+        }
+        const bool read = app_read(folder, files[i], text, &ignored) == FLY_OK;
+        if (read && python_starts_debugger(text)) {
+            status = fly_error_set(error, FLY_NOT_FOUND,
+                                   "%s starts its server in debug mode, which shows visitors the "
+                                   "app's source: pass debug=False, or give a start command",
+                                   files[i]);
+        } else { /* the variable overrides .flaskenv and the app's own configuration */
+            const bool flask = (read && strcasestr(text, "flask") != NULL) ||
+                               detect_contains(folder, "requirements.txt", "lask");
+            app_start(app, files[i], "%spython3 %s", flask ? "FLASK_DEBUG=0 " : "", files[i]);
         }
     }
+    free(text);
+    return status;
 }
 
 enum fly_status python_find(struct app *app, const char *folder, struct fly_error *error)
@@ -261,7 +299,7 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
 
     FLY_CHECK(needs != NULL && text != NULL);
     struct commands commands = {0};
-    const enum fly_status status = find_packages(app, &commands, folder, needs, text, error);
+    enum fly_status status = find_packages(app, &commands, folder, needs, text, error);
     if (status == FLY_OK && commands.text[0] != '\0') {
         (void)snprintf(app->pip, sizeof app->pip, "%s%s%s", STEP_BEGIN, commands.text, STEP_END);
     }
@@ -270,6 +308,9 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
         detect_add_build(app, "export PYTHONPATH=$PWD/" APP_PYTHON_PACKAGES " && "
                               "{ run python3 manage.py collectstatic --noinput || echo 'warning: "
                               "collectstatic failed, so static files may be missing' >&2; }");
+    }
+    if (status == FLY_OK && app->kind == APP_UNKNOWN) {
+        status = python_refuse_django_debug(app, folder, error);
     }
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
         app_start(app, "manage.py", "python3 manage.py runserver --noreload 0.0.0.0:$PORT");

@@ -42,7 +42,9 @@ static bool read_variables(struct compose_reader *r)
 
     for (char **entry = environ; !r->request->confined && *entry != NULL; entry++) {
         const char *sign = strchr(*entry, '=');
-        if (sign != NULL) {
+        const bool hidden = r->shell != NULL && strncmp(*entry, "FLYRPC_", strlen("FLYRPC_")) == 0;
+        if (sign != NULL && !hidden) {
+            (void)json_object_setn_new(r->shell, *entry, (size_t)(sign - *entry), json_false());
             (void)json_object_setn_new(r->variables, *entry, (size_t)(sign - *entry),
                                        json_string(sign + 1));
         }
@@ -120,6 +122,20 @@ static void warn_about_skipped_files(const struct compose_reader *r)
         }
     }
     json_decref(paths);
+}
+
+static void warn_about_shell_variables(const struct compose_reader *r)
+{
+    const char *name = NULL;
+    const json_t *used = NULL;
+
+    json_object_foreach(r->shell, name, used)
+    {
+        if (json_is_true(used)) {
+            (void)json_array_append_new(
+                r->warnings, json_sprintf("the repository takes %s from your shell", name));
+        }
+    }
 }
 
 json_t *compose_file_options(const char *directory, const char *name)
@@ -219,6 +235,7 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
     struct compose_reader r = {.request = request,
                                .variables = json_object(),
                                .unset = json_object(),
+                               .shell = request->clone != NULL ? json_object() : NULL,
                                .split = project->split,
                                .inactive = project->inactive,
                                .files = project->files,
@@ -233,10 +250,12 @@ enum fly_status compose_read(const struct compose_request *request, struct compo
         warn_about_skipped_files(&r);
         project->templates = compose_templates(&r, &document);
         ok = project->templates != NULL;
+        warn_about_shell_variables(&r);
     }
     project->variables = r.variables;
     json_decref(profiles);
     json_decref(r.unset);
+    json_decref(r.shell);
     if (!ok) {
         compose_free(project);
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s", cause.text);

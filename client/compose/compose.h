@@ -20,6 +20,9 @@ struct compose_request {
     /* The project is another user's: it sees no environment variable of this process, and no file
      * outside `directory`. */
     bool confined;
+    /* The real path of the clone that holds the project; NULL: it is no clone. The project sees no
+     * file outside the clone except `files` and `env_files`, and none of flyrpc's own variables. */
+    const char *clone;
     json_t *secrets; /* its keys are the names that secrets will fill, so they may be unset */
     bool any_secret; /* every name may be unset: the secrets are not known yet */
 };

@@ -36,6 +36,7 @@ struct compose_reader {
     const struct compose_request *request;
     json_t *variables; /* of the project or the included project that is being read */
     json_t *unset;     /* the variables that were already reported */
+    json_t *shell;     /* of a clone: the process's variables; true for those that were used */
     json_t *split;     /* these two: as in compose_project */
     json_t *inactive;
     json_t *files;

@@ -57,6 +57,13 @@ bool compose_file_exists(const char *directory, const char *path)
     return locate(directory, path, whole) && stat(whole, &file) == 0 && !S_ISDIR(file.st_mode);
 }
 
+static bool is_below(const char *path, const char *directory)
+{
+    const size_t size = strlen(directory);
+
+    return strncmp(path, directory, size) == 0 && (path[size] == '/' || path[size] == '\0');
+}
+
 static bool is_outside(const char *directory, const char *path, const char *whole)
 {
     char root[PATH_MAX];
@@ -69,9 +76,28 @@ static bool is_outside(const char *directory, const char *path, const char *whol
     if (leaves || realpath(directory, root) == NULL) {
         return true;
     }
-    const size_t size = strlen(root);
-    return realpath(whole, real) != NULL &&
-           (strncmp(real, root, size) != 0 || (real[size] != '/' && real[size] != '\0'));
+    return realpath(whole, real) != NULL && !is_below(real, root);
+}
+
+static bool is_listed(const json_t *paths, const char *path)
+{
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        if (strcmp(json_string_value(json_array_get(paths, i)), path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The user may name files of their own, and with them a project directory outside the clone. */
+static bool leaves_clone(const struct compose_request *request, const char *path, const char *whole)
+{
+    char real[PATH_MAX];
+    const bool named = path[0] == '/' && !is_below(path, request->clone) &&
+                       (is_listed(request->files, path) || is_listed(request->env_files, path));
+
+    return !named && realpath(whole, real) != NULL && !is_below(real, request->clone) &&
+           !is_below(real, request->directory);
 }
 
 /* Returns 0 or an errno. Opening does not wait for the writer of a pipe. */
@@ -100,6 +126,10 @@ char *compose_file_text(struct compose_reader *r, const json_t *origin, const ch
 
     if (fits && r->request->confined && is_outside(r->request->directory, path, whole)) {
         (void)compose_refuse(r, origin, "%s is outside the project", path);
+        return NULL;
+    }
+    if (fits && r->request->clone != NULL && leaves_clone(r->request, path, whole)) {
+        (void)compose_refuse(r, origin, "%s leads outside the repository", path);
         return NULL;
     }
     char *text = malloc(COMPOSE_FILE_BYTES_MAX + 1);

@@ -25,9 +25,8 @@ static void inherit(const struct compose_reader *r, json_t *pairs, bool drops_un
 
     json_object_foreach_safe(pairs, next, name, value)
     {
-        json_t *outer = json_object_get(r->variables, name);
-        if (json_is_null(value) && outer != NULL) {
-            (void)json_object_set(pairs, name, outer);
+        if (json_is_null(value) && compose_variable(r, name) != NULL) {
+            (void)json_object_set(pairs, name, json_object_get(r->variables, name));
         } else if (json_is_null(value) && drops_unset) {
             (void)json_object_del(pairs, name);
         }

@@ -16,6 +16,9 @@ struct scope {
 
 const char *compose_variable(const struct compose_reader *r, const char *name)
 {
+    if (json_object_get(r->shell, name) != NULL) {
+        (void)json_object_set_new(r->shell, name, json_true());
+    }
     return compose_text(r->variables, name);
 }
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/cli/arguments.h"
 #include "client/cli/print.h"
@@ -16,6 +15,7 @@
 #include "client/redeploy/file_settings.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
+#include "client/remote/foreign_source.h"
 #include "client/spec/vm_sleep.h"
 #include "proto/base/check.h"
 
@@ -400,22 +400,6 @@ struct fly_bytes deploy_plan_pack(struct deploy_plan *plan, struct command *comm
     return program_pack(program, command);
 }
 
-/* Whoever wrote the files shall run and read nothing here. */
-static void check_isolated(const struct deploy_plan *plan)
-{
-    const struct app *app = &plan->app;
-
-    if (app->kind == APP_BUILD) {
-        command_usage(
-            "the app's %.64s must be built locally: run flyrpc deploy on your own machine",
-            app->build);
-    }
-    if (app->kind == APP_IMAGE &&
-        (strchr("./-", app->image[0]) != NULL || access(app->image, F_OK) == 0)) {
-        command_usage("'%.200s' is not a registry image", app->image);
-    }
-}
-
 void deploy_plan_find_source(struct deploy_plan *plan, struct command *command)
 {
     const char *word = command->word_count > 0 ? command->words[0] : ".";
@@ -434,7 +418,9 @@ void deploy_plan_make(struct deploy_plan *plan)
 {
     deploy_plan_detect(plan);
     if (plan->isolated) {
-        check_isolated(plan);
+        foreign_source_check_isolated(&plan->app);
+    } else if (plan->source.is_copy) {
+        foreign_source_check_clone(&plan->app, plan->source.path);
     }
     struct launch_input *input = &plan->input;
     const char *name = plan->app.name[0] != '\0' ? plan->app.name : plan->source.name;

@@ -67,6 +67,14 @@ static bool is_file(const char *from, char path[static PATH_SIZE], const char **
     return from[0] == '/' || from[0] == '.' || strstr(slash != NULL ? slash : from, ".tar") != NULL;
 }
 
+bool image_is_file(const char *from)
+{
+    char path[PATH_SIZE];
+    const char *tag = NULL;
+
+    return is_file(from, path, &tag);
+}
+
 static struct manifest_wish wish_for(const char *arch)
 {
     return (struct manifest_wish){.arch = arch != NULL ? arch : image_own_arch(),

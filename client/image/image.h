@@ -64,6 +64,8 @@ void image_prefer_arch(image_arch_source *source, void *user);
 const char *image_own_arch(void);
 /* From now on, image_read refuses images on this machine. For names that strangers chose. */
 void image_forbid_files(void);
+/* Whether image_read takes `from` for a path on this machine. */
+bool image_is_file(const char *from);
 void image_fini(struct image *image);
 
 /* Bytes of a layer's archive, which has so many there. Fetches the layers if need be. Errors as

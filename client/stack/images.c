@@ -93,6 +93,11 @@ static struct build_paths clone_context(const struct stack_service *service)
     const size_t size = strcspn(rest, ":");
     const char *branch = size > 0 ? stack_format("%.*s", (int)size, rest) : NULL;
     struct stack clone = {.root = NULL};
+    if (service->stack->root != NULL && !deploy_source_is_open(url)) {
+        command_usage("%s: a cloned project can build only from https URLs without a password: "
+                      "deploy it from a local clone",
+                      service->name);
+    }
     clone.directory = local_path_find(&clone, deploy_source_clone(url, false, branch)).real;
     clone.root = clone.directory;
     return find_paths(service, &clone, rest + size + (rest[size] == ':'));

@@ -91,6 +91,9 @@ static json_t *locate(const struct deploy *d, const char *option, const char *pa
         command_usage("--%s: %.200s is not a regular file", option, path);
     }
     const char *inside = mount_path_below(found, source);
+    if (inside == NULL && !here && !d->plan.isolated && d->plan.source.is_copy) {
+        command_usage("--%s: %.200s leads outside the repository", option, path);
+    }
     return json_string(inside != NULL ? inside : found);
 }
 
@@ -140,7 +143,8 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
     stack->directory = first != NULL ? real_directory(dirname(in_source(source, first))) : source;
     stack->root = d->plan.source.is_copy ? source : NULL;
     stack->builds = !d->plan.isolated;
-    if (d->plan.isolated && mount_path_below(stack->directory, source) == NULL) {
+    const bool in_copy = stack->root != NULL && value_text(first)[0] != '/';
+    if ((d->plan.isolated || in_copy) && mount_path_below(stack->directory, source) == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the Compose file is outside the source");
     }
     json_t *files = from_project(stack, source, json_object_get(selection, "file"));
@@ -151,6 +155,7 @@ enum fly_status project_read(struct stack *stack, const struct deploy *d, const 
                                             .profiles = json_object_get(selection, "profile"),
                                             .name = name,
                                             .confined = d->plan.isolated,
+                                            .clone = d->plan.isolated ? NULL : stack->root,
                                             .secrets = stack->secret_names,
                                             .any_secret = stack->any_secret};
     const enum fly_status status = compose_read(&request, &stack->project, error);

@@ -80,7 +80,8 @@ static void test_tools(void **state)
         {{{"package.json", "{\"workspaces\": [], \"packageManager\": \"pnpm@9; x\"}"}},
          "refused: package.json: packageManager"},
         {{{"package.json", "{" SERVER ", \"version\": \"1'\"}"}}, "npm_package_version='1'\\''';"},
-        {{{"pyproject.toml", "[project]"}, {"uv.lock", ""}, {"app.py", ""}}, "run uv export"},
+        {{{"pyproject.toml", "[project]"}, {"uv.lock", ""}, {"app.py", ""}},
+         "run uv sync --locked"},
         {{{"go.mod", ""}, {"a.go", "package main\nfunc main() {}"}}, "run go build -o bin/app '.'"},
         {{{"go.mod", ""}, {"Procfile", "web: shop"}}, "run go install ./..."},
     };
@@ -135,12 +136,57 @@ static void test_start(void **state)
     check(rows, FLY_ARRAY_COUNT(rows));
 }
 
+#define STARTS(start, more) "{\"scripts\": {\"start\": \"" start "\"" more "}}"
+#define SCRIPT(name, text) ", \"" name "\": \"" text "\""
+#define FLASK(arguments) "a = Flask(__name__)\nif __name__ == '__main__':\n  a.run(" arguments ")\n"
+#define MANAGE "os.environ.setdefault('DJANGO_SETTINGS_MODULE', 'settings')"
+
+static void test_source_is_not_published(void **state)
+{
+    static const struct row rows[] = {
+        {{{"index.html", ""}, {"compose.yaml", ""}},
+         "refused: a static site would publish compose"},
+        {{{"index.html", ""}, {"docker-compose.prod.yml", ""}}, "would publish docker-compose"},
+        {{{"index.html", ""}, {"compose.yaml", ""}, {"Staticfile", ""}}, "site []"},
+        {{{"index.html", ""}, {"composer.yaml", ""}, {"_config.yml", ""}}, "site []"},
+        {{{"index.html", "---\nlayout: a\n---\n"}}, "source of a Jekyll site"},
+        {{{"Gemfile", ""}, {"_config.yml", ""}, {"index.md", ""}}, "source of a Jekyll site"},
+        {{{"index.html", ""}, {"hugo.toml", ""}}, "source of a Hugo site"},
+        {{{"index.html", ""}, {"vite.config.js", ""}}, "source of a Vite site"},
+        {{{"mkdocs.yml", ""}, {"app.py", ""}}, "program [python3 app.py]"},
+        {{{"package.json", STARTS("vite", "")}, {"index.html", ""}}, "a development server"},
+        {{{"package.json", STARTS("npm run a", SCRIPT("a", "yarn b") SCRIPT("b", "next dev"))}},
+         "a development server"},
+        {{{"package.json", STARTS("run-p w:*", SCRIPT("w:a", "eleventy --serve"))}},
+         "a development server"},
+        {{{"package.json", STARTS("npm run start", "")}}, "program [npm run start]"},
+        {{{"package.json", STARTS("vite build && vite preview", "")}}, "program [vite build"},
+        {{{"package.json", STARTS("npm run build && tsx a", SCRIPT("build", "vite build"))}},
+         "program [npm run build && tsx a]"},
+        {{{"package.json", STARTS("node --inspect=0.0.0.0:9229 a.js", "")}}, "[node  a.js]"},
+        {{{"app.py", FLASK("port=int(p),\n debug = True")}},
+         "run -h 0.0.0.0 -p $PORT --no-debugger"},
+        {{{"app.py", FLASK("debug=False")}}, "[FLASK_DEBUG=0 python3 app.py]"},
+        {{{"main.py", "bottle.run(debug=True)"}}, "refused: main.py starts its server in debug"},
+        {{{"main.py", "# run(debug=True)\nasyncio.run(a(), debug=True)"}}, "[python3 main.py]"},
+        {{{"manage.py", MANAGE}, {"settings.py", "A = 1\nDEBUG = True # !\n"}},
+         "sets DEBUG = True"},
+        {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True\nif a:\n  DEBUG = False"}},
+         "runserver"},
+        {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True"}, {"Procfile", "web: a"}}, "[a]"},
+    };
+
+    (void)state;
+    check(rows, FLY_ARRAY_COUNT(rows));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tools),
         cmocka_unit_test(test_only_manifests_are_cached),
         cmocka_unit_test(test_start),
+        cmocka_unit_test(test_source_is_not_published),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -204,6 +204,17 @@ static void test_confined(void **state)
         read_key(&request, "environment", seen);
         assert_non_null(strstr(seen, "is outside the project"));
     }
+    const struct compose_request cloned = {.directory = inside, .clone = inside};
+    put(inside, "compose.yaml", WEB("env_file: link"));
+    read_key(&cloned, "environment", seen);
+    assert_non_null(strstr(seen, "link leads outside the repository"));
+    const struct compose_request nested = {.directory = inside, .clone = directory};
+    read_key(&nested, "environment", seen);
+    assert_null(strstr(seen, "outside the repository"));
+    assert_int_equal(setenv("FLYRPC_MARK", "seen", 1), 0);
+    put(inside, "compose.yaml", WEB("user: ${FLYRPC_MARK:-unseen}"));
+    read_key(&cloned, "user", seen);
+    assert_string_equal(seen, "'unseen'");
     put(inside, "compose.yaml", WEB("user: ${OUTER:-unseen}"));
     read_key(&request, "user", seen);
     assert_string_equal(seen, "'unseen'");
