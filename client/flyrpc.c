@@ -11,6 +11,7 @@
 #include "client/backup/worker.h"
 #include "client/cli/command.h"
 #include "client/cli/dispatch.h"
+#include "client/cli/redact.h"
 #include "client/command/cluster/doctor.h"
 #include "client/remote/worker.h"
 #include "proto/base/check.h"
@@ -64,6 +65,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], EDGE_WORKER_OPTION) == 0) {
         worker_enter(&argc, &argv);
     }
+    redact_learn(argc, argv);
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     if (argc == 2 && strcmp(argv[1], BACKUP_WORKER_OPTION) == 0) {

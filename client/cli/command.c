@@ -8,6 +8,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
+#include "client/cli/redact.h"
 #include "client/cli/vm_word.h"
 #include "client/lib/config/context.h"
 #include "client/lib/config/context_edges.h"
@@ -41,6 +42,7 @@ void command_did(struct command *command, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    redact(text, sizeof text);
     text_clean(text, clean, sizeof clean);
     fly_program_did("%s", clean);
 }
@@ -68,6 +70,7 @@ void command_say(const struct command *command, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    redact(text, sizeof text);
     text_clean(text, clean, sizeof clean);
     (void)fprintf(stderr, "%s: %s\n", command->name, clean);
 }
@@ -122,6 +125,8 @@ int command_fail_as(const struct command *command, const struct failure *told, i
 
     add_hint(&command->settings, &hinted);
     hint_fit(hinted.hint);
+    redact(hinted.message, sizeof hinted.message);
+    redact(hinted.hint, sizeof hinted.hint);
     const char *message =
         failure->message[0] != '\0' ? failure->message : fly_status_name(failure->status);
 

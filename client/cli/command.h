@@ -19,7 +19,7 @@
 #include "client/lib/session/session.h"
 #include "proto/model/vmid.h"
 
-enum { COMMAND_WORDS_MAX = 64 };
+enum { COMMAND_WORDS_MAX = 64, COMMAND_VARIABLE_WORDS_MAX = 1 + 1024 /* an app and variables */ };
 
 struct command_spec {
     const char *name;     /* "flyrpc launch" */
@@ -48,7 +48,7 @@ struct command {
     struct frame_trace trace; /* --trace, or of the environment, if trace_given */
     bool trace_said;
     bool trace_given;
-    const char *words[COMMAND_WORDS_MAX];
+    const char *words[COMMAND_VARIABLE_WORDS_MAX];
     int word_count;
     /* Set by who can do with several VMs, if they are copies of one app: command_vm_word finds them
      * all, and tells one that is well if there is one. */

@@ -14,7 +14,7 @@
 #include "client/cli/dispatch.h"
 #include "client/cli/hint.h"
 #include "client/cli/print.h"
-#include "client/lib/input/keytext.h"
+#include "client/cli/redact.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/text.h"
 #include "proto/base/bytes.h"
@@ -67,6 +67,7 @@ _Noreturn void command_usage(const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    redact(text, sizeof text);
     text_clean(hint_skip_prefix(text), failure.message, sizeof failure.message);
     (void)fprintf(stderr, "%s: %s\nTry '%s --help'.\n", usage_name, failure.message, usage_name);
     if (usage_json) {
@@ -142,6 +143,14 @@ static error_t parse_print(int key, char *arg, struct argp_state *state)
     }
 }
 
+static _Noreturn void refuse_word(const struct command_spec *spec, const char *word)
+{
+    if (spec->words_max >= COMMAND_WORDS_MAX) {
+        command_usage("too many arguments: the limit is %d", spec->words_max);
+    }
+    command_usage("unexpected argument '%.80s'", word);
+}
+
 static error_t parse_own(int key, char *arg, struct argp_state *state)
 {
     struct parse *parse = state->input;
@@ -156,7 +165,7 @@ static error_t parse_own(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (parse->command->word_count == parse->spec->words_max) {
-            command_usage("unexpected argument '%.80s'", arg);
+            refuse_word(parse->spec, arg);
         }
         parse->command->words[parse->command->word_count++] = arg;
         return 0;
@@ -374,39 +383,6 @@ const char *command_plain(const char *value)
 {
     fly_text_plain((char *)(uintptr_t)value);
     return value;
-}
-
-void command_region(const char *value, char *out, size_t max)
-{
-    struct fly_error error = {0};
-    struct keytext text;
-    bool good = keytext_read(command_plain(value), &text, &error) == FLY_OK &&
-                fly_copy_string(out, max, text.text);
-
-    for (char *c = out; good && *c != '\0'; c++) {
-        good = *c > ' ' && *c <= '~';
-        *c = *c >= 'a' && *c <= 'z' ? (char)(*c - 'a' + 'A') : *c;
-    }
-    if (!good) {
-        command_usage("--region: '%.40s' is not a region code", value);
-    }
-}
-
-void command_region_list(const char *value, char out[static COMMAND_REGIONS_SIZE])
-{
-    char word[REGION_WORD_SIZE];
-    size_t size = 0;
-    uint32_t count = 0;
-
-    for (const char *at = command_plain(value); word_list_next(&at, word); count++) {
-        if (count == REGION_LIST_MAX) {
-            command_usage("--region: at most %d regions are allowed", REGION_LIST_MAX);
-        }
-        out[size] = ',';
-        size += count > 0;
-        command_region(word, out + size, REGION_WORD_SIZE);
-        size += strlen(out + size);
-    }
 }
 
 /* Does `word` ask for help in any of its spellings? */

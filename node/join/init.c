@@ -168,7 +168,8 @@ static error_t parse(int key, char *value, struct argp_state *state)
         parse_join_option(key, value, state);
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "unexpected argument '%s'", value);
+        argp_error(state, "unexpected argument '%.16s%s'", value, /* it may be a token */
+                   strlen(value) > 16 ? "..." : "");
         return 0;
     case ARGP_KEY_END:
         args->node.state = founding_state(state, args->node.state);

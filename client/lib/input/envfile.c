@@ -179,7 +179,9 @@ static enum fly_status read_value(struct reader *r, const char *name, char *rest
         return refuse(r, "a line must be NAME=VALUE, or the name of a variable of your shell");
     }
     if (env_check_syntax(name, &r->problem) != FLY_OK) {
-        return FLY_INVALID_ARGUMENT;
+        const bool padding = separator == '=' && strchr("=\r\n", sign[1]) != NULL;
+        return padding ? refuse(r, "invalid name: put quotes around a value that has several lines")
+                       : FLY_INVALID_ARGUMENT;
     }
     *shown = name;
     if (inherited != NULL) {

@@ -1,0 +1,15 @@
+/*
+ * redact - keeps secrets out of messages: the passwords of URLs, and whatever on the command line
+ * may be a secret. A message can therefore quote any argument.
+ */
+#ifndef FLY_CLIENT_CLI_REDACT_H
+#define FLY_CLIENT_CLI_REDACT_H
+
+#include <stddef.h>
+
+/* Remembers the secret parts of a command line, in place of those of an earlier one. */
+void redact_learn(int argc, char *const *argv);
+/* Replaces each secret in text[max] with ***. */
+void redact(char *text, size_t max);
+
+#endif
