@@ -49,7 +49,7 @@ target_link_libraries(flyagent PRIVATE fly_agent fly_floating fly_options fly_sa
 
 # One process for each VM, and the VM's process 1.
 fly_library(fly_keeper GLOB keeper/*.c keeper/*/*.c guest/user.c EXCEPT keeper/main.c
-    LINK fly_log PkgConfig::JANSSON)
+    LINK fly_log PkgConfig::JANSSON PkgConfig::SODIUM)
 add_executable(flykeeper keeper/main.c)
 target_link_libraries(flykeeper PRIVATE fly_keeper fly_options fly_sanitize)
 add_executable(flyinit guest/init.c guest/env.c guest/guard.c guest/options.c guest/session.c guest/told.c

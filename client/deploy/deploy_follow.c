@@ -1,16 +1,17 @@
 #include "client/deploy/deploy_follow.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/apps/app_calls.h"
 #include "client/remote/handover.h"
+#include "proto/base/check.h"
 
 enum {
     POLL_MS = 15000,
     RETRY_MAX_MS = 300000,
     REPORT_MS = 2000,
-    ARGUMENTS_MAX = 600,
     BRANCH_SIZE = 300,
 };
 
@@ -18,12 +19,15 @@ enum {
 static struct branch_outcome deploy_once(const struct command *command, const struct branch *branch,
                                          bool waits, int argc, char **argv)
 {
-    const char *arguments[ARGUMENTS_MAX + 2] = {"flyrpc", "deploy"};
+    const char **arguments = (const char **)calloc((size_t)argc + 2, sizeof *arguments);
     char option[BRANCH_SIZE];
     size_t count = 2;
     bool options = true;
 
-    for (int i = 1; i < argc && i < ARGUMENTS_MAX; i++) {
+    FLY_CHECK(arguments != NULL);
+    arguments[0] = "flyrpc";
+    arguments[1] = "deploy";
+    for (int i = 1; i < argc; i++) {
         const size_t size = strcspn(argv[i], "="); /* an option may be abbreviated */
         options = options && strcmp(argv[i], "--") != 0;
         if (options && size > 3 && strncmp("--follow", argv[i], size) == 0) {
@@ -33,7 +37,9 @@ static struct branch_outcome deploy_once(const struct command *command, const st
             arguments[count++] = argv[i];
         }
     }
-    return branch_deploy(command, branch, arguments, command->json);
+    const struct branch_outcome outcome = branch_deploy(command, branch, arguments, command->json);
+    free((void *)arguments);
+    return outcome;
 }
 
 /* Why this command line needs the client to follow; NULL: it does not. */

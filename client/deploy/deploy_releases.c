@@ -180,20 +180,20 @@ void deploy_release_mix(struct deploy_release *release, const void *data, size_t
 /* What a program was read from: it is used until the process ends. */
 struct read {
     Fly__V1__Workload *workload;
-    uint8_t env[ENV_BYTES_MAX];
-    uint8_t arena[ENV_ARENA_SIZE] __attribute__((aligned(16)));
+    _Alignas(16) uint8_t memory[]; /* an arena for the variables, then their packed form */
 };
 
 static bool read_variables(struct variables *out, struct read *now, const struct deploy_keys *keys,
                            ProtobufCBinaryData box)
 {
-    struct fly_arena arena = fly_arena_over(now->arena, sizeof now->arena);
+    struct fly_arena arena = fly_arena_over(now->memory, env_read_arena_size(box.len));
+    uint8_t *env = now->memory + arena.size;
     const Fly__V1__Workload *with = NULL;
     struct fly_error error;
 
     if (box.len < ENV_SEAL_SIZE || box.len > ENV_SEALED_MAX ||
-        crypto_box_seal_open(now->env, box.data, box.len, keys->own, keys->secret) != 0 ||
-        env_read((struct fly_bytes){now->env, box.len - ENV_SEAL_SIZE}, &arena, &with, &error) !=
+        crypto_box_seal_open(env, box.data, box.len, keys->own, keys->secret) != 0 ||
+        env_read((struct fly_bytes){env, box.len - ENV_SEAL_SIZE}, &arena, &with, &error) !=
             FLY_OK) {
         return false;
     }
@@ -206,7 +206,7 @@ static bool read_variables(struct variables *out, struct read *now, const struct
 bool deploy_release_open(struct program *program, const struct deploy_keys *keys,
                          ProtobufCBinaryData workload, ProtobufCBinaryData env)
 {
-    struct read *now = deploy_allocate(sizeof *now);
+    struct read *now = deploy_allocate(sizeof *now + env_read_arena_size(env.len) + env.len);
 
     now->workload = fly__v1__workload__unpack(NULL, workload.len, workload.data);
     const Fly__V1__Workload *w = now->workload;

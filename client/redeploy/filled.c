@@ -5,8 +5,10 @@
 
 #include "client/lib/input/template.h"
 #include "client/redeploy/persistent.h"
+#include "client/spec/cluster_version.h"
 #include "proto/base/check.h"
 #include "proto/model/container/env_names.h"
+#include "proto/model/software.h"
 
 json_t *filled_read(const struct variables *v)
 {
@@ -97,6 +99,12 @@ void filled_clear(struct program *program)
             set_value(v, name, fill(template, NULL, NULL), false);
         }
     }
+    json_object_foreach(json_object_get(record, "filled"), name, template)
+    {
+        if (env_is_sealed(name)) {
+            (void)variables_drop(v, name);
+        }
+    }
     (void)json_object_del(record, "filled");
     filled_write(v, record);
 }
@@ -112,27 +120,67 @@ static void hold_word(char *word)
     held[count++] = word;
 }
 
-/* Returns whether the words contain a secret. */
-static bool fill_words(json_t *templates, char **words, size_t count, const json_t *secrets,
-                       json_t *all)
-{
-    json_t *seen = persistent_hold(json_object());
-    const char *index = NULL;
-    const json_t *template = NULL;
+/* What filled_apply has found so far. */
+struct filling {
+    struct command *command;
+    struct variables *variables;
+    const json_t *secrets;
+    json_t *filled;
+    json_t *all;
+};
 
-    json_object_foreach(templates, index, template)
-    {
-        const unsigned long at = strtoul(index, NULL, 10);
-        if (at < count) {
-            hold_word(words[at]);
-            words[at] = fill(template, secrets, seen);
-        }
-    }
-    (void)json_object_update(all, seen);
-    return uses_secret(seen, secrets);
+static bool cluster_seals(struct command *command)
+{
+    static bool known;
+
+    known = known || cluster_version_reaches(command, SOFTWARE_ACCESS_ENDS);
+    return known;
 }
 
-json_t *filled_apply(struct program *program)
+/* Hosts store a command in the clear, so the word moves into a variable. Returns its stand-in. */
+static char *seal_word(const struct filling *f, const char *section, const char *index, char *word)
+{
+    Fly__V1__Variable variable = FLY__V1__VARIABLE__INIT;
+    json_t *name = persistent_hold(json_sprintf(ENV_SEALED_WORD "%s_%s", section, index));
+
+    variable.name = (char *)(uintptr_t)json_string_value(name);
+    variable.value = word;
+    variable.secret = true;
+    variables_replace(f->variables, &variable);
+    (void)json_object_set_new(f->filled, variable.name, json_true());
+    return (char *)(uintptr_t)json_string_value(
+        persistent_hold(json_sprintf("${%s}", variable.name)));
+}
+
+/* Returns whether the words contain a secret. */
+static bool fill_words(const struct filling *f, json_t *record, const char *section, char **words,
+                       size_t count)
+{
+    const char *index = NULL;
+    const json_t *template = NULL;
+    bool has_secret = false;
+
+    json_object_foreach(json_object_get(record, section), index, template)
+    {
+        const unsigned long at = strtoul(index, NULL, 10);
+        json_t *seen = persistent_hold(json_object());
+        if (at >= count) {
+            continue;
+        }
+        hold_word(words[at]);
+        words[at] = fill(template, f->secrets, seen);
+        if (uses_secret(seen, f->secrets)) {
+            has_secret = true;
+            if (cluster_seals(f->command)) {
+                words[at] = seal_word(f, section, index, words[at]);
+            }
+        }
+        (void)json_object_update(f->all, seen);
+    }
+    return has_secret;
+}
+
+json_t *filled_apply(struct program *program, struct command *command)
 {
     struct variables *v = &program->variables;
     const Fly__V1__Workload *w = &program->workload;
@@ -158,12 +206,12 @@ json_t *filled_apply(struct program *program)
         (void)json_object_update(all, seen);
     }
     (void)json_object_set_new(record, "filled", filled);
-    (void)json_object_set_new(record, "secret_command",
-                              json_boolean(fill_words(json_object_get(record, "command"),
-                                                      w->command, w->n_command, secrets, all)));
+    const struct filling f = {command, v, secrets, filled, all};
+    (void)json_object_set_new(
+        record, "secret_command",
+        json_boolean(fill_words(&f, record, "command", w->command, w->n_command)));
     if (w->check != NULL) {
-        (void)fill_words(json_object_get(record, "health"), w->check->command, w->check->n_command,
-                         secrets, all);
+        (void)fill_words(&f, record, "health", w->check->command, w->check->n_command);
     }
     filled_write(v, record);
     return all;

@@ -46,7 +46,10 @@ static void read_arguments(int *argc, char ***argv)
     }
     list[count++] = (*argv)[0];
     for (char *at = text; at < text + size; at += strlen(at) + 1) {
-        FLY_CHECK(count <= EDGE_WORKER_ARGUMENTS_MAX);
+        if (count > EDGE_WORKER_ARGUMENTS_MAX) {
+            fly_program_say("the command has more than %d arguments", EDGE_WORKER_ARGUMENTS_MAX);
+            exit(EXIT_USAGE);
+        }
         list[count++] = at;
     }
     (void)close(EDGE_WORKER_ARGUMENTS_FD);

@@ -36,6 +36,7 @@ struct dir_part {
     const char *name;
     const char *path;    /* of a file or directory; NULL: `content` */
     const char *content; /* of a file; NULL: an empty directory */
+    size_t content_size; /* 0: `content` ends with a NUL */
     const char *inner;   /* not NULL: the entry is a directory with only the file, by this name */
     const char *extra_name; /* not NULL: the directory also has this file, with the bytes `extra` */
     struct fly_bytes extra;

@@ -248,8 +248,9 @@ static enum fly_status put_part(struct packing *p, const struct dir_part *part)
     if (status == FLY_OK && part->path != NULL) {
         status = context_walk(&context, put_part_entry, p, p->error);
     } else if (status == FLY_OK && part->content != NULL) {
-        status = put_entry(p, ARCHIVE_FILE, p->top_name, strlen(part->content));
-        status = status == FLY_OK ? put(p, part->content, strlen(part->content)) : status;
+        const size_t size = part->content_size != 0 ? part->content_size : strlen(part->content);
+        status = put_entry(p, ARCHIVE_FILE, p->top_name, size);
+        status = status == FLY_OK ? put(p, part->content, size) : status;
     }
     return status == FLY_OK && wraps ? end_part_directory(p) : status;
 }

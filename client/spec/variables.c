@@ -11,6 +11,7 @@
 #include "client/lib/output/text.h"
 #include "proto/base/check.h"
 #include "proto/base/text.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
 #include "proto/wire/validate.h"
 
@@ -60,6 +61,16 @@ static bool add(struct variables *v, char *name, char *value, const char *path, 
     return true;
 }
 
+static void say_if_large(const char *name, const char *value)
+{
+    if (strlen(name) + 1 + strlen(value) > ENV_VARIABLE_BYTES_MAX) {
+        (void)fprintf(stderr,
+                      "note: %.64s is over Linux's limit of 128 KiB for a variable, so the program "
+                      "gets it as a file, whose path is in %.64s_FILE\n",
+                      name, name);
+    }
+}
+
 static Fly__V1__Variable *take(struct variables *v, const char *option, const char *text)
 {
     char *name = strdup(text);
@@ -83,6 +94,7 @@ static Fly__V1__Variable *take(struct variables *v, const char *option, const ch
             "%s: the value of %.64s is not valid UTF-8: encode the value, for example with base64",
             option, name);
     }
+    say_if_large(name, value);
     (void)add(v, name, value, NULL, 0);
     return v->list[find(v, name)];
 }
@@ -136,6 +148,7 @@ void variables_take_secret(struct variables *v, const char *text)
     variable->secret = true;
     if (from_stdin) {
         variable->value = read_secret(variable->name);
+        say_if_large(variable->name, variable->value);
     }
 }
 
@@ -284,6 +297,7 @@ void variables_take_file(struct variables *v, const char *path)
             (void)fprintf(stderr, "note: %s:%u: %.64s replaces the value on line %lld\n", path,
                           line, name, replaces);
         }
+        say_if_large(name, value);
         FLY_CHECK(asprintf(&pair, "%s%c%s", name, '\0', value) > 0);
         if (skip_reserved(name, value, path, line) ||
             !add(v, pair, pair + strlen(name) + 1, path, line)) {

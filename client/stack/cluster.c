@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "client/spec/cluster_version.h"
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/edge.rpc.h"
+#include "proto/model/software.h"
 
 enum { HTTPS_PORT = 443 };
 
@@ -88,6 +90,9 @@ int cluster_describe(struct stack *stack, struct deploy_target *t)
     const Fly__V1__App *app = t->view.app;
 
     stack->last_event_ms = app != NULL && app->n_history > 0 ? app->history[0]->time_ms : 0;
+    stack->seals = (stack_get(STACK_KEY(stack, "secrets")) != NULL ||
+                    stack_get(STACK_KEY(stack, "configs")) != NULL) &&
+                   cluster_version_reaches(t->command, SOFTWARE_ACCESS_ENDS);
     for (size_t i = 0; t->live != NULL && i < t->live->n_processes; i++) {
         take_live(stack, t->live->processes[i]);
     }

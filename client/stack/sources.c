@@ -13,6 +13,7 @@
 #include "client/context/context.h"
 #include "client/lib/output/shape_summary.h"
 #include "client/stack/attributes.h"
+#include "client/stack/seal.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -235,6 +236,9 @@ void sources_pack(struct stack_service *service, const Fly__V1__AppRelease *live
 
     if (service->source_count == 0) {
         return;
+    }
+    if (service->stack->seals) {
+        seal_sources(service);
     }
     for (size_t i = 0; i < service->source_count; i++) {
         uses[i] = choose_use(service->stack, &service->sources[i], live);

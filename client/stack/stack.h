@@ -16,6 +16,7 @@ struct stack_source {
     const char *origin; /* "compose.yaml:12: services.web.volumes" */
     const char *shown;  /* "./data" */
     const char *volume; /* the volume that it seeds; NULL: it is mounted read-only */
+    bool is_secret;     /* a Compose secret, or a config without a file, which a secret may fill */
 };
 
 struct stack_service {
@@ -42,6 +43,7 @@ struct stack {
     const char *root;       /* no file outside this real path is read; NULL: any file may be */
     bool builds;            /* images may be built on this machine */
     bool may_publish_https; /* the edges leave TCP port 443 to apps */
+    bool seals;             /* all hosts can mount encrypted files */
     json_t *volumes;        /* object: the owner's volumes, true if the app mounts one; or NULL */
     json_t *secret_names;   /* object: its keys are the secrets of any service; may be NULL */
     bool any_secret;        /* see compose_request */

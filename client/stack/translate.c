@@ -105,7 +105,7 @@ void stack_translate(struct stack *stack)
     }
     if (stack->count == 0 || stack->count > DEPLOY_PROCESSES_MAX) {
         stack_refuse(STACK_KEY(stack, "services"), "%s",
-                     stack->count == 0
+                     json_object_size(stack_get(STACK_KEY(stack, "services"))) == 0
                          ? "no service is active: add one, or choose a profile with --profile"
                          : stack_format("an app is limited to %d services", DEPLOY_PROCESSES_MAX));
         stack->count = 0;

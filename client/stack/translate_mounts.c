@@ -370,6 +370,11 @@ static void mount_secret(struct stack_service *service, const char *section, con
     }
     file->uid = (uint32_t)uid;
     file->gid = (uint32_t)gid;
+    local.is_secret = strcmp(section, "secrets") == 0 || local.part.path == NULL;
+    if (local.is_secret && file->mode == 0) {
+        stack_note(key, "hosts store %.80s unencrypted, because %s", source,
+                   is_directory ? "it is a directory" : "its mode is 0");
+    }
     add_source(service, local);
 }
 

@@ -27,6 +27,8 @@ enum {
     MESSAGE_ADDRESS_SIZE = 64,
 };
 
+_Static_assert(MESSAGE_SIZE_MAX <= 2 * 212992 - 32, "a packet fits the default net.core.wmem_max");
+
 enum message_kind {
     MESSAGE_BEGIN = 1, /* the node's first: `place` */
     MESSAGE_WANT,      /* step.vm */

@@ -281,6 +281,7 @@ static bool dial(struct remote *r)
     if (fd < 0 || !loop_watch(&r->loop, &r->line, fd, EPOLLIN)) {
         return false;
     }
+    packet_allow(fd, MESSAGE_SIZE_MAX);
     return connect(fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
            packet_send(fd, (struct fly_bytes){bytes, message_encode(&begin, bytes)}, -1);
 }

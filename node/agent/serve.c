@@ -197,6 +197,7 @@ void serve(int fd, const char *dir, const char *runtime)
     struct message m;
     int sent = -1;
 
+    packet_allow(fd, MESSAGE_SIZE_MAX);
     for (;;) {
         ssize_t size = packet_receive(fd, bytes, sizeof bytes, &sent);
         if (sent >= 0) {

@@ -27,36 +27,37 @@ static const char clear_dir[] = "/run/flylight";
 
 /* What is in the clear for a moment. */
 struct opened {
-    uint8_t arena[ENV_ARENA_SIZE] __attribute__((aligned(16)));
-    uint8_t bytes[ENV_BYTES_MAX];
-    size_t size;
+    size_t size; /* of `bytes` */
+    uint8_t *bytes;
     const Fly__V1__Workload *variables;
+    _Alignas(16) uint8_t memory[]; /* the arena, then `bytes` */
 };
 
 static void forget(struct opened *o)
 {
-    explicit_bzero(o, sizeof *o);
+    explicit_bzero(o->memory, env_read_arena_size(o->size) + o->size);
     free(o);
 }
 
 /* NULL: `error` says why. */
 static struct opened *open_box(const struct agent *a, struct fly_bytes box, struct fly_error *error)
 {
-    struct opened *o = aligned_alloc(_Alignof(struct opened), sizeof *o);
+    const bool fits = box.size >= ENV_SEAL_SIZE && box.size <= ENV_SEALED_MAX;
+    const size_t size = fits ? box.size - ENV_SEAL_SIZE : 0;
+    struct opened *o = malloc(sizeof *o + env_read_arena_size(size) + size);
 
     FLY_CHECK(o != NULL);
-    struct fly_arena arena = fly_arena_over(o->arena, sizeof o->arena);
-    if (box.size < ENV_SEAL_SIZE || box.size > ENV_SEALED_MAX ||
+    struct fly_arena arena = fly_arena_over(o->memory, env_read_arena_size(size));
+    o->size = size;
+    o->bytes = o->memory + env_read_arena_size(size);
+    if (!fits ||
         crypto_box_seal_open(o->bytes, box.data, box.size, a->env_key, a->env_secret) != 0) {
         (void)fly_error_set(error, FLY_UNAVAILABLE,
                             "the VM's environment variables are not encrypted for this host's key: "
                             "launch the VM again");
-    } else {
-        o->size = box.size - ENV_SEAL_SIZE;
-        if (env_read((struct fly_bytes){o->bytes, o->size}, &arena, &o->variables, error) ==
-            FLY_OK) {
-            return o;
-        }
+    } else if (env_read((struct fly_bytes){o->bytes, size}, &arena, &o->variables, error) ==
+               FLY_OK) {
+        return o;
     }
     forget(o);
     return NULL;

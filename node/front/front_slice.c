@@ -185,7 +185,7 @@ static void front_slice_run(struct front *f, const struct front_request *in)
 
     if (q->env.len > ENV_SEALED_MAX) {
         rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
-                           "environment variables are limited to 64 KiB",
+                           "environment variables are limited to 376 KiB",
                            (struct fly_bytes){.size = 0});
     } else if (!opens) {
         rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,

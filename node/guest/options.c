@@ -36,7 +36,7 @@ void options_take(char **arguments, struct options *out)
     int groups = 0;
 
     /* a session's TERM describes the caller's terminal */
-    if (!env_take(container ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1)) {
+    if (!env_take(container ? ENV_FILE_IN_DEV : ENV_FILE, getpid() != 1, arguments)) {
         told_refuse(errno);
     }
     out->command = arguments;

@@ -17,11 +17,11 @@
 #define EDGE_WORKER_TRUST_VARIABLES "SSL_CERT_FILE", "SSL_CERT_DIR", "GIT_SSL_CAINFO"
 
 enum {
-    EDGE_WORKER_CA_FD = 3,        /* the cluster's CA certificate */
-    EDGE_WORKER_ARGUMENTS_FD = 4, /* each argument ends with a NUL */
-    EDGE_WORKER_ARCHIVE_FD = 5,   /* empty: there is no archive */
-    EDGE_WORKER_ARGUMENTS_MAX = 600,
-    EDGE_WORKER_ARGUMENT_BYTES_MAX = 256 << 10,
+    EDGE_WORKER_CA_FD = 3,            /* the cluster's CA certificate */
+    EDGE_WORKER_ARGUMENTS_FD = 4,     /* each argument ends with a NUL */
+    EDGE_WORKER_ARCHIVE_FD = 5,       /* empty: there is no archive */
+    EDGE_WORKER_ARGUMENTS_MAX = 2048, /* variables, volumes, words of a command, and options */
+    EDGE_WORKER_ARGUMENT_BYTES_MAX = 640 << 10,
     EDGE_WORKER_LANDLOCK_MIN = 2, /* older versions forbid moving files between directories */
     /* What a deploy from a git URL needs, because a VM clones the repository. */
     EDGE_WORKER_GIT_SCOPES = TOKEN_SCOPE_LAUNCH | TOKEN_SCOPE_RUN | TOKEN_SCOPE_READ |

@@ -23,13 +23,22 @@
 #include "proto/model/workload.h"
 
 enum {
-    ENV_BYTES_MAX = 65536, /* packed */
-    ENV_KEY_SIZE = 32,     /* of the cluster, for commitments; and the public key of an agent */
-    ENV_SEAL_SIZE = 48,    /* so much longer is a box */
+    /* Packed. A release with its variables is one packet to the agent, and Linux by default lets a
+     * process without root send 416 KiB. */
+    ENV_BYTES_MAX = 376 << 10,
+    ENV_OLD_BYTES_MAX = 64 << 10, /* before SOFTWARE_ACCESS_ENDS */
+    ENV_KEY_SIZE = 32,  /* of the cluster, for commitments; and the public key of an agent */
+    ENV_SEAL_SIZE = 48, /* so much longer is a box */
     ENV_SEALED_MAX = ENV_BYTES_MAX + ENV_SEAL_SIZE,
     ENV_LAUNCH_MAX = WORKLOAD_BYTES_MAX + ENV_BYTES_MAX, /* a workload that still has them */
-    ENV_ARENA_SIZE = 384 << 10,
+    ENV_ARENA_SIZE = 1280 << 10,
 };
+
+/* An arena of this size is enough for env_read. */
+static inline size_t env_read_arena_size(size_t env_size)
+{
+    return (256 << 10) + env_size;
+}
 
 /* Whose launch it is. */
 struct env_launch {

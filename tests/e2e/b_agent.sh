@@ -137,10 +137,10 @@ cmp <(tar -xOf "$tmp/copy.tar" ./numbers) <(seq 300000) || fail "an export and a
 expect_exit 0 flyrpc destroy "$vm"
 
 step "so do variables, as many as there may be"
-head -c 48000 /dev/urandom | base64 -w 0 >"$tmp/value" # their message is the largest
+head -c 288000 /dev/urandom | base64 -w 0 >"$tmp/value" # their message is the largest
 { echo -n BIG=; cat "$tmp/value"; } >"$tmp/big.env"
 expect_exit 0 flyrpc launch --region SIN --memory 100MB --cores 1 --env-file "$tmp/big.env" --json -- \
-    sh -c 'printf %s "$BIG" | sha256sum; sleep 1000'
+    sh -c 'sha256sum <"$BIG_FILE"; sleep 1000'
 vm=$(json_get .id)
 wait_for 30 "the right value" log_has "$(sha256sum <"$tmp/value")"
 expect_exit 0 flyrpc destroy "$vm"

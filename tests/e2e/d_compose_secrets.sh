@@ -87,6 +87,9 @@ fly 64 deploy "$shop"
 expect_text "$err" "PW is required"
 fly 0 deploy "$shop" --profile db --secret PW=hunter2-a
 inside app 'echo $URL $(cat /tmp/argument /run/secrets/password)' "db://hunter2-a@db hunter2-a hunter2-a"
+inside app 'env | grep -c FLYLIGHT_SEALED; true' 0
+stored=$(find "$tmp/a/state" -xdev -type f -size -4M -exec grep -l hunter2 {} + | grep -v '/data/\|/upper/')
+expect_equal "$stored" "" "the files that store the secret unencrypted"
 fly 0 deploy "$shop" --json
 expect_json '.release == 1'
 fly 0 deploy "$shop" --plan --json

@@ -98,7 +98,8 @@ expect_json '.started == 0 and .release == 1'
 step "only its owner reads a secret"
 says writer 'cat /run/secrets/password; stat -c "%u %a" /run/secrets/password' $'hunter2\n1000 400'
 refuses many 'cat /run/secrets/password'
-mapfile -t stored < <(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l hunter2 {} +)
+expect_equal "$(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l hunter2 {} +)" "" "unencrypted copies"
+mapfile -t stored < <(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l flylight-sealed {} +)
 [ "${#stored[@]}" -gt 0 ] || fail "no host stores the secret"
 for file in "${stored[@]}"; do
     expect_equal "$(stat -c %a "${file%%/folders/*}/folders")" 700 "the mode of the host's directory"

@@ -11,8 +11,6 @@
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 
-enum { ARGUMENTS_MAX = 600 };
-
 static void take_secrets(struct deploy *d)
 {
     for (size_t i = 0; i < d->secret_count && !d->inherit.only_plan; i++) {
@@ -43,17 +41,18 @@ static int deploy_source(struct deploy *d)
 COMMAND_MAIN(command_deploy)
 {
     static struct deploy d;
-    static char *given[ARGUMENTS_MAX]; /* values of variables get covered */
+    static char **given; /* values of variables get covered */
 
-    for (int i = 0; i < argc && i < ARGUMENTS_MAX; i++) {
+    given = (char **)calloc((size_t)argc, sizeof *given);
+    FLY_CHECK(given != NULL);
+    for (int i = 0; i < argc; i++) {
         given[i] = strdup(argv[i]);
         FLY_CHECK(given[i] != NULL);
     }
     deploy_options_parse(&d, argc, argv);
     d.target.since_ms = fly_clock_boot_ms();
     if (d.follows) {
-        return command_end(&d.command,
-                           deploy_follow(&d, argc < ARGUMENTS_MAX ? argc : ARGUMENTS_MAX, given));
+        return command_end(&d.command, deploy_follow(&d, argc, given));
     }
     project_default_source(&d);
     deploy_plan_find_source(&d.plan, &d.command);

@@ -313,7 +313,7 @@ static int restore_service(struct deploy_target *t, const char *word)
             continue;
         }
         json_t *notes = persistent_hold(json_array());
-        rollback_keep_in_service(p->program, now, restores_env, notes);
+        rollback_keep_in_service(t->command, p->program, now, restores_env, notes);
         deploy_spec_digest(t, p);
         if (named != NULL || strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
             rollback_say(t, notes);

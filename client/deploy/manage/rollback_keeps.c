@@ -42,8 +42,8 @@ static void replace_persistent(struct variables *earlier, json_t *current, bool 
 }
 
 /* `current` has the form of persistent_to_json. */
-static void keep_variables(struct program *earlier, json_t *current, bool restores_env,
-                           json_t *notes)
+static void keep_variables(struct command *command, struct program *earlier, json_t *current,
+                           bool restores_env, json_t *notes)
 {
     const json_t *old = filled_secrets(&earlier->variables);
     const char *name = NULL;
@@ -51,7 +51,7 @@ static void keep_variables(struct program *earlier, json_t *current, bool restor
 
     filled_clear(earlier);
     replace_persistent(&earlier->variables, current, restores_env);
-    (void)filled_apply(earlier);
+    (void)filled_apply(earlier, command);
     const json_t *now = filled_secrets(&earlier->variables);
     json_t *files = json_object_get(filled_read(&earlier->variables), "files");
     json_object_foreach(files, name, kind)
@@ -116,10 +116,10 @@ static void take_place(struct program *program, const struct program *of)
     copy_variable(&program->variables, &of->variables, ENV_SECRETS_RECORD);
 }
 
-void rollback_keep_in_service(struct program *earlier, const struct program *now, bool restores_env,
-                              json_t *notes)
+void rollback_keep_in_service(struct command *command, struct program *earlier,
+                              const struct program *now, bool restores_env, json_t *notes)
 {
-    keep_variables(earlier, filled_persistent(&now->variables), restores_env, notes);
+    keep_variables(command, earlier, filled_persistent(&now->variables), restores_env, notes);
     check_filled(earlier, now, notes);
     take_place(earlier, now);
 }
@@ -231,7 +231,7 @@ int rollback_keep_in_release(struct deploy_target *t, uint32_t number, bool rest
     for (size_t i = 0; i < t->process_count; i++) {
         struct program *program = wanted[i].program;
         const struct program *now = find_live(t, live, wanted[i].name);
-        keep_variables(program,
+        keep_variables(t->command, program,
                        program->workload.service == NULL
                            ? filled_persistent(&t->previous->variables)
                            : wanted[i].variables,

@@ -140,7 +140,7 @@ static int list(const struct command_spec *spec, int argc, char **argv, bool sec
     qsort((void *)variables->list, variables->count, sizeof(Fly__V1__Variable *), by_name);
     for (size_t i = 0; code == EXIT_DONE && i < variables->count; i++) {
         const Fly__V1__Variable *one = variables->list[i];
-        if (secrets ? one->secret && !env_is_withheld(one->name)
+        if (secrets ? one->secret && !env_is_withheld(one->name) && !env_is_sealed(one->name)
                     : !one->secret && !persistent_is_internal(one->name)) {
             put_variable(variables, one, count++);
         }
@@ -167,7 +167,8 @@ static void refuse_secret(const struct deploy_target *t, const char *name)
 
 static void refuse_internal(const char *name)
 {
-    if (env_is_withheld(name) || (!target.secrets_change && persistent_is_internal(name))) {
+    if (env_is_withheld(name) || env_is_sealed(name) ||
+        (!target.secrets_change && persistent_is_internal(name))) {
         command_usage("environment variable %.64s: names that begin with FLYLIGHT_ are reserved",
                       name);
     }
@@ -199,7 +200,7 @@ static void finish(struct deploy_target *t)
     const size_t count = given.count > 0 ? given.count : (size_t)command.word_count - 1;
 
     for (size_t i = 0; i < t->process_count; i++) {
-        const json_t *seen = filled_apply(t->processes[i].program);
+        const json_t *seen = filled_apply(t->processes[i].program, t->command);
         for (size_t k = 0; k < count && t->secrets_change; k++) {
             secret_references_say(t, &t->processes[i], seen,
                                   given.count > 0 ? given.list[k]->name : command.words[k + 1],
@@ -366,7 +367,7 @@ static int change(struct command_spec spec, int argc, char **argv, bool secrets,
     spec.options = secrets ? secret_options : env_options;
     spec.take = take;
     spec.words_min = sets ? 1 : 2;
-    spec.words_max = COMMAND_WORDS_MAX;
+    spec.words_max = COMMAND_VARIABLE_WORDS_MAX;
     begin(&spec, argc, argv);
     target.secrets_change = secrets;
     (void)snprintf(target.what, sizeof target.what, "%s changed",

@@ -8,8 +8,8 @@
 #include "proto/base/reservation.h"
 
 struct variables {
-    Fly__V1__DeployVariable items[INPUT_ITEMS_MAX];
-    Fly__V1__DeployVariable *list[INPUT_ITEMS_MAX];
+    Fly__V1__DeployVariable items[INPUT_VARIABLES_MAX];
+    Fly__V1__DeployVariable *list[INPUT_VARIABLES_MAX];
 };
 
 /* Returns their number. The strings stay the body's. */
@@ -135,8 +135,8 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"branch", .type = INPUT_TEXT},
         {"follow", .type = INPUT_BOOLEAN},
         {"name", .type = INPUT_TEXT},
-        {"env", .type = INPUT_VARIABLES},
-        {"secrets", .type = INPUT_VARIABLES},
+        {"env", INPUT_VARIABLES, .max = INPUT_VARIABLES_MAX},
+        {"secrets", INPUT_VARIABLES, .max = INPUT_VARIABLES_MAX},
         {"volumes", .type = INPUT_TEXTS},
         {"copies", INPUT_NUMBER, 1, INPUT_COPIES_MAX},
         {"cores", .type = INPUT_CORES},
@@ -219,14 +219,15 @@ void api_restart_app(struct api *api, struct http_call *call, const char *rest)
 
 static void set_variables(struct api *api, struct http_call *call, const char *app, bool secret)
 {
-    static const struct input_field fields[] = {{"set", .type = INPUT_VARIABLES},
-                                                {"unset", .type = INPUT_TEXTS},
-                                                {"process", .type = INPUT_TEXT},
-                                                {"allow_downtime", .type = INPUT_BOOLEAN}};
+    static const struct input_field fields[] = {
+        {"set", INPUT_VARIABLES, .max = INPUT_VARIABLES_MAX},
+        {"unset", INPUT_TEXTS, .max = INPUT_VARIABLES_MAX},
+        {"process", .type = INPUT_TEXT},
+        {"allow_downtime", .type = INPUT_BOOLEAN}};
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
     json_t *body = changes_input(call, app, fields, FLY_ARRAY_COUNT(fields));
     struct variables set;
-    char *names[INPUT_ITEMS_MAX];
+    char *names[INPUT_VARIABLES_MAX];
 
     if (body == NULL) {
         return;

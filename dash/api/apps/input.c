@@ -39,9 +39,14 @@ static uint32_t millicores_of(const json_t *value)
                : 0;
 }
 
-static bool is_texts(const json_t *array)
+static size_t items_max(const struct input_field *field)
 {
-    bool valid = json_is_array(array) && json_array_size(array) <= INPUT_ITEMS_MAX;
+    return field->type != INPUT_COUNTS && field->max != 0 ? (size_t)field->max : INPUT_ITEMS_MAX;
+}
+
+static bool is_texts(const struct input_field *field, const json_t *array)
+{
+    bool valid = json_is_array(array) && json_array_size(array) <= items_max(field);
 
     for (size_t i = 0; valid && i < json_array_size(array); i++) {
         valid = json_is_string(json_array_get(array, i));
@@ -51,7 +56,7 @@ static bool is_texts(const json_t *array)
 
 static bool is_map(const struct input_field *field, json_t *object)
 {
-    bool valid = json_is_object(object) && json_object_size(object) <= INPUT_ITEMS_MAX;
+    bool valid = json_is_object(object) && json_object_size(object) <= items_max(field);
     const char *name = NULL;
     const json_t *value = NULL;
 
@@ -81,13 +86,13 @@ static bool check(struct http_call *call, const struct input_field *field, json_
         api_refuse_input(call, "", "%s must be a number from 0.01 to %d", name, INPUT_CORES_MAX);
     } else if (field->type == INPUT_BOOLEAN && !json_is_boolean(value)) {
         api_refuse_input(call, "", "%s must be true or false", name);
-    } else if (field->type == INPUT_TEXTS && !is_texts(value)) {
-        api_refuse_input(call, "", "%s must be an array of at most %d strings", name,
-                         INPUT_ITEMS_MAX);
+    } else if (field->type == INPUT_TEXTS && !is_texts(field, value)) {
+        api_refuse_input(call, "", "%s must be an array of at most %zu strings", name,
+                         items_max(field));
     } else if (field->type == INPUT_VARIABLES && !is_map(field, value)) {
         api_refuse_input(call, "for example {\"PORT\":\"8080\"}",
-                         "%s must be an object that maps at most %d names to strings", name,
-                         INPUT_ITEMS_MAX);
+                         "%s must be an object that maps at most %zu names to strings", name,
+                         items_max(field));
     } else if (field->type == INPUT_COUNTS && !is_map(field, value)) {
         api_refuse_input(call, "for example {\"web\":2,\"worker\":0}",
                          "%s must be an object that maps names to whole numbers from %lld to %lld",

@@ -11,7 +11,8 @@ enum {
     INPUT_COPIES_MAX = 1000,
     INPUT_CORES_MAX = 1024,
     INPUT_MB = 1000000,
-    INPUT_ITEMS_MAX = 256, /* of an array or an object */
+    INPUT_ITEMS_MAX = 256, /* of an array or an object, unless its field has a `max` */
+    INPUT_VARIABLES_MAX = 1024,
 };
 
 enum input_type {
@@ -29,7 +30,7 @@ struct input_field {
     const char *name;
     enum input_type type;
     int64_t min; /* of numbers */
-    int64_t max;
+    int64_t max; /* also the items of INPUT_TEXTS and INPUT_VARIABLES */
 };
 
 /* False: the name is invalid, and the call has its response. */

@@ -15,7 +15,12 @@
 #include "proto/model/volume/mounts.h"
 
 enum { SETTINGS_MAX = 128, COMPOSE_VALUES_MAX = 16 };
-enum { TEXT_MAX = 1000, NAMES_MAX = 60 }; /* a command takes at most 64 words */
+enum { TEXT_MAX = 1000, OTHER_ARGUMENTS_MAX = 64 };
+
+_Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MAX + SETTINGS_MAX +
+                       2 * COMPOSE_VALUES_MAX + OTHER_ARGUMENTS_MAX <=
+                   EDGE_WORKER_ARGUMENTS_MAX,
+               "the command takes every request that passes the checks");
 
 #define INVALID(...) fly_error_set(error, FLY_INVALID_ARGUMENT, __VA_ARGS__)
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -180,10 +185,8 @@ static enum fly_status check_variables(const char *field, Fly__V1__DeployVariabl
 
 static enum fly_status check_sizes(const Fly__V1__StartDeployRequest *q, struct fly_error *error)
 {
-    const size_t variables_max = has_source(q) ? WORKLOAD_VARIABLES_MAX : NAMES_MAX;
-
-    if (q->n_env + q->n_secrets + q->n_names > variables_max) {
-        return INVALID("this action takes at most %zu variables", variables_max);
+    if (q->n_env + q->n_secrets + q->n_names > WORKLOAD_VARIABLES_MAX) {
+        return INVALID("this action takes at most %d variables", WORKLOAD_VARIABLES_MAX);
     }
     const Fly__V1__DeploySettings *s = q->settings;
     if (s != NULL && s->n_publish + s->n_unpublish + s->n_schedule + s->n_unschedule + s->n_volume +

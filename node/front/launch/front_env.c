@@ -10,7 +10,9 @@
 #include "node/front/core/front_parts.h"
 #include "node/front/launch/launch.h"
 #include "proto/base/check.h"
+#include "proto/model/container/env_names.h"
 #include "proto/model/env.h"
+#include "proto/model/software.h"
 
 /* The loop's thread only. */
 static uint8_t memory[ENV_ARENA_SIZE] __attribute__((aligned(16)));
@@ -24,6 +26,15 @@ enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
 
     launch.cluster_key = f->config.keys->env_key;
     return env_take_out(packed, &launch, &arena, workload, env, error);
+}
+
+bool front_env_agreed(const struct front *f, struct rpc_call *call, struct fly_bytes env)
+{
+    const bool is_new = env.size > ENV_OLD_BYTES_MAX ||
+                        (env.size > 0 && memmem(env.data, env.size, ENV_SEALED_PREFIX,
+                                                strlen(ENV_SEALED_PREFIX)) != NULL);
+
+    return !is_new || front_hosts_agree(f, call, SOFTWARE_ACCESS_ENDS);
 }
 
 static enum fly_status take_out(const struct front *f, const struct rpc_call *call,
@@ -46,7 +57,7 @@ bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly
     struct fly_error error;
 
     if (take_out(f, call, workload, &env, &error) == FLY_OK) {
-        return true;
+        return front_env_agreed(f, call, env);
     }
     front_turn_away(call, error.status, FLY__V1__REASON__REASON_INVALID_SPEC, false, NULL, "%s",
                     error.text);

@@ -88,6 +88,8 @@ enum fly_status front_env_split(const struct front *f, struct fly_bytes packed,
 /* Seals variables for the host of a slice; valid until the next call. Empty: there are none, or
  * the host has not announced its key. */
 struct fly_bytes front_env_seal(const struct front *f, uint32_t slice, struct fly_bytes env);
+/* Whether all nodes can handle these variables. False: refused here. */
+bool front_env_agreed(const struct front *f, struct rpc_call *call, struct fly_bytes env);
 /* The workload of a Run without its variables. False: refused here. */
 bool front_env_take_out(const struct front *f, struct rpc_call *call, struct fly_bytes *workload);
 /* The same for the owner of a slice, with the variables sealed if it has a host. */

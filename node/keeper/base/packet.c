@@ -22,6 +22,13 @@ bool packet_send(int to, struct fly_bytes packet, int fd)
     return sendmsg(to, &message, MSG_NOSIGNAL) == (ssize_t)packet.size;
 }
 
+void packet_allow(int socket, int size)
+{
+    if (setsockopt(socket, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) != 0) {
+        (void)setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
+    }
+}
+
 ssize_t packet_receive(int from, void *out, size_t max, int *fd)
 {
     union {

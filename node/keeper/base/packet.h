@@ -13,6 +13,8 @@
 
 /* `fd` stays the caller's; -1: none. False: errno. */
 bool packet_send(int to, struct fly_bytes packet, int fd);
+/* Lets the socket send packets of up to `size` bytes, as far as the system allows. */
+void packet_allow(int socket, int size);
 /* Its size; 0: the other side has ended; -1: errno. *fd is the caller's to close, or -1. */
 ssize_t packet_receive(int from, void *out, size_t max, int *fd);
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "node/keeper/fs/idmap.h"
+#include "node/keeper/fs/unseal.h"
 
 #define COPIES "bundle/mounts/copies"
 
@@ -97,8 +98,11 @@ static bool bind_copy(const struct vm *vm, const json_t *entry, const char *sour
     }
     (void)snprintf(copy, sizeof copy, COPIES "%s", strrchr(target, '/'));
     const int from = open(source, O_RDONLY | O_CLOEXEC);
-    const int to = from >= 0 ? open(copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+    const int to = from >= 0 ? open(copy, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
     ssize_t sent = to >= 0 ? 1 : -1;
+    if (to >= 0 && unseal_is_needed(from)) {
+        sent = unseal_copy(vm->env_file, from, to) ? 0 : -1;
+    }
     while (sent > 0) {
         sent = sendfile(to, from, NULL, COPY_STEP_BYTES);
     }

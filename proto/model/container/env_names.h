@@ -1,6 +1,6 @@
 /*
  * env_names - variables in which clients store their own data with a release. Since 0.14.0, hosts
- * pass neither of them to a program.
+ * pass none of them to a program.
  */
 #ifndef FLY_PROTO_MODEL_CONTAINER_ENV_NAMES_H
 #define FLY_PROTO_MODEL_CONTAINER_ENV_NAMES_H
@@ -10,6 +10,25 @@
 
 #define ENV_SERVICE_RECORD "FLYLIGHT_SERVICE" /* client/redeploy/filled.h */
 #define ENV_SECRETS_RECORD "FLYLIGHT_SECRETS" /* client/redeploy/service_secrets.h */
+
+/* These hold the secret parts of a service's command and files. Since SOFTWARE_ACCESS_ENDS. The
+ * keeper and flyinit have their own copies of the names, in node/guest/env.h. */
+#define ENV_SEALED_PREFIX "FLYLIGHT_SEALED_"
+/* Followed by a place. An argument that is exactly "${NAME}" stands for the variable's value. */
+#define ENV_SEALED_WORD ENV_SEALED_PREFIX "WORD_"
+/* The key of the encrypted files that the service mounts, in hex. Such a file consists of
+ * ENV_SEALED_MAGIC, a nonce, and the output of libsodium's crypto_secretbox_easy. */
+#define ENV_SEALED_KEY ENV_SEALED_PREFIX "KEY"
+#define ENV_SEALED_MAGIC "flylight-sealed-1\n"
+
+/* Linux refuses to start a program with a longer NAME=VALUE, so flyinit puts the value into a file
+ * and sets NAME_FILE. */
+enum { ENV_VARIABLE_BYTES_MAX = (128 << 10) - 1 };
+
+static inline bool env_is_sealed(const char *name)
+{
+    return strncmp(name, ENV_SEALED_PREFIX, strlen(ENV_SEALED_PREFIX)) == 0;
+}
 
 static inline bool env_is_withheld(const char *name)
 {

@@ -205,7 +205,7 @@ static void test_bounds(void **state)
     expect("all bytes, beside a long command", &w, NULL);
     value[ENV_BYTES_MAX - heads] = 'x';
     w = make(one);
-    expect("a byte too many", &w, "65537 bytes");
+    expect("a byte too many", &w, "385025 bytes");
     words[1] = "word";
 }
 
