@@ -78,7 +78,7 @@ stage_as_bob 'links { name: "private" port: 80 }' "cannot add the link 'private'
 as bob 77 destroy "$vm"
 as bob 77 logs --delete "$vm"
 as bob 77 apps destroy shop
-as bob 1 volume snapshot data --subject ada
+as bob 77 volume snapshot data --subject ada
 
 step "a one-off VM of the app is shared, but the owner's other app is not"
 FLYRPC_TOKEN=${token[ada]} flyrpc run shop -- sh -c 'until [ -e /store/end ]; do sleep 0.1; done' </dev/null >"$tmp/run" 2>&1 &

@@ -107,7 +107,7 @@ serves KEY hunter2
 step "a collaborator sets a secret and deploys an archive in one request"
 owner=$FLYRPC_TOKEN
 ci=$(flyrpc token create --state "$tmp/a/state" --subject ci --scope "$scopes")
-FLYRPC_TOKEN=$ci change 422 POST /v1/apps/shop/stop
+FLYRPC_TOKEN=$ci change 403 POST /v1/apps/shop/stop
 expect_json '.exit_code == 77'
 change 200 POST /v1/apps/shop/collaborators --json '{"add":["ci"]}'
 FLYRPC_TOKEN=$ci
@@ -119,7 +119,7 @@ serves CODE new
 serves OTHER "hunter2 again"
 dash GET /v1/apps/shop/releases
 expect_json 'map(.release) == [3, 2, 1]'
-change 422 DELETE /v1/apps/shop
+change 403 DELETE /v1/apps/shop
 FLYRPC_TOKEN=$owner
 
 step "a cancelled rollout keeps the previous release"

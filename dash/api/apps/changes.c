@@ -16,6 +16,7 @@ enum {
     EDITS_RUNNING_MAX = 32,
     KEPT_MS = 600000,
     WAIT_MAX_MS = 3600000,
+    ACCEPT_MS = 5000,
     WAIT_TEXT_SIZE = 24,
 };
 
@@ -25,6 +26,7 @@ struct waiter {
     char id[CHANGE_ID_SIZE];
     int64_t until_ms;
     bool calling; /* a task is in progress */
+    bool accepts; /* it waits only to choose between 202 and 403 */
 };
 
 struct changes {
@@ -142,6 +144,21 @@ static void waiter_offer(struct waiter *waiter, struct http_call *call, json_t *
     }
 }
 
+static void waiter_accept(struct waiter *waiter, struct http_call *call, const struct edit *edit)
+{
+    if (edit != NULL && !edit_is_decided(edit) && fly_clock_boot_ms() < waiter->until_ms) {
+        return;
+    }
+    json_t *progress = edit != NULL ? edit_progress(edit) : NULL;
+    if (progress_forbidden(progress)) {
+        progress_reply_outcome(call, progress);
+    } else {
+        json_decref(progress);
+        api_reply(call, 202, NULL, json_pack("{s:s}", "change", waiter->id));
+    }
+    waiter_free(waiter);
+}
+
 static void on_polled(struct task *task)
 {
     struct waiter *waiter = task->user;
@@ -166,6 +183,10 @@ static void waiter_poll(struct changes *changes, struct waiter *waiter)
         return;
     }
     const struct edit *edit = find_edit(changes, call, waiter->id);
+    if (waiter->accepts) {
+        waiter_accept(waiter, call, edit);
+        return;
+    }
     if (edit != NULL) {
         waiter_offer(waiter, call, edit_progress(edit));
         return;
@@ -184,7 +205,8 @@ static void wait_for(struct changes *changes, struct http_call *call, const char
 
     FLY_CHECK(waiter != NULL);
     waiter->call = http_defer(call);
-    waiter->until_ms = fly_clock_boot_ms() + wait_ms(call);
+    waiter->accepts = wait_ms(call) == 0;
+    waiter->until_ms = fly_clock_boot_ms() + (waiter->accepts ? ACCEPT_MS : wait_ms(call));
     (void)fly_copy_string(waiter->id, sizeof waiter->id, id);
     fly_list_append(&changes->waiters, &waiter->link);
 }
@@ -238,7 +260,8 @@ void changes_edit(struct api *api, struct http_call *call, const Fly__V1__Change
         edit_destroy(*place);
     }
     *place = edit_create(api, call, request);
-    changes_started(api, call, edit_id(*place));
+    edit_tick(*place);
+    wait_for(api->changes, call, edit_id(*place));
 }
 
 /* --- routes --- */

@@ -315,6 +315,8 @@ static void on_read(struct edit *edit, struct task *task)
     const Fly__V1__AppStatus *status = task->status == FLY_OK ? status_in(&task->reply) : NULL;
     const bool rolling =
         status != NULL && status->app->rollout != NULL && status->app->rollout->release != NULL;
+    const bool may_change =
+        status != NULL && ((const Fly__V1__GetAppReply *)task->reply.message)->may_change;
     const bool waits = change == FLY__V1__APP_CHANGE__APP_CHANGE_SCALE ||
                        change == FLY__V1__APP_CHANGE__APP_CHANGE_STOP ||
                        change == FLY__V1__APP_CHANGE__APP_CHANGE_START;
@@ -328,7 +330,7 @@ static void on_read(struct edit *edit, struct task *task)
         fail_text(edit, EXIT_ERROR, FLY_NOT_FOUND, "there is no app with this name");
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling) {
         fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
-    } else if (waits && rolling && fly_clock_boot_ms() < edit->deadline_ms) {
+    } else if (waits && rolling && may_change && fly_clock_boot_ms() < edit->deadline_ms) {
         say(edit, "waiting for the rollout that is in progress");
     } else {
         rpc_reply_fini(&edit->before);
@@ -362,6 +364,9 @@ static void on_task(struct task *task)
         on_watched(edit, task);
     }
     task_destroy(task);
+    if (edit->step == STEP_DESCRIBE || edit->step == STEP_SEND || edit->step == STEP_DELEGATE) {
+        edit_tick(edit); /* the caller waits to learn whether the change is allowed */
+    }
 }
 
 static struct task *next_task(const struct edit *edit)
@@ -453,6 +458,12 @@ void edit_destroy(struct edit *edit)
 void edit_cancel(struct edit *edit)
 {
     edit->cancelled = true;
+}
+
+bool edit_is_decided(const struct edit *edit)
+{
+    return edit->ended_ms != 0 || edit->step == STEP_WATCH || edit->step == STEP_TRASH ||
+           edit->step == STEP_FOLLOW || json_array_size(edit->said) > 0;
 }
 
 const char *edit_id(const struct edit *edit)

@@ -22,6 +22,8 @@ void edit_tick(struct edit *edit);
 /* Ends an edit that the cluster has not accepted yet. Other edits continue. */
 void edit_cancel(struct edit *edit);
 
+/* Whether it is known if the user may make the change. */
+bool edit_is_decided(const struct edit *edit);
 const char *edit_id(const struct edit *edit);
 const char *edit_subject(const struct edit *edit);
 /* Boot clock. 0: it has not ended. */

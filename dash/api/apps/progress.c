@@ -70,6 +70,11 @@ bool progress_ended(const json_t *progress)
     return json_is_true(json_object_get(progress, "ended"));
 }
 
+bool progress_forbidden(const json_t *progress)
+{
+    return json_integer_value(json_object_get(progress, "exit_code")) == EXIT_NOT_PERMITTED;
+}
+
 static const char *text_in(const json_t *object, const char *name, const char *otherwise)
 {
     const char *text = json_string_value(json_object_get(object, name));
@@ -94,7 +99,7 @@ void progress_reply_outcome(struct http_call *call, json_t *progress)
                                        "keep waiting with GET /v1/changes/{id}?wait=5m", false)));
     } else if (strcmp(text_in(progress, "state", ""), "succeeded") != 0) {
         api_reply(
-            call, 422, NULL,
+            call, progress_forbidden(progress) ? 403 : 422, NULL,
             api_merge(progress, error_json(text_in(error, "code", "UNKNOWN"),
                                            text_in(error, "message", "the change failed"),
                                            text_in(error, "hint", ""),

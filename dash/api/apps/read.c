@@ -172,6 +172,11 @@ static void read_releases(struct task *task, struct session *session)
     if (task->status != FLY_OK && !upgrade_required(&task->failure)) {
         return;
     }
+    if (app != NULL && !((const Fly__V1__GetAppReply *)task->reply.message)->may_change) {
+        task->status = failure_set(&task->failure, FLY_PERMISSION_DENIED,
+                                   "only the app's owner and collaborators can list its releases");
+        return;
+    }
     rpc_reply_move(&record, &task->reply);
     request.app = reading->name;
     if (app != NULL && strcmp(app->owner, reading->subject) != 0) {

@@ -8,6 +8,7 @@
 #include "node/front/apps/apps.h"
 #include "proto/model/failover.h"
 #include "proto/model/run_label.h"
+#include "proto/model/volume/mounts.h"
 
 static bool owns_or_administers(const struct gate_peer *user, const char *owner)
 {
@@ -39,12 +40,11 @@ static bool contains(char *const *names, size_t count, const char *name)
     return false;
 }
 
-/* `name` NULL: any volume. */
 static bool has_volume(const Fly__V1__App *app, const char *name)
 {
     for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
         const Fly__V1__AppProcess *p = app->current->processes[i];
-        if (name != NULL ? contains(p->volumes, p->n_volumes, name) : p->n_volumes > 0) {
+        if (contains(p->volumes, p->n_volumes, name)) {
             return true;
         }
     }
@@ -62,6 +62,76 @@ static bool has_link(const Fly__V1__App *app, const char *name)
     return false;
 }
 
+static enum fly_status refuse_volume(const Fly__V1__App *app, const char *name,
+                                     struct fly_error *error)
+{
+    return fly_error_set(error, FLY_PERMISSION_DENIED,
+                         "a collaborator cannot add the volume '%s' to %s's app %s", name,
+                         app->owner, app->name);
+}
+
+enum fly_status app_access_change(const struct front *f, const struct gate_peer *user,
+                                  const char *name, char *const *mounts, size_t mount_count,
+                                  struct fly_error *error)
+{
+    const Fly__V1__App *app = apps_resolve(f, user, "", name);
+    char volume[VOLUME_NAME_SIZE];
+
+    if (app == NULL || app->current == NULL || owns_or_administers(user, app->owner)) {
+        return FLY_OK;
+    }
+    if (!apps_may_change(app, user)) {
+        return fly_error_set(error, FLY_PERMISSION_DENIED,
+                             "the app %s belongs to %s, but the token belongs to %s", app->name,
+                             app->owner, user->subject);
+    }
+    for (size_t i = 0; i < mount_count; i++) {
+        (void)snprintf(volume, sizeof volume, "%.*s", (int)strcspn(mounts[i], ":"), mounts[i]);
+        if (volume_name_ok(volume) && !has_volume(app, volume)) {
+            return refuse_volume(app, volume, error);
+        }
+    }
+    return FLY_OK;
+}
+
+bool app_access_may_grow(const struct gate_peer *user, const Fly__V1__Workload *w)
+{
+    bool sized = false;
+
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        sized = sized || w->volumes[i]->size_bytes != 0;
+    }
+    return !sized || owns_or_administers(user, w->owner);
+}
+
+enum fly_status app_access_sizes(const Fly__V1__Workload *w, const Fly__V1__VolumesReply *told,
+                                 struct fly_error *error)
+{
+    for (size_t i = 0; i < w->n_volumes; i++) {
+        const Fly__V1__Volume *wanted = w->volumes[i];
+        uint64_t size = 0;
+        for (size_t k = 0; k < told->n_volumes; k++) {
+            const Fly__V1__HostVolume *has = told->volumes[k];
+            if (strcmp(has->name, wanted->name) == 0 && strcmp(has->subject, w->owner) == 0) {
+                size = has->size_bytes > size ? has->size_bytes : size;
+                size = has->growing_to_bytes > size ? has->growing_to_bytes : size;
+            }
+        }
+        if (wanted->size_bytes > size && size != 0) {
+            return fly_error_set(error, FLY_PERMISSION_DENIED,
+                                 "a collaborator cannot grow the volume '%s' of %s", wanted->name,
+                                 w->owner);
+        }
+        if (wanted->size_bytes > size && told->n_unreachable > 0) {
+            return fly_error_set(
+                error, FLY_UNAVAILABLE,
+                "the size of the volume '%s' is unknown, because %s does not answer", wanted->name,
+                told->unreachable[0]);
+        }
+    }
+    return FLY_OK;
+}
+
 enum fly_status app_access_stage(const struct front *f, const struct gate_peer *user,
                                  const Fly__V1__Workload *w, struct fly_error *error)
 {
@@ -76,9 +146,7 @@ enum fly_status app_access_stage(const struct front *f, const struct gate_peer *
     }
     for (size_t i = 0; i < w->n_volumes; i++) {
         if (!has_volume(app, w->volumes[i]->name)) {
-            return fly_error_set(error, FLY_PERMISSION_DENIED,
-                                 "a collaborator cannot add the volume '%s' to %s's app %s",
-                                 w->volumes[i]->name, app->owner, app->name);
+            return refuse_volume(app, w->volumes[i]->name, error);
         }
     }
     for (size_t i = 0; i < w->n_links; i++) {
@@ -121,7 +189,8 @@ static bool shares_volume(const struct front *f, const struct gate_peer *user, c
 {
     for (size_t i = 0; i < apps_count(f); i++) {
         const Fly__V1__App *app = apps_at(f, i);
-        if (strcmp(app->owner, owner) == 0 && has_volume(app, name) && apps_may_change(app, user)) {
+        if (strcmp(app->owner, owner) == 0 && apps_may_change(app, user) &&
+            (name != NULL ? has_volume(app, name) : app->current != NULL)) {
             return true;
         }
     }

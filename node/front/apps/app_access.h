@@ -16,5 +16,15 @@ bool app_access_allows(const struct front *f, const struct gate_peer *user, cons
 /* Whether the user may stage the workload, which has a release. Else PERMISSION_DENIED. */
 enum fly_status app_access_stage(const struct front *f, const struct gate_peer *user,
                                  const Fly__V1__Workload *w, struct fly_error *error);
+/* False: the workload states the size of a volume that the user may not grow. */
+bool app_access_may_grow(const struct gate_peer *user, const Fly__V1__Workload *w);
+/* PERMISSION_DENIED: the workload would grow one of the owner's volumes, which `told` lists.
+ * UNAVAILABLE: that is unknown. */
+enum fly_status app_access_sizes(const Fly__V1__Workload *w, const Fly__V1__VolumesReply *told,
+                                 struct fly_error *error);
+/* PERMISSION_DENIED: a change of the app with these mounts (NAME:PATH) is certain to be refused. */
+enum fly_status app_access_change(const struct front *f, const struct gate_peer *user,
+                                  const char *name, char *const *mounts, size_t mount_count,
+                                  struct fly_error *error);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "fly/v1/apps.rpc.h"
 #include "fly/v1/slice.rpc.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/apps/stage_host.h"
 #include "node/front/core/forward.h"
 #include "node/front/launch/launch.h"
@@ -73,7 +74,7 @@ static bool check(const struct front *f, struct rpc_call *call, struct checked *
     }
     c->workload = stage_check(f, call, user, c->packed, NULL);
     return c->workload != NULL && front_hosts_agree(f, call, SOFTWARE_APPS) &&
-           find_host(f, call, c);
+           front_env_agreed(f, call, c->env) && find_host(f, call, c);
 }
 
 /* Staging is idempotent, so the caller may repeat a call whose connection to the host was lost. */
@@ -136,7 +137,14 @@ static void on_volumes(struct front *f, struct rpc_call *call, const ProtobufCMe
     if (call == NULL || !check(f, call, &c)) {
         return;
     }
-    if (volumes_place(c.workload, c.region, told, &slice, &error) != FLY_OK) {
+    const enum fly_status sizes = app_access_may_grow(front_user(call), c.workload)
+                                      ? FLY_OK
+                                      : app_access_sizes(c.workload, told, &error);
+    if (sizes == FLY_PERMISSION_DENIED) {
+        front_turn_away(call, sizes, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "leave out the size, or ask the app's owner", "%s", error.text);
+    } else if (sizes != FLY_OK || (c.request->runs && volumes_place(c.workload, c.region, told,
+                                                                    &slice, &error) != FLY_OK)) {
         front_volumes_refuse(call, &error);
     } else if (slice != 0 && slice != c.request->slice) {
         (void)fly_error_set(&error, FLY_FAILED_PRECONDITION,
@@ -155,7 +163,8 @@ static void stage(struct front *f, const struct front_request *in)
     if (!check(f, in->call, &c)) {
         return;
     }
-    if (c.request->runs && c.workload->n_volumes > 0) {
+    if ((c.request->runs && c.workload->n_volumes > 0) ||
+        !app_access_may_grow(in->user, c.workload)) {
         front_volumes_of(f, in->call, c.workload->owner, on_volumes, NULL);
     } else {
         pass_on(f, in->call, &c);
@@ -168,7 +177,7 @@ static void stage_for_edge(struct front *f, const struct front_request *in)
 
     if (q->staged == NULL || q->staged->env.len > ENV_SEALED_MAX) {
         rpc_call_turn_away(in->call, FLY_INVALID_ARGUMENT,
-                           "the request needs a workload with at most 64 KiB of variables",
+                           "the request needs a workload with at most 376 KiB of variables",
                            (struct fly_bytes){.size = 0});
     } else {
         stage_here(f, in->call, in->user, q);

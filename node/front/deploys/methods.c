@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "fly/v1/deploys.rpc.h"
+#include "node/front/apps/app_access.h"
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/deploys/jobs.h"
@@ -36,6 +37,15 @@ static void start(struct front *f, const struct front_request *in)
         return;
     }
     if (!has_scopes(f, in, deploy_request_scopes(q))) {
+        return;
+    }
+    const Fly__V1__DeploySettings *s = q->settings;
+    if (q->action != FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN &&
+        app_access_change(f, in->user, q->app, s != NULL ? s->volume : q->volumes,
+                          s != NULL ? s->n_volume : q->n_volumes, &error) != FLY_OK) {
+        front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
+                        "ask the app's owner, or use a token with the scope admin", "%s",
+                        error.text);
         return;
     }
     const struct deploy_job *job = deploy_job_start(f, in, &error);

@@ -130,8 +130,7 @@ static void list_volumes(struct front *f, const struct front_request *in)
     if (asked->subject[0] != '\0' && strcmp(q.subject, asked->subject) != 0) {
         front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                         false, "ask the owner, or use a token with the scope admin",
-                        "%.64s has shared no app that has a volume with %s", asked->subject,
-                        in->user->subject);
+                        "%.64s has shared no app with %s", asked->subject, in->user->subject);
         return;
     }
     (void)ask_all(f, in->call, &q, answer_list, NULL);
@@ -183,7 +182,14 @@ static void change_volume(struct front *f, const struct front_request *in)
         refuse_question(in->call);
         return;
     }
+    const char *named = q.subject;
     q.subject = front_whose(in->user, q.name, q.subject);
+    if (named[0] != '\0' && strcmp(named, q.subject) != 0) {
+        front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
+                        false, "ask the owner, or use a token with the scope admin",
+                        "only %.64s or an admin can change this volume", named);
+        return;
+    }
     const enum volume_use use =
         removes_volume(&q) ? volume_users_find(f, q.subject, q.name, 0) : VOLUME_UNUSED;
     if (use == VOLUME_USE_UNKNOWN) {
