@@ -7,18 +7,13 @@
 
 #include "dash/api/api.h"
 #include "dash/http/server_internal.h"
+#include "dash/http/upload.h"
 #include "dash/live/live.h"
 #include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
+#include "proto/base/clock.h"
 
-enum { ANSWER_MS = 30000 };
-
-/* What a WebSocket will be, between the upgrade's permission and its beginning. */
-struct upgrade {
-    struct dash_who who;
-    bool by_session;
-    uint8_t session[SIGNIN_ID_SIZE];
-};
+enum { ANSWER_MS = 30000, GOODBYE_S = 2 };
 
 static struct server *server_of(struct lws *wsi)
 {
@@ -248,14 +243,37 @@ static bool has_left(struct http_call *call)
     return (end.revents & (POLLERR | POLLHUP)) != 0;
 }
 
+/* A stream or an upload gets a moment to end by itself. Any other call has one answer left. */
+static void review_access(struct http_call *call, int64_t wall_ms)
+{
+    struct server_identity *identity = call->identity;
+
+    if (identity == NULL ||
+        !(call->stream || (call->upload != NULL && !http_upload_complete(call)))) {
+        return;
+    }
+    if (identity->ended == NULL) {
+        identity->ended =
+            server_token_ended(call->server, identity->token, &identity->who, wall_ms);
+    } else {
+        identity->ended_s++;
+    }
+}
+
 void server_http_tick(struct server *server, int64_t now_ms)
 {
+    const int64_t wall_ms = fly_clock_wall_ms();
+
+    for (struct fly_list *at = server->calls.next; at != &server->calls; at = at->next) {
+        review_access(FLY_CONTAINER(at, struct http_call, link), wall_ms);
+    }
     struct fly_list *at = server->calls.next;
     while (at != &server->calls) {
         struct http_call *call = FLY_CONTAINER(at, struct http_call, link);
         at = at->next;
         bool late = call->deadline_ms != 0 && call->deadline_ms <= now_ms;
-        if (late || has_left(call)) {
+        bool barred = call->identity != NULL && call->identity->ended_s >= GOODBYE_S;
+        if (late || barred || has_left(call)) {
             /* At once: a timeout in time to come is put off by every byte that arrives. What ends
              * with one call may end another: from the beginning again. */
             lws_set_timeout(call->wsi, PENDING_TIMEOUT_HTTP_CONTENT, LWS_TO_KILL_SYNC);
@@ -287,6 +305,18 @@ static bool admit_upgrade(struct http_call *call)
     return true;
 }
 
+/* Between an upgrade's permission and its beginning, the connection holds the caller's identity. */
+static void forget_upgrade(struct lws *wsi)
+{
+    struct server_identity *identity = lws_get_opaque_user_data(wsi);
+
+    if (identity != NULL) {
+        explicit_bzero(identity, sizeof *identity);
+        free(identity);
+        lws_set_opaque_user_data(wsi, NULL);
+    }
+}
+
 static int on_upgrade(struct lws *wsi)
 {
     struct server *server = server_of(wsi);
@@ -300,36 +330,30 @@ static int on_upgrade(struct lws *wsi)
         http_call_free(call);
         return -1;
     }
-    struct upgrade *upgrade = calloc(1, sizeof *upgrade);
-    FLY_CHECK(upgrade != NULL);
-    upgrade->who = call->identity->who;
-    upgrade->by_session = call->identity->by_cookie;
-    memcpy(upgrade->session, call->identity->session, sizeof upgrade->session);
-    free(lws_get_opaque_user_data(wsi)); /* of an upgrade that came to nothing */
-    lws_set_opaque_user_data(wsi, upgrade);
+    forget_upgrade(wsi); /* of an upgrade that came to nothing */
+    lws_set_opaque_user_data(wsi, call->identity);
+    call->identity = NULL;
     http_call_free(call);
     return 0;
 }
 
 static int on_established(struct lws *wsi, struct server_peer *peer)
 {
-    struct upgrade *upgrade = lws_get_opaque_user_data(wsi);
-    if (upgrade == NULL || peer == NULL) {
+    const struct server_identity *identity = lws_get_opaque_user_data(wsi);
+    if (identity == NULL || peer == NULL) {
         return -1;
     }
     peer->call = NULL;
-    peer->browser = live_open(server_of(wsi)->live, wsi, &upgrade->who,
-                              upgrade->by_session ? upgrade->session : NULL);
-    lws_set_opaque_user_data(wsi, NULL);
-    free(upgrade);
+    peer->browser = live_open(server_of(wsi)->live, wsi, &identity->who, identity->token,
+                              identity->by_cookie ? identity->session : NULL);
+    forget_upgrade(wsi);
     return 0;
 }
 
 static void on_destroy(struct lws *wsi)
 {
     server_of(wsi)->connections--;
-    free(lws_get_opaque_user_data(wsi));
-    lws_set_opaque_user_data(wsi, NULL);
+    forget_upgrade(wsi);
 }
 
 static int on_message(struct lws *wsi, struct server_peer *peer, const void *data, size_t size)

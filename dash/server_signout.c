@@ -98,7 +98,7 @@ static void end_session(struct server *server, const struct server_identity *who
         struct server_identity *identity = FLY_CONTAINER(at, struct http_call, link)->identity;
         if (identity != NULL && identity->by_cookie &&
             memcmp(identity->session, who->session, SIGNIN_ID_SIZE) == 0) {
-            identity->signed_out = true;
+            identity->ended = "signed out";
         }
     }
 }

@@ -141,6 +141,7 @@ static enum fly_status node_open(struct node *n, struct fly_error *error)
         status = accept_loss_read(&n->identity.folder, &n->loss_word, error);
     }
     node_make_catalog(n);
+    node_make_gate(n);
     if (status == FLY_OK) {
         status = node_dash_open(n, error);
     }

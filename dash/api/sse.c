@@ -370,7 +370,6 @@ void sse_stream_open(struct sse *sse, struct http_call *call, struct sse_stream 
         return;
     }
     st->sse = sse;
-    st->expires_ms = http_who(call)->expires_ms;
     st->again = !st->plain && http_header(call, "last-event-id")[0] != '\0';
     actions_session_init(sse->api->actions, &st->session, http_token(call));
     st->note.run = on_note;
@@ -392,21 +391,13 @@ static bool silent(const struct sse_stream *st, int64_t now_ms)
     return st->plain && st->reply.message == NULL && now_ms - st->wrote_ms >= API_TIMEOUT_MS;
 }
 
-/* Why who asked may read no more; NULL: they may. */
-static const char *over(const struct sse_stream *st)
-{
-    return fly_clock_wall_ms() >= st->expires_ms ? "the token has expired"
-           : http_signed_out(st->call)           ? "signed out"
-                                                 : NULL;
-}
-
 static void tick_one(struct sse_stream *st, int64_t now_ms)
 {
     switch (st->phase) {
     case PHASE_LIVE:
     case PHASE_WAITING:
-        if (over(st) != NULL) {
-            (void)sse_put_end(st, FLY_UNAUTHENTICATED, over(st));
+        if (http_access_ended(st->call) != NULL) {
+            (void)sse_put_end(st, FLY_UNAUTHENTICATED, http_access_ended(st->call));
             stream_end(st);
         } else if (silent(st, now_ms)) {
             (void)sse_put_end(st, FLY_DEADLINE_EXCEEDED, SILENT);

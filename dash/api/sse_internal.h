@@ -49,9 +49,8 @@ struct sse_stream {
     struct http_call *call; /* NULL: not begun, or the reader has gone */
     bool begun;
     bool gone;
-    bool failed; /* the action that ran last did */
-    bool over;   /* it ended well before it was answered */
-    int64_t expires_ms;
+    bool failed;      /* the action that ran last did */
+    bool over;        /* it ended well before it was answered */
     int64_t wrote_ms; /* when something was written last */
     int64_t again_ms; /* FIRST, WAITING: until then */
     int64_t pause_ms;

@@ -50,8 +50,9 @@ const char *http_remote(const struct http_call *call); /* address without port *
 /* Who asks, by bearer token or session cookie; NULL: nobody, and the answer is 401. */
 const struct dash_who *http_who(const struct http_call *call);
 const char *http_token(const struct http_call *call); /* of who asks; NULL: nobody */
-/* Who asked by a session's cookie has signed out since: nothing more is for them. */
-bool http_signed_out(const struct http_call *call);
+/* Why the caller may get nothing more, such as a sign-out or a revocation; NULL: access goes on. A
+ * stream should send the reason and end, because the server closes its connection soon. */
+const char *http_access_ended(const struct http_call *call);
 
 /* Ends the call. `headers`: more lines, "Name: value\r\n" each, or NULL. Copies. */
 void http_reply(struct http_call *call, unsigned status, const char *type, const char *headers,

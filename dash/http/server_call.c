@@ -171,9 +171,25 @@ const char *http_token(const struct http_call *call)
     return call->identity == NULL ? NULL : call->identity->token;
 }
 
-bool http_signed_out(const struct http_call *call)
+const char *http_access_ended(const struct http_call *call)
 {
-    return call->identity != NULL && call->identity->signed_out;
+    return call->identity != NULL ? call->identity->ended : NULL;
+}
+
+const char *server_token_ended(const struct server *server, const char *token,
+                               const struct dash_who *who, int64_t wall_ms)
+{
+    const struct dash_config *config = server->config;
+    struct fly_error error = {0};
+    struct dash_who now;
+
+    if (who->expires_ms <= wall_ms) {
+        return "the token has expired";
+    }
+    return config->verify(config->user, token, strlen(token), wall_ms, &now, &error) ==
+                   FLY_UNAUTHENTICATED
+               ? "the token is no longer valid"
+               : NULL;
 }
 
 uint64_t http_defer(struct http_call *call)

@@ -89,7 +89,8 @@ struct server {
 /* Who asks, and how it was told. */
 struct server_identity {
     bool by_cookie;
-    bool signed_out; /* since */
+    const char *ended; /* why access has ended since; NULL: it has not */
+    uint32_t ended_s;  /* seconds since then */
     struct dash_who who;
     uint8_t session[SIGNIN_ID_SIZE]; /* when by cookie */
     char token[TOKEN_TEXT_MAX + 1];
@@ -162,7 +163,7 @@ void server_gone(struct server *server); /* a browser or a request has */
 /* --- server_http.c --- */
 int server_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in,
                     size_t size);
-/* Every second: answers that nobody reads. */
+/* Every second: ends the calls that nobody reads, and those whose token is no longer valid. */
 void server_http_tick(struct server *server, int64_t now_ms);
 
 /* --- server_call.c --- */
@@ -176,6 +177,9 @@ bool http_call_has_origin(const struct http_call *call);
 bool http_call_takes_gzip(const struct http_call *call);
 /* Of the session's cookie. */
 void http_call_cookie_name(const struct http_call *call, char out[static HTTP_COOKIE_NAME_SIZE]);
+/* Why a token that was accepted earlier no longer is; NULL: it still is. */
+const char *server_token_ended(const struct server *server, const char *token,
+                               const struct dash_who *who, int64_t wall_ms);
 
 /* --- server_identity.c --- */
 /* Who asks: by bearer token or cookie; call->identity is set, or not. False: the call was

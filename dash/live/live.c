@@ -36,12 +36,14 @@ uint32_t live_seq(const struct live *live)
 }
 
 struct live_browser *live_open(struct live *live, struct lws *wsi, const struct dash_who *who,
-                               const uint8_t *session)
+                               const char *token, const uint8_t *session)
 {
     struct live_browser *browser = calloc(1, sizeof *browser);
     FLY_CHECK(browser != NULL);
     browser->wsi = wsi;
     browser->who = *who;
+    browser->token = strdup(token);
+    FLY_CHECK(browser->token != NULL);
     browser->hello_due = true;
     if (session != NULL) {
         browser->by_session = true;
@@ -72,6 +74,8 @@ void live_close(struct live *live, struct live_browser *browser)
         live_frame_drop(browser->sending);
     }
     look_free(live, browser);
+    explicit_bzero(browser->token, strlen(browser->token));
+    free(browser->token);
     free(browser->text);
     free(browser);
     server_gone(live->server);
@@ -130,8 +134,10 @@ void live_second(struct live *live, int64_t wall_ms)
         struct live_browser *browser = FLY_CONTAINER(at, struct live_browser, link);
         at = at->next;
         browser->said = 0;
-        if (browser->who.expires_ms <= wall_ms) {
-            end(browser, LIVE_CLOSE_EXPIRED, "the token has expired");
+        const char *ended =
+            server_token_ended(live->server, browser->token, &browser->who, wall_ms);
+        if (ended != NULL) {
+            end(browser, LIVE_CLOSE_EXPIRED, ended);
         }
         if (browser->close_code != 0 && ++browser->closing_s > CLOSING_S) {
             lws_set_timeout(browser->wsi, PENDING_TIMEOUT_USER_OK, LWS_TO_KILL_SYNC);

@@ -31,7 +31,7 @@ uint32_t live_seq(const struct live *live);
 
 /* The state has changed: flushes now, or at the pace. */
 void live_wake(struct live *live);
-/* Once a second: heartbeat, tokens that have expired. */
+/* Once a second: heartbeat, tokens that are no longer valid. */
 void live_second(struct live *live, int64_t wall_ms);
 /* Every browser is told that the server goes away. */
 void live_goodbye(struct live *live);
@@ -40,7 +40,7 @@ void live_sign_out(struct live *live, const uint8_t *session);
 
 /* `session`: SIGNIN_ID_SIZE bytes, or NULL. */
 struct live_browser *live_open(struct live *live, struct lws *wsi, const struct dash_who *who,
-                               const uint8_t *session);
+                               const char *token, const uint8_t *session);
 void live_close(struct live *live, struct live_browser *browser);
 /* Closes with 1008, from a callback of what was received; returns what that callback returns. */
 int live_refuse(struct lws *wsi);

@@ -33,6 +33,7 @@ struct live_browser {
     struct fly_list link;
     struct lws *wsi;
     struct dash_who who;
+    char *token;
     bool by_session;
     bool hello_due;
     bool paused;

@@ -71,24 +71,6 @@ void exec_fail(struct exec *x, enum fly_status status, Fly__V1__Reason reason, c
     exec_over(x);
 }
 
-int64_t execs_expire(struct execs *e, int64_t wall_ms)
-{
-    int64_t left_ms = INT64_MAX;
-    struct fly_list *next = NULL;
-
-    for (struct fly_list *at = e->live.next; at != &e->live; at = next) {
-        struct exec *x = FLY_CONTAINER(at, struct exec, link);
-        next = at->next;
-        if (x->expires_ms != 0 && x->expires_ms <= wall_ms) {
-            exec_fail(x, FLY_UNAUTHENTICATED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
-                      "the token has expired: the exec session was closed");
-        } else if (x->expires_ms != 0 && x->expires_ms - wall_ms < left_ms) {
-            left_ms = x->expires_ms - wall_ms;
-        }
-    }
-    return left_ms;
-}
-
 static void free_ended(struct execs *e)
 {
     struct fly_list *next = NULL;

@@ -42,24 +42,18 @@ void execs_stop(struct execs *e);
 void execs_destroy(struct execs *e);
 void execs_turn(struct execs *e);
 
-/* `expires_ms`: when the caller's token does, by the wall clock; 0: never. No call outlives it. */
-
 /* The caller's first message, the callee's to move; and the call is its own again. */
 typedef void execs_first(void *user, struct rpc_call *call, struct rpc_reply *first);
 /* `first` runs once, later; never for a caller that gives up before. */
-void execs_wait(struct execs *e, struct rpc_call *call, int64_t expires_ms, execs_first *first,
-                void *user);
+void execs_wait(struct execs *e, struct rpc_call *call, execs_first *first, void *user);
 
 /* Both take the call over, or refuse it. `first` is moved: an ExecRequest, or a SliceExecRequest
  * with one. */
-void execs_begin_here(struct execs *e, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
-                      struct rpc_reply *first);
+void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first);
 /* The user's token was shown to that node. */
-void execs_begin_away(struct execs *e, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
-                      struct rpc_reply *first, const struct gossip_member *owner,
+void execs_begin_away(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first,
+                      const struct gossip_member *owner,
                       const uint8_t token_hash[static TOKEN_HASH_SIZE]);
-/* Ends those whose token has expired. How long the next one is good; INT64_MAX: there is none. */
-int64_t execs_expire(struct execs *e, int64_t wall_ms);
 /* Takes the connection; -1: there is none, `error` says why. */
 void execs_opened(struct execs *e, uint64_t ticket, int fd, const struct fly_error *error);
 

@@ -111,8 +111,8 @@ static void end(struct exec *x)
     free(a);
 }
 
-void execs_begin_away(struct execs *e, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
-                      struct rpc_reply *first, const struct gossip_member *owner,
+void execs_begin_away(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first,
+                      const struct gossip_member *owner,
                       const uint8_t token_hash[static TOKEN_HASH_SIZE])
 {
     static const struct exec_way way = {.take = take, .give = give, .end = end};
@@ -120,7 +120,6 @@ void execs_begin_away(struct execs *e, struct rpc_call *call, int64_t expires_ms
 
     FLY_CHECK(a != NULL);
     a->x.way = &way;
-    a->x.expires_ms = expires_ms;
     a->vm = vm;
     memcpy(a->token_hash, token_hash, sizeof a->token_hash);
     (void)fly_copy_string(a->node, sizeof a->node, owner->credential.name);

@@ -255,8 +255,7 @@ static void on_opened(struct exec *x, int fd, const struct fly_error *error)
     exec_pump(x);
 }
 
-void execs_begin_here(struct execs *e, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
-                      struct rpc_reply *first)
+void execs_begin_here(struct execs *e, struct rpc_call *call, uint64_t vm, struct rpc_reply *first)
 {
     static const struct exec_way way = {
         .take = take, .give = give, .opened = on_opened, .end = end};
@@ -269,7 +268,6 @@ void execs_begin_here(struct execs *e, struct rpc_call *call, int64_t expires_ms
     }
     h->all.gone = on_gone;
     h->x.way = &way;
-    h->x.expires_ms = expires_ms;
     if (!exec_begin(e, &h->x, call, first)) {
         free(h);
     } else if (exec_check(h->x.said->start, &error) != FLY_OK) {

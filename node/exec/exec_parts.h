@@ -29,7 +29,6 @@ struct exec {
     uint64_t id;
     struct rpc_call *call;
     const struct exec_way *way;
-    int64_t expires_ms;
     struct rpc_reply held;            /* of the caller: not taken yet */
     const Fly__V1__ExecRequest *said; /* in it; NULL: nothing is held */
     bool silent;                      /* the caller says no more */
@@ -37,7 +36,7 @@ struct exec {
 };
 
 const struct execs_config *exec_config(const struct exec *x);
-/* x is all zero but for `way` and `expires_ms`. `first` is moved; NULL: nothing was said yet.
+/* x is all zero but for `way`. `first` is moved; NULL: nothing was said yet.
  * False: refused here, x is the caller's to free. */
 bool exec_begin(struct execs *e, struct exec *x, struct rpc_call *call, struct rpc_reply *first);
 /* Moves on what can be moved. */

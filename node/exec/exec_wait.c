@@ -40,15 +40,13 @@ static void end(struct exec *x)
     free(FLY_CONTAINER(x, struct exec_wait, x));
 }
 
-void execs_wait(struct execs *e, struct rpc_call *call, int64_t expires_ms, execs_first *first,
-                void *user)
+void execs_wait(struct execs *e, struct rpc_call *call, execs_first *first, void *user)
 {
     static const struct exec_way way = {.take = take, .give = give, .end = end};
     struct exec_wait *w = calloc(1, sizeof *w);
 
     FLY_CHECK(w != NULL);
     w->x.way = &way;
-    w->x.expires_ms = expires_ms;
     w->first = first;
     w->user = user;
     if (!exec_begin(e, &w->x, call, NULL)) {

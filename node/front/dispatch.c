@@ -6,6 +6,7 @@
 #include "node/front/auth/key_holder.h"
 #include "node/front/core/forward.h"
 #include "node/front/core/front_parts.h"
+#include "node/front/core/open_calls.h"
 #include "node/front/front.h"
 #include "node/front/reconcile/direct.h"
 #include "node/front/vm/vm.h"
@@ -223,15 +224,17 @@ static void serve_forwarded(struct front *f, const struct front_method *row,
 void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
 {
     const struct front_method *row = front_method_of(f, call);
+    const struct peer *peer = rpc_call_peer(call);
     struct front_request in = front_request_of(call, now);
 
     if (forwarded_by_edge(f, row, &in)) {
         serve_forwarded(f, row, in);
         return;
     }
-    if (!admits(f, row, rpc_call_peer(call), call, now)) {
+    if (!admits(f, row, peer, call, now)) {
         return;
     }
+    const bool by_user = peer != NULL && peer->kind == PEER_USER && !row->open;
     switch (row->route) {
     case ROUTE_ANY_NODE:
         row->handle(f, &in);
@@ -258,6 +261,9 @@ void front_call(struct front *f, struct rpc_call *call, struct owner_now now)
         break;
     default:
         FLY_UNREACHABLE();
+    }
+    if (by_user) {
+        open_calls_add(f, call, in.user, NULL);
     }
 }
 

@@ -13,8 +13,10 @@
 #include "node/front/apps/release_fetch.h"
 #include "node/front/auth/auth.h"
 #include "node/front/auth/key_holder.h"
+#include "node/front/auth/shared_gate.h"
 #include "node/front/backups/backups.h"
 #include "node/front/core/front_timers.h"
+#include "node/front/core/open_calls.h"
 #include "node/front/core/steps.h"
 #include "node/front/deploys/follower.h"
 #include "node/front/deploys/jobs.h"
@@ -157,7 +159,8 @@ struct front *front_create(const struct front_config *config)
     front_settings_turn(f);
     f->next_due_ms = INT64_MAX;
     f->watch_due_ms = INT64_MAX;
-    f->execs_due_ms = INT64_MAX;
+    f->open_calls = open_calls_create();
+    shared_gate_follow(config->shared_gate, &f->gate, front_wall_ms(f, host_now()));
     sweep_init(&f->sweep, config->tag, config->root_tag,
                ticket_encode((struct ticket){.kind = TICKET_SWEEP}), fly_rng_next(&f->rng),
                fly_clock_boot_ms());
@@ -175,6 +178,7 @@ void front_destroy(struct front *f)
     usage_close(f);
     front_timers_flush(f);
     FLY_CHECK(front_idle(f));
+    open_calls_destroy(f->open_calls);
     usage_destroy(f);
     history_store_destroy(f->history);
     watch_batches_destroy(f->batches);
@@ -232,7 +236,8 @@ int64_t front_deadline(const struct front *f)
     due_ms = work_ms < due_ms ? work_ms : due_ms;
     int64_t hosts_ms = hosts_deadline(f->config.hosts);
     due_ms = hosts_ms < due_ms ? hosts_ms : due_ms;
-    due_ms = f->execs_due_ms < due_ms ? f->execs_due_ms : due_ms;
+    const int64_t calls_ms = open_calls_deadline(f->open_calls);
+    due_ms = calls_ms < due_ms ? calls_ms : due_ms;
     due_ms = front_tokens_deadline(f) < due_ms ? front_tokens_deadline(f) : due_ms;
     due_ms = front_timers_deadline(f) < due_ms ? front_timers_deadline(f) : due_ms;
     due_ms = key_holder_deadline(f) < due_ms ? key_holder_deadline(f) : due_ms;
@@ -258,6 +263,8 @@ void front_turn(struct front *f, struct owner_now now)
     }
     front_timers_turn(f, now.boot_ms);
     front_tokens_turn(f, now);
+    shared_gate_follow(f->config.shared_gate, &f->gate, front_wall_ms(f, now));
+    open_calls_turn(f, now);
     key_holder_turn(f, now.boot_ms);
     deploy_jobs_turn(f, now.boot_ms);
     follower_turn(f, now);
@@ -277,8 +284,6 @@ void front_turn(struct front *f, struct owner_now now)
     if (f->history != NULL) {
         history_store_turn(f->history, router_owner(f->config.router, f->config.tag), now.boot_ms);
     }
-    int64_t left_ms = execs_expire(f->config.execs, front_wall_ms(f, now));
-    f->execs_due_ms = left_ms != INT64_MAX ? now.boot_ms + left_ms : INT64_MAX;
 }
 
 void front_listens(struct front *f, const char *url)
@@ -294,6 +299,7 @@ void front_open(struct front *f)
 void front_stop(struct front *f)
 {
     f->stopping = true;
+    open_calls_close(f->open_calls);
     front_watch_stop(f, FLY_UNAVAILABLE, "the node is stopping");
     front_logs_stop(f);
     execs_stop(f->config.execs);
@@ -302,6 +308,7 @@ void front_stop(struct front *f)
 
 void front_abandon(struct front *f, struct owner_now now)
 {
+    open_calls_close(f->open_calls);
     front_launch_abandon(f, now);
     front_query_abandon(f);
     front_work_abandon(f->work);

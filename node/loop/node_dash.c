@@ -7,6 +7,7 @@
 #include "dash/dash.h"
 #include "node/folder/sessions.h"
 #include "node/front/admin/admin.h"
+#include "node/front/auth/shared_gate.h"
 #include "node/loop/node_parts.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
@@ -37,8 +38,6 @@ struct node_dash {
     int64_t wall_offset_ms; /* wall clock less boot clock, held still against jitter */
     char edges[EDGES_MAX * EDGE_SIZE];
     struct dash_member *members; /* DIRECTORY_MEMBERS_MAX */
-    struct gate gate;            /* the dash's thread's alone */
-    uint64_t keys_version;       /* of the keys in `gate` */
 };
 
 /* --- making --- */
@@ -56,8 +55,8 @@ static enum fly_status verify(void *user, const char *token, size_t size, int64_
     if (ahead_ms < GOSSIP_CLOCK_STEP_MS && ahead_ms > -GOSSIP_CLOCK_STEP_MS) {
         ahead_ms = 0;
     }
-    node_keys_update_gate(d->node->keys.store, &d->gate, &d->keys_version);
-    enum fly_status status = gate_admit(&d->gate, wall_ms + ahead_ms, token, size, &peer, &why);
+    enum fly_status status =
+        shared_gate_admit(d->node->gate, wall_ms + ahead_ms, token, size, &peer, &why);
 
     if (status != FLY_OK) {
         *error = why.error;
@@ -159,7 +158,6 @@ static void drop(struct node_dash *d)
 
 enum fly_status node_dash_open(struct node *n, struct fly_error *error)
 {
-    struct gate_config gate;
     enum fly_status status = FLY_OK;
 
     if ((n->roles & NODE_ROLE_DASH) == 0 || !n->http->on) {
@@ -174,8 +172,6 @@ enum fly_status node_dash_open(struct node *n, struct fly_error *error)
     if (n->run == NULL) { /* in a cluster gossip tells where edges are */
         (void)fly_copy_string(d->edges, sizeof d->edges, n->config->rpc);
     }
-    node_gate_config(n, &gate);
-    gate_init(&d->gate, &gate);
     status = read_files(n, files, error);
     if (status == FLY_OK) {
         status = listen_with(n, d, files, error);

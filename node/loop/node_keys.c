@@ -110,19 +110,6 @@ bool node_keys_refuses(void *store, const struct node_id *id)
     return !key_store_accepts(store, id);
 }
 
-void node_keys_update_gate(struct key_store *store, struct gate *gate, uint64_t *version)
-{
-    const uint64_t current = key_store_version(store);
-    struct key_view view;
-
-    if (current != *version) {
-        *version = current;
-        key_store_view(store, &view);
-        gate_set_issuers(gate, view.issuers, view.issuer_count);
-        sodium_memzero(&view, sizeof view);
-    }
-}
-
 static void on_changed(void *user)
 {
     struct node *n = user;

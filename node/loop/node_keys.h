@@ -9,7 +9,6 @@
 #include "node/keys/sync.h"
 #include "node/keys/worker.h"
 
-struct gate;
 struct node;
 
 struct node_keyring {
@@ -34,8 +33,6 @@ bool node_keys_turn(struct node *n);
 /* Before gossip stops. */
 void node_keys_stop(struct node *n);
 void node_keys_close(struct node *n);
-/* For a gate on another thread. *version is that of the keys in the gate; 0 at first. */
-void node_keys_update_gate(struct key_store *store, struct gate *gate, uint64_t *version);
 /* gossip_config.refuses */
 bool node_keys_refuses(void *store, const struct node_id *id);
 

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "dash/dash.h"
+#include "node/front/auth/shared_gate.h"
 #include "node/inventory/bring.h"
 #include "node/loop/methods.h"
 #include "node/loop/node_gateways.h"
@@ -185,7 +186,7 @@ void node_put_machines(struct node *n, const struct slice_state *s)
     streams_snapshot_end(n->streams, sum->tag, sum->incarnation, sum->seq);
 }
 
-void node_gate_config(const struct node *n, struct gate_config *out)
+static void gate_config(const struct node *n, struct gate_config *out)
 {
     *out = (struct gate_config){.issuer_count = n->keys.view.issuer_count,
                                 .verify_per_s = VERIFY_PER_S,
@@ -195,6 +196,14 @@ void node_gate_config(const struct node *n, struct gate_config *out)
     _Static_assert(sizeof out->issuers == sizeof n->keys.view.issuers, "room for all keys");
     memcpy(out->issuers, n->keys.view.issuers, sizeof out->issuers);
     randombytes_buf(out->hash_key, sizeof out->hash_key);
+}
+
+void node_make_gate(struct node *n)
+{
+    struct gate_config config;
+
+    gate_config(n, &config);
+    n->gate = shared_gate_create(&config);
 }
 
 void node_make_hosts(struct node *n)
@@ -294,7 +303,7 @@ void node_make_front(struct node *n, front_lead *lead)
                                   .log_requests = strcmp(n->config->log_requests, "on") == 0,
                                   .strict = n->run != NULL && n->run->strict};
 
-    node_gate_config(n, &config.gate);
+    gate_config(n, &config.gate);
     n->router = config.router;
     config.find_method = node_find_method;
     config.keys = &n->keys.view;
@@ -303,5 +312,6 @@ void node_make_front(struct node *n, front_lead *lead)
     config.settings = n->config;
     n->fetch = config.fetch = n->agent.logs != NULL ? fetch_create(&fetch) : NULL;
     config.ingress = n->ingress;
+    config.shared_gate = n->gate;
     n->front = front_create(&config);
 }

@@ -173,7 +173,8 @@ struct node {
     bool etcd_closing;
     struct router *router;
     struct front *front;
-    struct node_dash *dash; /* NULL: none */
+    struct shared_gate *gate; /* for other threads than the loop's */
+    struct node_dash *dash;   /* NULL: none */
     struct node_programs programs;
     struct node_cache cache;
     struct node_agent agent;
@@ -295,8 +296,7 @@ struct dash;
 void node_put_regions(const struct node *n, struct dash *dash);
 /* The machines of the slice here, as a snapshot tells them, into the catalog. */
 void node_put_machines(struct node *n, const struct slice_state *s);
-/* Of the cluster's tokens. */
-void node_gate_config(const struct node *n, struct gate_config *out);
+void node_make_gate(struct node *n);
 void node_make_hosts(struct node *n);
 enum fly_status node_open_lan(struct node *n, struct fly_error *error);
 void node_make_ingress(struct node *n);

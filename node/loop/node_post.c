@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.rpc.h"
+#include "node/front/auth/shared_gate.h"
 #include "node/front/monitor/monitor.h"
 #include "node/links/answer.h"
 #include "node/links/peer.h"
@@ -100,11 +101,15 @@ static void url_of(const struct node *n, char out[static CONFIG_TEXT_SIZE])
 static enum fly_status on_allow(void *user, const struct rpc_call *call, struct fly_error *error)
 {
     struct node *n = user;
+    const struct peer *peer = rpc_call_peer(call);
+    const struct front_method *row = node_find_method(rpc_call_method(call));
     struct gate_refusal why;
     enum fly_status status =
-        method_permits_builtin(rpc_call_peer(call), node_find_method(rpc_call_method(call)),
-                               fly_clock_boot_ms() + atomic_load(&n->clock_ms), &why);
+        method_permits_builtin(peer, row, fly_clock_boot_ms() + atomic_load(&n->clock_ms), &why);
 
+    if (status == FLY_OK && !row->open && peer->kind == PEER_USER) {
+        status = shared_gate_revoked(n->gate, &peer->user, &why);
+    }
     *error = why.error;
     return status;
 }

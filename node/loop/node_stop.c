@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "node/front/auth/shared_gate.h"
 #include "node/front/monitor/monitor.h"
 #include "node/loop/node_gateways.h"
 #include "node/loop/node_parts.h"
@@ -166,6 +167,7 @@ void node_free(struct node *n)
     drop_loss_word(n);
     node_forget_fini(n);
     front_destroy(n->front);
+    shared_gate_destroy(n->gate);
     hosts_destroy(n->hosts);
     router_destroy(n->router);
     registry_destroy(n->registry);

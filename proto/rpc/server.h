@@ -228,6 +228,9 @@ void rpc_call_fail(struct rpc_call *call, enum fly_status status, const char *te
  * (rpc_reply.sent is false) and may try elsewhere without asking. */
 void rpc_call_turn_away(struct rpc_call *call, enum fly_status status, const char *text,
                         struct fly_bytes detail);
+/* Ends the call for its caller at once, with a status other than FLY_OK. The application sees a
+ * cancelled call, and must still finish it. Does nothing if the call has ended. Any thread. */
+void rpc_call_abort(struct rpc_call *call, enum fly_status status, const char *text);
 /* Initial metadata, at most once, before the first message and the end. FAILED_PRECONDITION: too
  * late. INVALID_ARGUMENT: not sound entries. UNAVAILABLE: the caller is gone. RESOURCE_EXHAUSTED:
  * the connection is at out_max; the head was not sent. */

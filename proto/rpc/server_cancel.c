@@ -1,5 +1,5 @@
 /*
- * server_cancel - calls that are no longer wanted: CANCEL, and the end of the connection.
+ * server_cancel - calls that are no longer wanted: CANCEL, an abort, and the end of the connection.
  */
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -67,6 +67,23 @@ void server_cancel_take(struct server_conn *conn, const struct frame *frame)
     stat_add(&stats->cancelled);
     transport_flush(conn->link.transport);
     call_given_up(call, tell && !unseen, unseen);
+}
+
+void rpc_call_abort(struct rpc_call *call, enum fly_status status, const char *text)
+{
+    struct server_conn *conn = call->conn;
+
+    FLY_CHECK(status != FLY_OK);
+    rpc_link_lock(&conn->link);
+    if (!call->attached || rpc_call_finished(call)) {
+        rpc_link_unlock(&conn->link);
+        return;
+    }
+    const bool tell = call_give_up(call);
+    server_call_put_end(conn, call->id, &(struct call_ending){.status = status, .text = text});
+    rpc_link_unlock(&conn->link);
+    transport_flush(conn->link.transport);
+    call_given_up(call, tell, false);
 }
 
 void server_cancel_all(struct server_conn *conn)

@@ -36,7 +36,6 @@ void front_issuer_load(struct front *f)
     const struct token_secret_key *secret = key_view_secret(keys, &keys->active_issuer);
 
     gate_set_issuers(&f->gate, keys->issuers, keys->issuer_count);
-    f->tokens_checked = UINT64_MAX; /* watches end with a retired key */
     f->issues = secret != NULL;
     token_secret_key_wipe(&f->issuer);
     if (secret != NULL) {

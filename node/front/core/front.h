@@ -31,6 +31,7 @@ struct execs;
 struct fetch;
 struct front;
 struct front_method;
+struct shared_gate;
 
 /* A person wants this node to lead a slice, or another one. NULL: it was noted; else why not. */
 typedef const char *front_lead(void *user, uint32_t tag, bool here);
@@ -76,10 +77,11 @@ struct front_config {
     struct etcd *const *etcd; /* the node's, which it opens later; may point to NULL */
     front_lead *lead;
     const struct front_method *(*find_method)(const struct rpc_method *method);
-    void *agent_user;        /* the node: for the hooks, and for handlers in node/loop */
-    const char *region;      /* of the machine that it runs on; NULL: none */
-    struct gate_config gate; /* copied; its book is the front's own */
-    uint32_t reads_per_s;    /* calls of one person at this edge; 0: any; and so the next one */
+    void *agent_user;                /* the node: for the hooks, and for handlers in node/loop */
+    const char *region;              /* of the machine that it runs on; NULL: none */
+    struct gate_config gate;         /* copied; its book is the front's own */
+    struct shared_gate *shared_gate; /* follows the front's gate */
+    uint32_t reads_per_s; /* calls of one person at this edge; 0: any; and so the next one */
     uint32_t changes_per_s;
     bool log_requests; /* a line for each */
     bool strict;       /* users are refused while nobody tells what was revoked */

@@ -77,13 +77,6 @@ const struct gate_peer *front_user(const struct rpc_call *call)
     return peer != NULL ? &peer->user : &nobody;
 }
 
-int64_t front_token_left_ms(const struct rpc_call *call, int64_t wall_ms)
-{
-    int64_t expires_ms = front_user(call)->expires_ms;
-
-    return expires_ms != 0 ? expires_ms - wall_ms : INT64_MAX;
-}
-
 const char *front_token(const struct rpc_call *call)
 {
     const struct peer *peer = rpc_call_peer(call);

@@ -61,7 +61,7 @@ struct front_sharing {
     /* Whether the VM is a replica or a one-off run of an app that the user may change. */
     bool (*vm)(const struct front *f, const struct gate_peer *user, const char *owner,
                const char *name, const char *labels);
-    /* Whether such an app of `owner` has the volume. `name` NULL: any volume. */
+    /* Whether such an app of `owner` has the volume. `name` NULL: whether there is such an app. */
     bool (*volume)(const struct front *f, const struct gate_peer *user, const char *owner,
                    const char *name);
     /* All records, for the checks that protect volumes. The list is in the pool. */
@@ -90,7 +90,7 @@ struct front {
     uint64_t watcher_next_id;
     struct watch_batches *batches;
     int64_t watch_due_ms; /* an owner is asked again */
-    int64_t execs_due_ms; /* a token expires */
+    struct open_calls *open_calls;
     struct fly_list queries;
     uint32_t query_count;
     uint64_t query_next_id;
@@ -129,8 +129,7 @@ struct front {
     struct rates changes;
     struct status_page *page; /* NULL: nobody watches this node */
     int64_t figures_ms;
-    uint64_t tokens_checked;        /* version of the book for which all watchers were looked at */
-    struct token_secret_key issuer; /* of user tokens, if `issues` */
+    struct token_secret_key issuer;            /* of user tokens, if `issues` */
     uint8_t issuer_proof[NODE_SIGNATURE_SIZE]; /* if `issues` */
     struct fly_list key_searches;              /* those that wait for a connection */
     bool issues;
@@ -172,8 +171,6 @@ const struct catalog_region *front_region(struct front *f, struct rpc_call *call
 
 /* front_call.c. Who the call's connection speaks for: the user; never NULL. */
 const struct gate_peer *front_user(const struct rpc_call *call);
-/* How long its token is good, which no stream outlives; a node has none: INT64_MAX. */
-int64_t front_token_left_ms(const struct rpc_call *call, int64_t wall_ms);
 /* Its token, to be shown to owners; NULL: none. */
 const char *front_token(const struct rpc_call *call);
 struct direct_table front_slots_make(enum ticket_kind kind, uint32_t max);

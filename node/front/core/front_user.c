@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "node/front/core/front_parts.h"
+#include "node/front/core/open_calls.h"
 
 bool front_scope(struct front *f, struct rpc_call *call, const struct gate_peer *user,
                  uint32_t scope, struct owner_now now)
@@ -17,9 +18,14 @@ bool front_scope(struct front *f, struct rpc_call *call, const struct gate_peer 
     return false;
 }
 
+static bool owns_or_administers(const struct gate_peer *user, const char *owner)
+{
+    return strcmp(user->subject, owner) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+}
+
 bool front_may_run(struct rpc_call *call, const struct gate_peer *user, const char *subject)
 {
-    if (strcmp(user->subject, subject) == 0 || (user->scopes & TOKEN_SCOPE_ADMIN) != 0) {
+    if (owns_or_administers(user, subject)) {
         return true;
     }
     front_turn_away(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
@@ -81,7 +87,11 @@ const struct gate_peer *front_presented(struct front *f, struct rpc_call *call, 
                         NULL, "the user's token was not presented on this connection");
         return NULL;
     }
-    return front_scope(f, call, user, scope, now) ? user : NULL;
+    if (!front_scope(f, call, user, scope, now)) {
+        return NULL;
+    }
+    open_calls_add(f, call, user, NULL);
+    return user;
 }
 
 const struct gate_peer *front_user_here(struct front *f, struct rpc_call *call, uint32_t slice,
@@ -110,11 +120,22 @@ bool front_may_use(const struct front_request *in, const struct vm *vm)
            front_may_run(in->call, in->user, vm->subject);
 }
 
+static bool may_operate(const struct front *f, struct rpc_call *call, const struct gate_peer *user,
+                        const struct shared_vm *vm)
+{
+    if (owns_or_administers(user, vm->owner) ||
+        !f->sharing->vm(f, user, vm->owner, vm->name, vm->labels)) {
+        return front_may_run(call, user, vm->owner);
+    }
+    open_calls_add(f, call, user, vm);
+    return true;
+}
+
 bool front_may_operate(const struct front *f, const struct front_request *in, const struct vm *vm)
 {
     return front_may_be_in(in->call, in->user, vm->region) &&
-           (f->sharing->vm(f, in->user, vm->subject, vm->name, vm->labels) ||
-            front_may_run(in->call, in->user, vm->subject));
+           may_operate(f, in->call, in->user,
+                       &(struct shared_vm){vm->subject, vm->name, vm->labels});
 }
 
 bool front_may_operate_here(const struct front *f, struct rpc_call *call, struct owner *owner,
@@ -127,8 +148,7 @@ bool front_may_operate_here(const struct front *f, struct rpc_call *call, struct
         return true;
     }
     const struct slice_record *r = slice_record_at(s, slot);
-    return f->sharing->vm(f, user, r->subject, r->name, r->labels) ||
-           front_may_run(call, user, r->subject);
+    return may_operate(f, call, user, &(struct shared_vm){r->subject, r->name, r->labels});
 }
 
 bool front_may_destroy(struct rpc_call *call, struct owner *owner, const struct gate_peer *user,

@@ -13,13 +13,13 @@ static void refuse(struct rpc_call *call, enum fly_status status, Fly__V1__Reaso
     front_turn_away(call, status, reason, status == FLY_UNAVAILABLE, NULL, "%s", text);
 }
 
-static void front_exec_here(struct front *f, struct rpc_call *call, int64_t expires_ms, uint64_t vm,
+static void front_exec_here(struct front *f, struct rpc_call *call, uint64_t vm,
                             struct rpc_reply *first)
 {
     struct fly_error error;
 
     if (front_runs_program(f, vm, &error)) {
-        execs_begin_here(f->config.execs, call, expires_ms, vm, first);
+        execs_begin_here(f->config.execs, call, vm, first);
     } else {
         refuse(call, error.status, FLY__V1__REASON__REASON_NONE, error.text);
     }
@@ -29,15 +29,14 @@ static void front_exec_begin(struct front *f, struct rpc_call *call, uint64_t vm
                              struct rpc_reply *first)
 {
     const struct gossip_member *owner = NULL;
-    int64_t expires_ms = front_user(call)->expires_ms;
     uint8_t hash[TOKEN_HASH_SIZE];
 
     if (f->stopping) {
         refuse(call, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_STOPPING, "the node is stopping");
     } else if (front_is_here(f, vm)) {
-        front_exec_here(f, call, expires_ms, vm, first);
+        front_exec_here(f, call, vm, first);
     } else if ((owner = front_owner_away(f, call, vmid_tag(vm), hash)) != NULL) {
-        execs_begin_away(f->config.execs, call, expires_ms, vm, first, owner, hash);
+        execs_begin_away(f->config.execs, call, vm, first, owner, hash);
     } else {
         front_refuse_away(call);
     }
@@ -65,18 +64,18 @@ static void on_edge_start(void *front, struct rpc_call *call, struct rpc_reply *
         front_user_here(f, call, q->slice, TOKEN_SCOPE_EXEC, q->token_hash, host_now());
 
     if (user != NULL && front_may_operate_here(f, call, host_owner(f->host), user, q->vm)) {
-        front_exec_here(f, call, user->expires_ms, q->vm, first);
+        front_exec_here(f, call, q->vm, first);
     }
 }
 
 static void exec_for_user(struct front *f, const struct front_request *in)
 {
-    execs_wait(f->config.execs, in->call, in->user->expires_ms, on_user_start, f);
+    execs_wait(f->config.execs, in->call, on_user_start, f);
 }
 
 static void exec_for_edge(struct front *f, const struct front_request *in)
 {
-    execs_wait(f->config.execs, in->call, in->user->expires_ms, on_edge_start, f);
+    execs_wait(f->config.execs, in->call, on_edge_start, f);
 }
 
 const struct front_method exec_methods[] = {

@@ -57,18 +57,10 @@ static void on_page(void *user, uint64_t context, const struct fly_error *error,
     struct front *f = user;
     struct log_reader *r = find(f, context);
     Fly__V1__LogsReply reply = FLY__V1__LOGS_REPLY__INIT;
-    struct fly_error over = {.status = FLY_OK};
-    struct gate_refusal why;
+    const struct fly_error over = {.status = FLY_OK};
 
     if (r == NULL) {
         return; /* the caller has gone */
-    }
-    if (gate_revoked(&f->gate, front_user(r->call), &why) != FLY_OK) {
-        error = &why.error;
-    }
-    if (front_token_left_ms(r->call, front_wall_ms(f, host_now())) <= 0) {
-        (void)fly_error_set(&over, FLY_UNAUTHENTICATED, "the token has expired");
-        error = &over;
     }
     if (error->status != FLY_OK) {
         finish(f, r, error->status == FLY_OUT_OF_RANGE ? &over : error); /* a complete log */

@@ -644,24 +644,11 @@ static uint64_t streams_heard(const struct front *f)
 void front_watch_turn(struct front *f, struct owner_now now)
 {
     uint64_t heard = f->watcher_count > 0 ? streams_heard(f) : 0;
-    uint64_t known = token_book_version(f->config.gate.book);
 
-    struct gate_refusal why;
     f->watch_due_ms = INT64_MAX;
     for (struct fly_list *at = f->watchers.next; at != &f->watchers;) {
         struct watcher *w = FLY_CONTAINER(at, struct watcher, link);
         at = at->next;
-        int64_t left_ms = front_token_left_ms(w->call, front_wall_ms(f, now));
-        if (left_ms <= 0) {
-            watch_end(f, w, FLY_UNAUTHENTICATED, "the token has expired");
-            continue;
-        }
-        if (known != f->tokens_checked &&
-            gate_revoked(&f->gate, front_user(w->call), &why) != FLY_OK) {
-            watch_end(f, w, FLY_UNAUTHENTICATED, why.error.text);
-            continue;
-        }
-        due_at(f, left_ms < INT64_MAX - now.boot_ms ? now.boot_ms + left_ms : INT64_MAX);
         feed_watcher(f, w, heard, now.boot_ms);
         if (w->refused != NULL) {
             watch_end(f, w, FLY_RESOURCE_EXHAUSTED, w->refused);
@@ -673,7 +660,6 @@ void front_watch_turn(struct front *f, struct owner_now now)
             due_at(f, w->poll->until_ms);
         }
     }
-    f->tokens_checked = known;
 }
 
 const struct front_method watch_methods[] = {
