@@ -1,5 +1,6 @@
 #!/bin/bash
 # An unshare and a revocation end all that a user has open, and a forbidden change over HTTP returns 403.
+# shellcheck disable=SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/dash.sh"

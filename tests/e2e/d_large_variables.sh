@@ -1,6 +1,6 @@
 #!/bin/bash
 # A secret of 256 KiB and 1,000 variables, from the command line and over HTTP. Larger input is refused.
-# shellcheck disable=SC2016
+# shellcheck disable=SC2016,SC2154
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/run.sh"
 . "$root/tests/e2e/dash.sh"
