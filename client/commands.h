@@ -11,6 +11,7 @@ COMMAND("releases", command_releases, "List the releases of an app", "shop")
 COMMAND("rollback", command_rollback, "Roll an app back to an earlier release", "shop")
 COMMAND("scale", command_scale, "Change the number or size of an app's replicas",
         "shop 3 --memory 512MB")
+COMMAND("protect", command_protect, "Make an app survive the loss of a host", "shop")
 COMMAND("secrets", command_secrets, "Manage an app's secret environment variables", NULL)
 COMMAND("env", command_env, "Manage an app's persistent environment variables", NULL)
 COMMAND("follow", command_follow, "Show or stop the git branch that an app follows", NULL)

@@ -68,6 +68,8 @@ struct app {
     uint64_t memory_bytes;
     uint32_t count;
     uint32_t sleep_ms;
+    bool protects; /* `protect` is true; at most one of these two is set */
+    bool declines_protection;
     char kill_timeout[32]; /* as fly.toml has them */
     char kill_signal[32];
     const char *command;         /* input: the command after --, as shell text; NULL: none */

@@ -153,6 +153,18 @@ static enum fly_status take_stop(const struct app_file *file, const char *key, c
                      key);
 }
 
+static enum fly_status take_protect(const struct app_file *file)
+{
+    const unsigned line = toml_line(&file->toml, file->toml.root, "protect");
+    json_t *value = app_take(file->toml.root, "protect");
+    const bool is_valid = value == NULL || json_is_boolean(value);
+
+    file->app->protects = json_is_true(value);
+    file->app->declines_protection = json_is_false(value);
+    json_decref(value);
+    return is_valid ? FLY_OK : app_refuse(file, line, "protect must be true or false");
+}
+
 enum fly_status fly_toml_read(struct app_file *file)
 {
     json_t *root = file->toml.root;
@@ -176,6 +188,7 @@ enum fly_status fly_toml_read(struct app_file *file)
     (void)app_take_text(root, "primary_region", file->app->region, sizeof file->app->region);
     status = status == FLY_OK ? fly_toml_take_processes(file, process) : status;
     status = status == FLY_OK ? fly_toml_take_sleep(file) : status;
+    status = status == FLY_OK ? take_protect(file) : status;
     take_build(file);
     fly_toml_take_vms(file, process);
     status = status == FLY_OK ? fly_toml_take_publishing(file) : status;

@@ -84,18 +84,28 @@ static void advise_on_outage(const Fly__V1__AppStatus *status, char fix[static T
     const char *replicated = NULL; /* a volume with a standby */
     bool has_volume = false;
     bool needs_start = false;
+    bool replaces = status->app->protection != NULL; /* also replicas without a port */
 
+    for (size_t i = 0; status->survival != NULL && i < status->app->n_standbys; i++) {
+        replaces = replaces || status->app->standbys[i]->failover_s != 0;
+    }
     for (size_t i = 0; i < status->n_processes; i++) {
         const Fly__V1__AppProcess *p = app_outage_process(status, status->processes[i]->name);
         if (p != NULL && p->n_volumes > 0) {
             has_volume = true;
             replicated = has_standby(status->app, p) ? p->volumes[0] : replicated;
         } else if (p != NULL && release->failover != FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
-            needs_start = needs_start || !p->web ||
+            needs_start = needs_start || (!p->web && !replaces) ||
                           release->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF;
         }
     }
-    if (needs_start) {
+    if (status->survival != NULL) {
+        replicated = status->survival->promotable[0] != '\0' ? status->survival->promotable : NULL;
+    }
+    if (status->survival != NULL && strcmp(status->survival->activity, "failing over") == 0) {
+        (void)snprintf(fix, TEXT_SIZE, "wait: the cluster is promoting the standby of %.64s",
+                       status->app->name);
+    } else if (needs_start) {
         (void)snprintf(fix, TEXT_SIZE,
                        "start the node on %.64s, or replace its replicas%s: flyrpc start %.64s",
                        host, has_volume ? " that have no volume" : "", status->app->name);

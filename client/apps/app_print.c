@@ -194,6 +194,24 @@ static void put_settings(const Fly__V1__App *app)
     }
 }
 
+static void put_survival(const Fly__V1__AppStatus *status)
+{
+    char line[RPC_TEXT_SIZE];
+
+    if (status->app->protection != NULL) {
+        command_put_line("protect", shape_app_protection_text(status->app, line, sizeof line));
+    }
+    if (status->survival != NULL) {
+        (void)snprintf(line, sizeof line, "%s the loss of a host%s%s",
+                       status->survival->survives ? "yes," : "no, not",
+                       separator(status->survival->cause), status->survival->cause);
+        command_put_line("survives", line);
+    }
+    if (status->survival != NULL && status->survival->note[0] != '\0') {
+        command_put_line("note", status->survival->note);
+    }
+}
+
 static void put_processes(const Fly__V1__AppStatus *status)
 {
     static const struct table_column columns[] = {{"PROCESS", false},
@@ -265,6 +283,7 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         }
     }
     put_settings(app);
+    put_survival(status);
     for (size_t i = 0; i < app->n_superseded; i++) {
         if (app->superseded[i]->revision >= app->revision) {
             command_put_line("warning", app->superseded[i]->text);

@@ -55,22 +55,22 @@ static void add_row(struct table *table, struct command *command, const Fly__V1_
     char state[RPC_TEXT_SIZE];
     char release[16];
     char replicas[32];
+    char survives[RPC_TEXT_SIZE];
 
     (void)snprintf(release, sizeof release, "%u", live != NULL ? live->number : 0);
     (void)snprintf(replicas, sizeof replicas, "%u/%u", status->healthy, status->desired);
     app_state_text(status, state);
     app_address(command, status, address);
     FLY_CHECK(table_add(
-        table, (const char *const[]){status->app->name, release, replicas, state, address}));
+        table, (const char *const[]){status->app->name, release, replicas, state, address,
+                                     shape_app_survival_text(status, survives, sizeof survives)}));
 }
 
 static int put_list(struct command *command, const struct app_list *list)
 {
-    static const struct table_column columns[] = {{"NAME", false},
-                                                  {"RELEASE", true},
-                                                  {"HEALTHY", true},
-                                                  {"STATE", false},
-                                                  {"ADDRESS", false}};
+    static const struct table_column columns[] = {
+        {"NAME", false},  {"RELEASE", true},  {"HEALTHY", true},
+        {"STATE", false}, {"ADDRESS", false}, {"SURVIVES HOST LOSS", false}};
 
     if (command->json) {
         for (size_t i = 0; i < list->count; i++) {

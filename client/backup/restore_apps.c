@@ -247,7 +247,8 @@ static bool restore_record(struct app_restore *a)
         a->hold->ended = true;
     }
     restore_done(a->r, "app", a->app->name, a->app->owner);
-    for (size_t i = 0; live->current == NULL && i < a->app->n_standbys; i++) {
+    for (size_t i = 0;
+         live->current == NULL && a->app->protection == NULL && i < a->app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = a->app->standbys[i];
         if (entry->standby != 0 && entry->n_volumes > 0) {
             command_say(job->command, "to have a standby again, run `flyrpc volume standby %s`",

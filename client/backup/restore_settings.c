@@ -49,6 +49,7 @@ Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *sav
 
     settings.stopped = live->current != NULL ? was_stopped_by_user(r, live) : saved->stopped;
     settings.port = saved->port;
+    settings.protection = saved->protection;
     settings.collaborators = access->collaborators;
     settings.n_collaborators = access->n_collaborators;
     settings.follow = access->follow;

@@ -89,6 +89,20 @@ void deploy_choose_failover(struct deploy *d)
     }
 }
 
+void deploy_choose_protection(struct deploy *d, bool wanted, bool declined)
+{
+    static const Fly__V1__AppProtection defaults = FLY__V1__APP_PROTECTION__INIT;
+    const Fly__V1__App *app = d->target.view.app;
+
+    d->target.protection = wanted ? &defaults : NULL;
+    if (declined && app != NULL && app->protection != NULL) {
+        command_say(&d->command,
+                    "protect is false, but %s stays protected until 'flyrpc protect %s "
+                    "--off'",
+                    app->name, app->name);
+    }
+}
+
 /* False also if the list of VMs is incomplete. */
 static bool is_unknown_name(struct command *command, char *name)
 {
@@ -344,6 +358,7 @@ static void make_release(struct deploy *d, bool migrates)
         deploy_processes_add_release_command(t, plan);
     }
     deploy_choose_failover(d);
+    deploy_choose_protection(d, plan->app.protects, plan->app.declines_protection);
     t->build = deploy_packages_may(plan, &d->command) ? build : NULL;
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;

@@ -42,5 +42,7 @@ void deploy_take_failover(struct deploy *d);
 void deploy_choose_failover(struct deploy *d);
 /* The summary of a plan for which the app could not be read. The caller owns it. */
 json_t *deploy_summary_unknown(void);
+/* Applies the `protect` of the app's file. Only `flyrpc protect --off` ends the protection. */
+void deploy_choose_protection(struct deploy *d, bool wanted, bool declined);
 
 #endif

@@ -11,6 +11,7 @@
 #include "client/deploy/deploy_watch.h"
 #include "client/redeploy/persistent.h"
 #include "client/spec/cluster_version.h"
+#include "client/standby/protect.h"
 #include "client/trash/databases.h"
 #include "proto/model/software.h"
 
@@ -290,8 +291,7 @@ static void refuse_volume_conflicts(const struct deploy_target *t)
         }
         if (volumes > 0 && t->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE) {
             command_usage("%s has a volume, which needs a standby to fail over: deploy with "
-                          "'--failover off', "
-                          "and run 'flyrpc volume standby NAME --failover'",
+                          "'--failover default', and run 'flyrpc protect'",
                           t->name);
         }
     }
@@ -338,6 +338,10 @@ int deploy_rollout_run(struct deploy_target *t)
     t->command->session.patient = true; /* an edge that is gone may be restarting */
     t->summary = NULL;
     const int code = is_live(t) ? scale(t) : deploy(t);
+    if (code == EXIT_DONE && !t->is_worker &&
+        (t->protection != NULL || t->view.app->protection != NULL)) {
+        return protect_after_deploy(t->command, t->owner, t->name, t->protection, !t->detaches);
+    }
     if (code != DEPLOY_CONFLICT) {
         return code;
     }

@@ -72,6 +72,8 @@ struct deploy_target {
     struct deploy_release of;              /* its source, region and `made_of` */
     Fly__V1__AppFailover failover;
     uint32_t failover_s;
+    /* Turned on after the deploy, unless the app has it; NULL: it stays as it is. */
+    const Fly__V1__AppProtection *protection;
     char what[64];       /* for the history: "secrets changed" */
     bool record_changes; /* the kept options need a release, even if no service changes */
     bool secrets_change; /* two hosts must store the release before it starts */

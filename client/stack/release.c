@@ -132,6 +132,8 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
         t->processes[i] = stack->services[i].process;
     }
     deploy_choose_failover(d);
+    const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
+    deploy_choose_protection(d, json_is_true(protect), json_is_false(protect));
     shape_summary_extend(t->ignored, stack->ignored);
     return EXIT_DONE;
 }

@@ -8,9 +8,10 @@
 #include "client/cli/print.h"
 #include "client/lib/output/shape_standby.h"
 #include "client/standby/group.h"
+#include "client/standby/options.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/base/time.h"
-#include "proto/model/failover.h"
+#include "proto/model/placement.h"
 
 #define ACTION(name) FLY__V1__STANDBY_ACTION__STANDBY_ACTION_##name
 
@@ -24,7 +25,6 @@ enum {
     KEY_NO_WAIT,
     KEY_YES = 'y',
     FAILOVER_S = 15,
-    DAY_MS = 86400000,
     REMOVE_MS = 120000,
 };
 
@@ -36,34 +36,18 @@ struct input {
     bool yes;
 };
 
-static uint32_t read_failover(const char *text)
-{
-    int64_t ms = 0;
-
-    if (!fly_duration_parse(text, &ms) || ms % 1000 != 0 || ms / 1000 < FAILOVER_MIN_S ||
-        ms / 1000 > FAILOVER_MAX_S) {
-        command_usage("--failover takes whole seconds from %ds to 1h, not '%.40s'", FAILOVER_MIN_S,
-                      text);
-    }
-    return (uint32_t)(ms / 1000);
-}
-
 static void take(int key, const char *value, void *user)
 {
     struct input *in = user;
-    int64_t ms = 0;
 
     if (key == KEY_TO) {
         in->change.machine = (char *)(uintptr_t)value;
     } else if (key == KEY_USER) {
         in->owner = value;
     } else if (key == KEY_INTERVAL) {
-        if (!fly_duration_parse(value, &ms) || ms < 1000 || ms > DAY_MS) {
-            command_usage("--interval takes a time from 1s to 24h, not '%.40s'", value);
-        }
-        in->change.interval_ms = (uint32_t)ms;
+        in->change.interval_ms = standby_read_interval(value);
     } else if (key == KEY_FAILOVER) {
-        in->change.failover_s = value != NULL ? read_failover(value) : FAILOVER_S;
+        in->change.failover_s = value != NULL ? standby_read_failover(value) : FAILOVER_S;
     } else if (key == KEY_NO_FAILOVER) {
         in->change.no_failover = true;
     } else {
@@ -118,6 +102,11 @@ static int end(struct group_view *view, int code, const char *did)
     if (view->why[0] != '\0') {
         (void)snprintf(text, sizeof text, "volume '%.63s': %s", view->volume, view->why);
         (void)command_fail_text(command, text);
+    } else if (code == EXIT_DONE && view->vanished && command->json) {
+        command_put_json(json_pack("{s:[s],s:s}", "volumes", view->volume, "state", "none"));
+    } else if (code == EXIT_DONE && view->vanished) {
+        (void)snprintf(text, sizeof text, "volume %.63s has no standby", view->volume);
+        command_put_line(did, text);
     } else if (code == EXIT_DONE && command->json) {
         command_put_json(shape_volume_group(view->group));
     } else if (code == EXIT_DONE) {
@@ -136,6 +125,19 @@ static int end(struct group_view *view, int code, const char *did)
         "no-wait", KEY_NO_WAIT, NULL, 0, "Return once the change is accepted", 0                   \
     }
 
+static int await_change(struct group_view *view, const struct input *in)
+{
+    const int code = in->no_wait ? group_read(view)
+                     : in->ends  ? group_await_direct(view)
+                                 : group_await_standby(view);
+
+    if (in->ends && view->vanished) {
+        view->why[0] = '\0';
+        return EXIT_DONE;
+    }
+    return code;
+}
+
 int standby_command(int argc, char **argv)
 {
     static const struct argp_option options[] = {
@@ -152,12 +154,13 @@ int standby_command(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc volume standby",
         .args_doc = "NAME",
-        .doc = "Keeps a crash-consistent copy of an app's volume on a second host.\v"
-               "The copy includes the volumes that the same processes use. Turning a standby on or "
-               "off "
-               "restarts those processes once. Failover needs three peers, and stops the app while "
-               "its "
-               "host cannot reach a quorum. Needs a token with scope run.",
+        .doc =
+            "Keeps a crash-consistent copy of an app's volume on a second host.\v"
+            "The copy includes the volumes that the same processes use. It joins the standby of "
+            "the app's other volumes on the host, so that all are copied at one moment. Turning "
+            "a standby on or off restarts the processes of that group once. Failover needs three "
+            "peers, and stops the app while its host cannot reach a quorum. 'flyrpc protect' "
+            "covers a whole app. Needs a token with scope run.",
         .words_max = 2,
         .options = options,
     };
@@ -170,7 +173,7 @@ int standby_command(int argc, char **argv)
         command_usage("unexpected argument '%.40s': name the host with --to", command.words[1]);
     }
     change->failover_s =
-        command.word_count > 1 ? read_failover(command.words[1]) : change->failover_s;
+        command.word_count > 1 ? standby_read_failover(command.words[1]) : change->failover_s;
     const bool sets =
         change->machine[0] != '\0' || change->interval_ms != 0 || change->failover_s != 0;
     if ((in.ends && sets) || (change->no_failover && change->failover_s != 0)) {
@@ -182,14 +185,18 @@ int standby_command(int argc, char **argv)
     const bool restarts = code == EXIT_DONE && in.ends == (view.group->interval_ms != 0);
     code = code == EXIT_DONE ? group_change(&view, change) : code;
     if (code == EXIT_DONE && restarts) {
-        command_say(&command, "the processes of %.63s that use the volume restart once",
+        command_say(&command,
+                    "the processes of %.63s that use the volume, or one that shares its standby, "
+                    "restart once",
                     view.group->app);
     }
-    if (code == EXIT_DONE) {
-        code = in.no_wait ? group_read(&view)
-               : in.ends  ? group_await_direct(&view)
-                          : group_await_standby(&view);
+    if (code == EXIT_DONE && view.paused) {
+        command_say(&command,
+                    "%.63s is protected, so this lasts until its next start or deploy: "
+                    "`flyrpc protect --off` ends the protection",
+                    view.group->app);
     }
+    code = code == EXIT_DONE ? await_change(&view, &in) : code;
     return end(&view, code, in.no_wait ? "accepted" : "ready");
 }
 
@@ -272,6 +279,12 @@ static int confirm(struct group_view *view, const Fly__V1__VolumeCopy *copy, boo
         view->command,
         "host %.63s is unreachable. The copy on %.63s is from %s: up to %s of writes may be lost.",
         g->machine, copy->machine, time, age);
+    for (size_t i = 0; i < copy->n_lacks; i++) {
+        command_say(view->command,
+                    "the copy lacks volume '%.63s', which stays on %.63s; a process that also has "
+                    "a copied volume starts with an empty one",
+                    copy->lacks[i], g->machine);
+    }
     if (!g->failover_armed) {
         command_say(
             view->command,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/apps/app_calls.h"
+#include "client/apps/app_outage.h"
 #include "client/lib/output/progress.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/base/clock.h"
@@ -65,7 +66,10 @@ int group_read(struct group_view *view)
     } else {
         group_view_fini(view);
         rpc_reply_move(&view->reply, &reply);
-        view->group = choose(view, (const Fly__V1__ListStandbysReply *)view->reply.message);
+        const Fly__V1__ListStandbysReply *list =
+            (const Fly__V1__ListStandbysReply *)view->reply.message;
+        view->vanished = list->n_groups == 0;
+        view->group = choose(view, list);
         code = view->group != NULL ? EXIT_DONE : EXIT_ERROR;
     }
     failure_fini(&failure);
@@ -73,7 +77,7 @@ int group_read(struct group_view *view)
     return code;
 }
 
-/* Of the last entry that names the volume. */
+/* Of the last entry that names the volume, preferring one with a standby. */
 static uint64_t epoch_in(const Fly__V1__ChangeAppReply *reply, const char *volume)
 {
     uint64_t epoch = 0;
@@ -81,10 +85,26 @@ static uint64_t epoch_in(const Fly__V1__ChangeAppReply *reply, const char *volum
     for (size_t i = 0; reply->app != NULL && i < reply->app->n_standbys; i++) {
         const Fly__V1__AppStandby *entry = reply->app->standbys[i];
         for (size_t k = 0; k < entry->n_volumes; k++) {
+            if (strcmp(entry->volumes[k], volume) == 0 && entry->standby != 0) {
+                return entry->epoch;
+            }
             epoch = strcmp(entry->volumes[k], volume) == 0 ? entry->epoch : epoch;
         }
     }
     return epoch;
+}
+
+static void note_remaining(struct group_view *view, const Fly__V1__App *app)
+{
+    view->remaining[0] = '\0';
+    for (size_t i = 0; app != NULL && i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        for (size_t k = 0; entry->standby != 0 && k < view->group->n_volumes; k++) {
+            if (strcmp(entry->volumes[0], view->group->volumes[k]) == 0) {
+                (void)fly_copy_string(view->remaining, sizeof view->remaining, entry->volumes[0]);
+            }
+        }
+    }
 }
 
 int group_change(struct group_view *view, Fly__V1__StandbyChange *change)
@@ -114,8 +134,13 @@ int group_change(struct group_view *view, Fly__V1__StandbyChange *change)
             (void)snprintf(view->why, sizeof view->why, "%s", failure.message);
             code = EXIT_ERROR;
         } else {
-            view->accepted_epoch =
-                epoch_in((const Fly__V1__ChangeAppReply *)reply.message, view->volume);
+            const Fly__V1__ChangeAppReply *told = (const Fly__V1__ChangeAppReply *)reply.message;
+            view->accepted_epoch = epoch_in(told, view->volume);
+            note_remaining(view, told->app);
+            view->paused = told->app != NULL && told->app->protection != NULL &&
+                           told->app->protection->paused &&
+                           (change->no_failover ||
+                            change->action == FLY__V1__STANDBY_ACTION__STANDBY_ACTION_OFF);
         }
         rpc_reply_fini(&reply);
         failure_fini(&failure);
@@ -135,6 +160,28 @@ static bool has_volume_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppProce
     return false;
 }
 
+/* Whether a process is on an unreachable host, and stays there until a user acts. */
+static bool has_stranded_process(const Fly__V1__AppStatus *status)
+{
+    const bool fails_over =
+        status->survival != NULL && strcmp(status->survival->activity, "failing over") == 0;
+    bool replaces = status->app->protection != NULL;
+
+    for (size_t i = 0; i < status->app->n_standbys; i++) {
+        replaces =
+            replaces || (status->survival != NULL && status->app->standbys[i]->failover_s != 0);
+    }
+    for (size_t i = 0; i < status->n_processes && !fails_over; i++) {
+        const Fly__V1__AppProcess *p = app_outage_process(status, status->processes[i]->name);
+        if (p != NULL && strcmp(status->processes[i]->state, "unknown") == 0 &&
+            (p->n_volumes > 0 || (!p->web && !replaces))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A service that waits for a stranded one will not start, however long the command waits. */
 static bool serves(void *user, const Fly__V1__AppStatus *status)
 {
     const Fly__V1__VolumeGroup *g = ((const struct group_view *)user)->group;
@@ -145,7 +192,8 @@ static bool serves(void *user, const Fly__V1__AppStatus *status)
         for (size_t k = 0; has_volume_of(g, p) && k < status->n_processes; k++) {
             const Fly__V1__AppProcessStatus *its = status->processes[k];
             if (strcmp(its->name, p->name) == 0 &&
-                (its->healthy < its->desired || p->slice != g->slice)) {
+                ((its->healthy < its->desired && !(p->waiting && has_stranded_process(status))) ||
+                 p->slice != g->slice)) {
                 return false;
             }
         }
@@ -163,6 +211,13 @@ static int await_app(struct group_view *view)
         const struct app_wait wait = {
             .done = serves, .user = view, .timeout_ms = app_start_limit_ms(app.app)};
         code = app_wait(view->command, g->owner, g->app, &wait, &app);
+    }
+    if (code == EXIT_DONE && app_exists(app.app) && app.status->healthy < app.status->desired &&
+        has_stranded_process(app.status)) {
+        command_say(view->command,
+                    "%.63s does not run completely yet: %.240s; `flyrpc doctor` names "
+                    "the next step",
+                    g->app, app.status->cause);
     }
     if (code == EXIT_DEADLINE) {
         (void)snprintf(
@@ -250,9 +305,21 @@ int group_await_standby(struct group_view *view)
     return await(view, judge_standby, 0);
 }
 
+static enum verdict judge_remaining(const Fly__V1__VolumeGroup *g, uint64_t epoch)
+{
+    (void)epoch;
+    return g->writable ? ARRIVED : GOES_ON;
+}
+
 int group_await_direct(struct group_view *view)
 {
-    return await(view, judge_direct, 0);
+    struct group_view rest = {
+        .command = view->command, .volume = view->remaining, .owner = view->owner};
+    const int code = view->remaining[0] != '\0' ? await(&rest, judge_remaining, 0) : EXIT_DONE;
+
+    (void)fly_copy_string(view->why, sizeof view->why, rest.why);
+    group_view_fini(&rest);
+    return code == EXIT_DONE ? await(view, judge_direct, 0) : code;
 }
 
 int group_await_primary(struct group_view *view, uint64_t epoch)

@@ -10,6 +10,7 @@
 #include "client/cli/command.h"
 #include "fly/v1/standby.pb-c.h"
 #include "fly/v1/standby_record.pb-c.h"
+#include "proto/model/placement.h"
 
 /* Set the first three members, and the others to zero. */
 struct group_view {
@@ -19,8 +20,11 @@ struct group_view {
     struct rpc_reply reply;
     const Fly__V1__VolumeGroup *group;
     char why[RPC_TEXT_SIZE];
-    uint64_t accepted_epoch; /* in which the last change was accepted */
-    bool shows_refusal;      /* then `why` stays empty for a refusal */
+    uint64_t accepted_epoch;       /* in which the last change was accepted */
+    char remaining[FLY_NAME_SIZE]; /* a volume of the group that the last change left a standby */
+    bool vanished;      /* the app no longer uses the volume, and no copy of it is left */
+    bool paused;        /* the last change has paused the app's protection */
+    bool shows_refusal; /* then `why` stays empty for a refusal */
 };
 
 int group_read(struct group_view *view);

@@ -147,6 +147,12 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
         const Fly__V1__VolumeGroup *g = listing->list->groups[i];
         if (g->cause[0] != '\0') {
             command_say(command, "volume '%.63s': %.240s", g->volumes[0], g->cause);
+        } else if (!g->reachable && g->standby != NULL && g->standby->time_ms != 0 &&
+                   g->failover_armed) {
+            command_say(command,
+                        "volume '%.63s': host %.63s is unreachable; `flyrpc doctor` says "
+                        "whether the failover needs you",
+                        g->volumes[0], g->machine);
         } else if (!g->reachable && g->standby != NULL && g->standby->time_ms != 0) {
             command_say(command,
                         "volume '%.63s': host %.63s is unreachable; see `flyrpc volume promote`",
@@ -159,9 +165,10 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
             if (copy->old) {
                 command_say(command,
                             "%.63s keeps an old copy of volume '%.63s' (%s, set aside %s ago): "
-                            "remove it with "
-                            "`flyrpc volume remove %.63s --old`",
-                            copy->machine, g->volumes[0], size, age, g->volumes[0]);
+                            "%sremove it with `flyrpc volume remove %.63s --old`",
+                            copy->machine, g->volumes[0], size, age,
+                            copy->expires_ms != 0 ? "it expires after a week, or " : "",
+                            g->volumes[0]);
             } else if (g->standby_machine[0] == '\0') {
                 command_say(command,
                             "%.63s still has a former standby of volume '%.63s' (%s): "

@@ -127,6 +127,7 @@ void api_get_app(struct api *api, struct http_call *call, const char *rest);
 void api_stop_app(struct api *api, struct http_call *call, const char *rest);
 void api_start_app(struct api *api, struct http_call *call, const char *rest);
 void api_cancel_rollout(struct api *api, struct http_call *call, const char *rest);
+void api_protect_app(struct api *api, struct http_call *call, const char *rest);
 void api_share_app(struct api *api, struct http_call *call, const char *rest);
 void api_set_env(struct api *api, struct http_call *call, const char *rest);
 void api_set_secrets(struct api *api, struct http_call *call, const char *rest);

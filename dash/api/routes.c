@@ -129,6 +129,7 @@ const struct api_route api_routes[] = {
     {HTTP_POST, "/v1/apps/{name}/stop", RUNS_APPS, "stopApp", api_stop_app},
     {HTTP_POST, "/v1/apps/{name}/start", RUNS_APPS, "startApp", api_start_app},
     {HTTP_POST, "/v1/apps/{name}/cancel", RUNS_APPS, "cancelRollout", api_cancel_rollout},
+    {HTTP_POST, "/v1/apps/{name}/protection", RUNS_APPS, "protectApp", api_protect_app},
     {HTTP_POST, "/v1/apps/{name}/collaborators", RUNS_APPS, "shareApp", api_share_app},
     {HTTP_GET, "/v1/metrics", TOKEN_SCOPE_READ, "getMetrics", api_get_metrics},
     {HTTP_GET, "/v1/apps/{name}/metrics", TOKEN_SCOPE_READ, "getAppMetrics", api_get_app_metrics},

@@ -83,6 +83,11 @@ void draft_begin(struct app_draft *d, const Fly__V1__App *source)
     app->collaborators = d->collaborators;
     app->history = d->history;
     app->superseded = d->superseded;
+    if (source->protection != NULL) {
+        d->protection = *source->protection;
+        app->protection = &d->protection;
+    }
+    d->standby_volume_count = 0;
     d->event_count = 0;
     d->warning[0] = '\0';
     d->changed = false;

@@ -33,7 +33,9 @@ struct app_draft {
     Fly__V1__AppRestart *restart_pointers[APP_RESTARTS_MAX];
     Fly__V1__AppStandby standbys[APP_STANDBYS_MAX];
     Fly__V1__AppStandby *standby_pointers[APP_STANDBYS_MAX];
-    char *standby_volumes[STANDBY_VOLUMES_MAX]; /* of a new entry */
+    char *standby_volumes[4 * STANDBY_VOLUMES_MAX]; /* of new and changed entries */
+    size_t standby_volume_count;
+    Fly__V1__AppProtection protection;
     uint64_t changes[APP_CHANGES_MAX];
     uint32_t keepers[APP_KEEPERS];
     uint32_t discarded[APP_DISCARDED_MAX];

@@ -166,6 +166,23 @@ static int64_t distance(const Fly__V1__App *app, const struct app_view *v,
     return has_volume ? 0 : app_slots(app, NULL, host->slice, SLOTS_RUNNING) > 0 ? 1 : 2;
 }
 
+bool place_has_volumes(const Fly__V1__App *app, uint32_t slice)
+{
+    const Fly__V1__AppRelease *release = app_target(app);
+
+    for (size_t i = 0; i < release->n_processes; i++) {
+        if (release->processes[i]->n_volumes > 0 && release->processes[i]->slice == slice) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby != 0 && app->standbys[i]->primary == slice) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum { CRITERIA = 6 };
 
 /* Lower values are better, and earlier criteria count more. */
@@ -174,7 +191,8 @@ static void score(const Fly__V1__App *app, const struct app_view *v, const Fly__
 {
     out[0] = app_slots(app, p, host->slice, SLOTS_RUNNING);
     out[1] = place_region_rank(app_release_of(app, p)->region, host->up->region);
-    out[2] = p->service != NULL ? distance(app, v, p, host) : 0;
+    out[2] = p->service != NULL ? distance(app, v, p, host)
+                                : p->n_volumes > 0 && !place_has_volumes(app, host->slice);
     out[3] = !app_is_keeper(app, host->slice);
     out[4] = -spare_for(p, room_of(app, v, host));
     out[5] = host->slice;
@@ -343,8 +361,9 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
 {
     struct app_refusal why = {.status = FLY_OK};
     const Fly__V1__AppFailover failover = app_release_of(app, p)->failover;
-    const bool stays = app_release_of(app, p) == app->current && !app_is_leased(app, p) &&
-                       (!p->web || failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
+    const bool stays =
+        app_release_of(app, p) == app->current && !app_is_leased(app, p) &&
+        (!(p->web || app_fails_over(app)) || failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
 
     if (host->report != NULL) {
         (void)snprintf(out, size,

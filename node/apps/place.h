@@ -32,6 +32,9 @@ bool place_fits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1
 /* The same, but apart from its free capacity. */
 bool place_suits(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p,
                  const struct app_host *host);
+/* Whether the host has volumes of the app. New volumes join them, since only volumes on one host
+ * can be copied at one moment. */
+bool place_has_volumes(const Fly__V1__App *app, uint32_t slice);
 /* The best host for one more replica, other than `except`; 0: none. Replicas spread over hosts. */
 uint32_t place_choose(const Fly__V1__App *app, const struct app_view *v,
                       const Fly__V1__AppProcess *p, uint32_t except);

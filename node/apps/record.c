@@ -183,6 +183,16 @@ bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
            !app_is_pinned(p) && !app_is_command(app, p);
 }
 
+bool app_fails_over(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->failover_s != 0) {
+            return true;
+        }
+    }
+    return app->protection != NULL;
+}
+
 bool app_is_kept(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
     return p->service != NULL && app->rollout != NULL &&

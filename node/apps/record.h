@@ -60,6 +60,8 @@ bool app_process_is(const Fly__V1__AppProcess *p, uint32_t release, const char *
 bool app_is_command(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
 /* Whether the process's replicas have a lease, and so must never run twice. */
 bool app_is_leased(const Fly__V1__App *app, const Fly__V1__AppProcess *p);
+/* Whether the app is protected or has a standby with failover. */
+bool app_fails_over(const Fly__V1__App *app);
 /* Whether the process is a service whose replicas the rollout takes over from the current release.
  */
 bool app_is_kept(const Fly__V1__App *app, const Fly__V1__AppProcess *p);

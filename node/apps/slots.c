@@ -28,7 +28,9 @@ static bool may_move(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 
 int64_t slots_patience_ms(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
-    return p->web && may_move(app, p) && !app->stopped && !p->stopped ? APP_HEAL_MS : INT64_MAX;
+    const bool is_needed = p->web || (app_fails_over(app) && !p->completed);
+
+    return is_needed && may_move(app, p) && !app->stopped && !p->stopped ? APP_HEAL_MS : INT64_MAX;
 }
 
 bool slots_are_due(const Fly__V1__App *app, const Fly__V1__AppProcess *p)

@@ -33,6 +33,10 @@ struct app_view {
     int64_t age_ms;     /* of the oldest report; a silent host delays the others' reports */
     uint64_t step_id;   /* random and not 0, for the next version of the record */
     bool has_old_nodes; /* a member predates SOFTWARE_DATA_SAFETY */
+    bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
+    bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
+                       too */
+    bool store_at_risk; /* etcd would lose its quorum with one more member */
 };
 
 /* In the order in which they describe a process. */

@@ -234,6 +234,7 @@ const char *alert_event(const char *key)
                                             {"disk:", "disk_low"},
                                             {"memory:", "memory_kill"},
                                             {"schedule:", "schedule_failed"},
+                                            {"standby:", "standby_missing"},
                                             {"certificate:", "certificate_expiring"}};
 
     for (size_t i = 0; i < FLY_ARRAY_COUNT(events); i++) {

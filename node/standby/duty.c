@@ -168,6 +168,9 @@ static enum duty_step lead(struct duty *d, const struct duty_facts *f)
     if (f->entry->standby == 0) {
         return leave(d, f);
     }
+    if (f->regroups) {
+        return duty_lease_ms(d, f) != 0 ? DUTY_REGROUP : await_right(f);
+    }
     if (is_moving(d) && c->sealed && d->delivered) {
         return DUTY_HAND_OVER;
     }
@@ -244,6 +247,9 @@ void duty_done(struct duty *d, const struct duty_facts *f, enum duty_step step,
     }
     if (step == DUTY_TRACK || step == DUTY_ACTIVATE) {
         d->lease_s = 0;
+    }
+    if (step == DUTY_REGROUP) {
+        d->round_ms = 0;
     }
     if (o->ok) {
         d->failing = false;
@@ -326,7 +332,9 @@ void duty_report(const struct duty *d, const struct duty_facts *f, Fly__V1__Stan
     report->epoch = c->epoch;
     report->primary = c->role == ROLE_PRIMARY ? f->self : c->peer;
     report->lease_s = c->role == ROLE_PRIMARY ? d->lease_s : 0;
-    if (!copy_is_complete(c) || e == NULL || c->round->pairing != e->pairing || is_doomed(d, c)) {
+    report->idle = c->role == ROLE_PRIMARY && !c->sealed && d->move == 0;
+    if (copy_whole_volumes(c) == 0 || e == NULL || c->round->pairing != e->pairing ||
+        is_doomed(d, c)) {
         return;
     }
     report->time_ms = c->round->time_ms;

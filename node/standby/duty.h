@@ -26,6 +26,7 @@ struct duty_facts {
     const Fly__V1__StandbyCopy *copy; /* NULL: the host has none */
     bool quorum;                      /* changes of this record go through etcd */
     bool synced;                      /* the node has compared its records with the live peers' */
+    bool regroups;                    /* the entry has other volumes than the copy */
     int64_t now_ms;                   /* by the boot clock */
     int64_t wall_ms;
 };
@@ -73,6 +74,7 @@ enum duty_step {
     DUTY_RELEASE,
     DUTY_RETIRE,
     DUTY_DROP,
+    DUTY_REGROUP,
 };
 
 /* Call it whenever the facts may have changed, also during a step. */
@@ -108,7 +110,7 @@ bool duty_admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *ro
 /* Fills in what the record and the copy show. `present`: VMs could mount the volumes here. */
 void duty_answer(const struct duty *duty, const struct duty_facts *facts, uint32_t asker,
                  bool present, Fly__V1__StandbyExchangeReply *reply);
-/* Fills in all but `id` and `failure`. */
+/* Fills in what the coordinator's decisions need, except `id`, `failure` and `volumes`. */
 void duty_report(const struct duty *duty, const struct duty_facts *facts,
                  Fly__V1__StandbyReport *report);
 

@@ -110,6 +110,10 @@ ci=$(flyrpc token create --state "$tmp/a/state" --subject ci --scope "$scopes")
 FLYRPC_TOKEN=$ci change 403 POST /v1/apps/shop/stop
 expect_json '.exit_code == 77'
 change 200 POST /v1/apps/shop/collaborators --json '{"add":["ci"]}'
+change 200 POST /v1/apps/shop/protection --json '{"enabled":true}'
+FLYRPC_TOKEN=$ci change 403 POST /v1/apps/shop/protection --json '{"enabled":false}'
+expect_json '.exit_code == 77'
+change 200 POST /v1/apps/shop/protection --json '{"enabled":false}'
 FLYRPC_TOKEN=$ci
 change 200 POST /v1/apps/shop/secrets --json '{"set":{"OTHER":"hunter2 again"}}'
 sed -i '1a os.environ["CODE"] = "new"' "$tmp/shop/app.py"

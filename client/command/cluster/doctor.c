@@ -20,12 +20,12 @@
 #include "client/command/backup/backup_findings.h"
 #include "client/command/cluster/doctor_nodes.h"
 #include "client/command/cluster/doctor_notify.h"
+#include "client/command/cluster/doctor_standby.h"
 #include "client/command/cluster/doctor_trash.h"
 #include "client/command/domains/domain_findings.h"
 #include "client/lib/config/own_node.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
-#include "fly/v1/standby.rpc.h"
 #include "proto/auth/token_chain.h"
 #include "proto/base/check.h"
 #include "proto/base/disk_space.h"
@@ -223,34 +223,6 @@ static void look_at_volumes(struct doctor *d)
     rpc_reply_fini(&reply);
 }
 
-/* The app stays healthy without its standby, so no other check notices. */
-static void look_at_standbys(struct doctor *d)
-{
-    const Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    char fix[DOCTOR_TEXT_SIZE];
-    const Fly__V1__ListStandbysReply *found =
-        command_try(d->command, &rpc_standby_list, &request.base, &reply, NULL) == FLY_OK
-            ? (const Fly__V1__ListStandbysReply *)reply.message
-            : NULL;
-
-    for (size_t i = 0; found != NULL && i < found->n_groups; i++) {
-        const Fly__V1__VolumeGroup *g = found->groups[i];
-        const bool is_silent = strcmp(g->state, "unknown") == 0;
-        if (g->n_volumes == 0 || !g->reachable || (!is_silent && strcmp(g->state, "behind") != 0)) {
-            continue;
-        }
-        (void)snprintf(
-            fix, sizeof fix, "%s, or choose another host: flyrpc volume standby %.63s --to MACHINE",
-            is_silent ? "start the standby's host" : "see flyrpc volume list", g->volumes[0]);
-        doctor_put(d, "volumes",
-                   doctor_text(d, "the standby of volume %.63s of %.63s is %s", g->volumes[0],
-                               g->owner, is_silent ? "unreachable" : "behind"),
-                   fix);
-    }
-    rpc_reply_fini(&reply);
-}
-
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -263,6 +235,7 @@ static void look_at_apps(struct doctor *d)
     }
     if (d->wrong > before || list.missing[0] != '\0') {
         leave_apps_unknown(d);
+        doctor_unknown(d, "standby:");
     }
     if (list.missing[0] != '\0') {
         doctor_put(d, "apps",
@@ -272,6 +245,7 @@ static void look_at_apps(struct doctor *d)
     }
     for (size_t i = 0; i < list.count; i++) {
         look_at_app(d, list.apps[i]);
+        doctor_check_protection(d, list.apps[i]);
     }
     if (d->wrong == before) {
         doctor_put(d, "apps",
@@ -329,12 +303,13 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
         leave_apps_unknown(d);
         doctor_unknown(d, "disk:");
         doctor_unknown(d, "backup:");
+        doctor_unknown(d, "standby:");
     } else {
         look_at_runtimes(d);
         look_at_apps(d);
         look_at_volumes(d);
         doctor_check_trash(d, now_ms);
-        look_at_standbys(d);
+        doctor_check_standbys(d);
         backup_findings(d->command, put_backup_finding, d);
     }
     domain_findings(d->command, put_domain_finding, d);

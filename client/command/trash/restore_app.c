@@ -157,6 +157,7 @@ static int want_release(struct revival *r)
     t->processes[0].external_count = release->n_external_volumes;
     t->failover = release->failover;
     t->failover_s = release->failover_s;
+    t->protection = r->app->protection;
     (void)snprintf(t->what, sizeof t->what, "restored from the trash");
     return EXIT_DONE;
 }
@@ -258,7 +259,7 @@ static void say_what_is_left_out(const struct revival *r)
         command_say(command, "the app no longer follows %s: deploy it with --follow again",
                     r->app->follow->url);
     }
-    if (r->app->had_standby) {
+    if (r->app->had_standby && r->app->protection == NULL) {
         command_say(command, "its volumes have no standby any more: see `flyrpc volume standby`");
     }
 }

@@ -1,5 +1,6 @@
 #include "client/lib/output/shape_app.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "client/lib/output/app_state.h"
@@ -210,6 +211,13 @@ static json_t *follow_of(const Fly__V1__AppFollow *follow)
                      text_or_null(follow->commit), "failure", text_or_null(follow->failure));
 }
 
+static json_t *protection_of(const Fly__V1__AppProtection *p)
+{
+    return p == NULL ? json_null()
+                     : json_pack("{s:o,s:o,s:b}", "interval_ms", number(p->interval_ms),
+                                 "failover_s", number(p->failover_s), "paused", p->paused);
+}
+
 /* `status` may be NULL. */
 static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *status)
 {
@@ -222,15 +230,15 @@ static json_t *record_of(const Fly__V1__App *app, const Fly__V1__AppStatus *stat
     const Fly__V1__AppRelease *release =
         shape_app_release(app) != NULL ? shape_app_release(app) : &none;
     return json_pack(
-        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o}", "name", shape_text(app->name),
-        "owner", shape_text(app->owner), "release", number(release->number), "revision",
-        number(app->revision), "stopped", app->stopped, "source", text_or_null(release->source),
-        "region", text_or_null(release->region), "failover",
+        "{s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:s?,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "name",
+        shape_text(app->name), "owner", shape_text(app->owner), "release", number(release->number),
+        "revision", number(app->revision), "stopped", app->stopped, "source",
+        text_or_null(release->source), "region", text_or_null(release->region), "failover",
         release->n_processes > 0 ? NAME_OF(failovers, release->failover) : NULL, "failover_s",
         release->failover_s != 0 ? number(release->failover_s) : json_null(), "processes",
         processes_of(release, status), "schedules", schedules_of(release), "rollout",
         rollout_of(app->rollout), "collaborators", texts(app->collaborators, app->n_collaborators),
-        "follow", follow_of(app->follow));
+        "follow", follow_of(app->follow), "protection", protection_of(app->protection));
 }
 
 static json_t *url_of(const Fly__V1__AppStatus *status)
@@ -265,9 +273,40 @@ static json_t *problems_of(const Fly__V1__AppHealth *health)
     return array;
 }
 
+const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t size)
+{
+    const Fly__V1__AppProtection *p = app->protection;
+
+    if (p == NULL) {
+        return "off";
+    }
+    (void)snprintf(out, size, "%s: a copy every %g s, failover after %u s",
+                   p->paused ? "paused until the next start or deploy" : "on",
+                   p->interval_ms / 1000.0, p->failover_s);
+    return out;
+}
+
+const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size)
+{
+    if (status->survival == NULL || status->survival->survives) {
+        return status->survival != NULL ? "yes" : "";
+    }
+    (void)snprintf(out, size, "no: %s", status->survival->cause);
+    return out;
+}
+
+static json_t *survival_of(const Fly__V1__AppSurvival *s)
+{
+    return s == NULL ? json_null()
+                     : json_pack("{s:b,s:o,s:o,s:o}", "survives", s->survives, "cause",
+                                 text_or_null(s->cause), "activity", text_or_null(s->activity),
+                                 "note", text_or_null(s->note));
+}
+
 json_t *shape_app_summary(const Fly__V1__AppStatus *status)
 {
-    return merge(merge(record_of(status->app, status),
+    return merge(merge(merge(record_of(status->app, status),
+                             json_pack("{s:o}", "host_loss", survival_of(status->survival))),
                        shape_address(status, shape_app_release(status->app))),
                  json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:b,s:o,s:o,s:o,s:o}", "state",
                            shape_text(status->state), "desired", number(status->desired), "healthy",

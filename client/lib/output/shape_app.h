@@ -14,6 +14,10 @@
 json_t *shape_app_summary(const Fly__V1__AppStatus *status);
 /* The summary with `replicas`, `history` and `superseded`. */
 json_t *shape_app_status(const Fly__V1__AppStatus *status);
+/* These two return `out` or a constant. Whether the app survives the loss of a host is "yes",
+ * "no: CAUSE", or empty if the edge does not tell. */
+const char *shape_app_protection_text(const Fly__V1__App *app, char *out, size_t size);
+const char *shape_app_survival_text(const Fly__V1__AppStatus *status, char *out, size_t size);
 /* An element of `flyrpc ps --json`. */
 json_t *shape_app_replica(const Fly__V1__AppReplica *replica);
 json_t *shape_app_event(const Fly__V1__AppEvent *event);

@@ -11,15 +11,24 @@ static json_t *optional_text(const char *text)
 static json_t *shape_copy(const Fly__V1__VolumeCopy *copy)
 {
     char time[FLY_TIME_TEXT_SIZE] = "";
+    char expires[FLY_TIME_TEXT_SIZE] = "";
+    json_t *lacks = json_array();
 
     if (copy->time_ms != 0) {
         fly_time_format(copy->time_ms, time);
     }
-    return json_pack("{s:o, s:b, s:o, s:o, s:I, s:I, s:o}", "machine", shape_text(copy->machine),
-                     "old", (int)copy->old, "time", optional_text(time), "age_ms",
-                     copy->time_ms != 0 ? json_integer(copy->age_ms) : json_null(), "percent",
-                     (json_int_t)copy->percent, "size_bytes", (json_int_t)copy->size_bytes,
-                     "directory", shape_text(copy->directory));
+    if (copy->expires_ms != 0) {
+        fly_time_format(copy->expires_ms, expires);
+    }
+    for (size_t i = 0; i < copy->n_lacks; i++) {
+        (void)json_array_append_new(lacks, shape_text(copy->lacks[i]));
+    }
+    return json_pack("{s:o, s:b, s:o, s:o, s:I, s:I, s:o, s:o, s:o}", "machine",
+                     shape_text(copy->machine), "old", (int)copy->old, "time", optional_text(time),
+                     "age_ms", copy->time_ms != 0 ? json_integer(copy->age_ms) : json_null(),
+                     "percent", (json_int_t)copy->percent, "size_bytes",
+                     (json_int_t)copy->size_bytes, "directory", shape_text(copy->directory),
+                     "lacks", lacks, "expires", optional_text(expires));
 }
 
 json_t *shape_volume_copies(Fly__V1__VolumeCopy *const *copies, size_t count)

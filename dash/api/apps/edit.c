@@ -213,7 +213,8 @@ static void on_watched(struct edit *edit, const struct task *task)
         status->app->generation > edit->generation ||
         (status->app->generation == edit->generation && status->app->revision >= edit->revision);
     const bool settled =
-        current && (status->settled || change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS);
+        current && (status->settled || change == FLY__V1__APP_CHANGE__APP_CHANGE_COLLABORATORS ||
+                    change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT);
     describe(status, line);
     if (settled && (!starts || status->healthy >= status->desired)) {
         for (size_t i = 0; i < status->n_unreachable; i++) {

@@ -3,6 +3,7 @@
 #include "dash/api/apps/deploys.h"
 #include "proto/base/check.h"
 #include "proto/base/reservation.h"
+#include "proto/model/failover.h"
 
 static Fly__V1__ChangeAppRequest request_for(const char *app, Fly__V1__AppChange change)
 {
@@ -48,6 +49,31 @@ void api_destroy_app(struct api *api, struct http_call *call, const char *rest)
 
     if (body != NULL) {
         request.purge = json_is_true(json_object_get(body, "purge"));
+        changes_edit(api, call, &request);
+    }
+    json_decref(body);
+}
+
+void api_protect_app(struct api *api, struct http_call *call, const char *rest)
+{
+    static const struct input_field fields[] = {
+        {"enabled", .type = INPUT_BOOLEAN},
+        {"interval_ms", INPUT_NUMBER, 1000, 86400000},
+        {"failover_s", INPUT_NUMBER, FAILOVER_MIN_S, FAILOVER_MAX_S}};
+    Fly__V1__ChangeAppRequest request = request_for(rest, FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT);
+    Fly__V1__AppProtection protection = FLY__V1__APP_PROTECTION__INIT;
+    json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));
+
+    if (body == NULL) {
+        return;
+    }
+    protection.interval_ms = (uint32_t)input_number(body, "interval_ms");
+    protection.failover_s = (uint32_t)input_number(body, "failover_s");
+    request.protection = json_is_true(json_object_get(body, "enabled")) ? &protection : NULL;
+    if (!input_has(body, "enabled") || (request.protection == NULL && json_object_size(body) > 1)) {
+        api_refuse_input(call, "for example {\"enabled\":true}",
+                         "the body must have enabled, and other fields only if it is true");
+    } else {
         changes_edit(api, call, &request);
     }
     json_decref(body);

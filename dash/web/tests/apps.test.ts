@@ -25,6 +25,15 @@ test('only a web address becomes a link', () => {
   expect(appOf({ ...running, port: 2, published: [{ port: 53, protocol: 'udp' }] }).ports).toBe('port 2, publishes 53/udp')
 })
 
+test('an app says whether it survives the loss of a host', () => {
+  const lost = { host_loss: { survives: false, cause: 'volume a has no standby', note: null } }
+  expect(appOf(running).hostLoss).toBe('')
+  expect(appOf({ ...running, host_loss: { survives: true } }).hostLoss).toBe('Survives the loss of a host.')
+  expect(appOf({ ...running, ...lost }).hostLoss).toContain('has no standby')
+  expect(appOf({ ...running, ...lost }).exposed).toBe(false)
+  expect(appOf({ ...running, ...lost, protection: {} }).exposed).toBe(true)
+})
+
 test('apps that need attention come first', () => {
   const list = [{ name: 'b' }, { name: 'd', state: 'failed' }, { name: 'a', state: 'stopped' }, { name: 'c', state: 'unknown' }]
   expect(appsOf({ list: list.map((one) => ({ ...running, ...one })) }).map((app) => app.name)).toEqual(['d', 'c', 'a', 'b'])

@@ -5,6 +5,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/decide/change_parts.h"
+#include "node/apps/decide/change_protect.h"
 #include "node/apps/decide/change_standby.h"
 #include "node/apps/decide/rollout.h"
 #include "node/apps/services/stop_order.h"
@@ -161,6 +162,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE] = {unmanage, true, false, true},
     [FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY] = {change_standby, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_SUMMARY] = {change_summary, false, false, false},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT] = {change_protect, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
 };
@@ -261,6 +263,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
         !rule->apply(&c)) {
         return false;
     }
+    change_resume_protection(&c);
     if (app_change_is_step(q)) {
         draft_sign_step(d, v->step_id);
     } else {

@@ -4,6 +4,7 @@
  * Also sends processes to the host on which a restore has put their volumes.
  */
 #include "node/apps/decide/change_parts.h"
+#include "node/apps/decide/change_protect.h"
 #include "node/apps/decide/rollout.h"
 #include "node/apps/services/services.h"
 #include "node/apps/services/volume_group.h"
@@ -26,6 +27,12 @@ static void take_settings(const struct change *c, bool existed)
         d->collaborators[i] = saved->collaborators[i];
     }
     d->app.n_collaborators = saved->n_collaborators;
+    if (saved->protection != NULL && c->v->may_regroup &&
+        change_times_are_valid(saved->protection->interval_ms, saved->protection->failover_s) &&
+        saved->protection->interval_ms != 0 && saved->protection->failover_s != 0) {
+        d->protection = *saved->protection;
+        d->app.protection = &d->protection;
+    }
     d->app.follow = NULL;
     if (saved->follow != NULL) {
         d->follow = *saved->follow;

@@ -2,7 +2,10 @@
 
 #include <string.h>
 
+#include "node/apps/decide/change_protect.h"
 #include "node/apps/standby/groups.h"
+#include "node/apps/standby/hosts.h"
+#include "node/apps/standby/regroup.h"
 #include "node/apps/standby/standbys.h"
 #include "node/standby/entry.h"
 #include "proto/model/failover.h"
@@ -36,75 +39,15 @@ static const struct app_host *find_host(const struct change *c, const char *name
     return NULL;
 }
 
-/* Completes "host H …"; NULL: the host could run the group's processes. */
-static const char *obstacle(const struct change *c, const Fly__V1__AppStandby *entry,
-                            const struct app_host *host, bool needs_capacity)
-{
-    const Fly__V1__AppRelease *release = app_target(&c->d->app);
-    const Fly__V1__AppHostReport *up = host->up;
-    uint64_t millicores = 0;
-    uint64_t memory_bytes = 0;
-
-    if (up == NULL) {
-        return "is unreachable";
-    }
-    if (up->cordoned || up->evacuating) {
-        return "is cordoned or shutting down";
-    }
-    if (place_region_rank(release->region, up->region) == PLACE_NO_REGION ||
-        (c->caller->region[0] != '\0' && strcmp(c->caller->region, up->region) != 0)) {
-        return "is outside the app's regions";
-    }
-    for (size_t i = 0; i < release->n_processes; i++) {
-        Fly__V1__AppProcess p = *release->processes[i];
-        if (!groups_include(entry, &p)) {
-            continue;
-        }
-        if (p.arch[0] != '\0' && strcmp(p.arch, up->arch) != 0) {
-            return "has another architecture";
-        }
-        millicores += (uint64_t)RESERVED_PB(&p).millicores * p.count;
-        memory_bytes += RESERVED_PB(&p).memory_bytes * p.count;
-        p.slice = 0;
-        if (needs_capacity && p.count > 0 && !place_fits(&c->d->app, c->v, &p, host)) {
-            return "has no capacity for the app, or cannot run it";
-        }
-    }
-    return needs_capacity &&
-                   (millicores > up->millicores_free || memory_bytes > up->memory_free_bytes)
-               ? "has no capacity for the app"
-               : NULL;
-}
-
-/* The present standby's host if it is suitable, and otherwise the one with the most free memory. */
-static const struct app_host *best_host(const struct change *c, const Fly__V1__AppStandby *entry,
-                                        bool needs_capacity)
-{
-    const struct app_host *best = NULL;
-
-    for (size_t i = 0; i < c->v->host_count; i++) {
-        const struct app_host *host = &c->v->hosts[i];
-        if (host->slice == entry->primary || obstacle(c, entry, host, needs_capacity) != NULL) {
-            continue;
-        }
-        if (host->slice == entry->standby) {
-            return host;
-        }
-        if (best == NULL || host->up->memory_free_bytes > best->up->memory_free_bytes) {
-            best = host;
-        }
-    }
-    return best;
-}
-
 /* NULL after a refusal. */
 static const struct app_host *choose_host(const struct change *c, const Fly__V1__AppStandby *entry,
                                           const char *name, bool needs_capacity)
 {
+    const struct host_search search = {&c->d->app, c->v, entry, c->caller->region, needs_capacity};
     const char *volume = c->q->standby->volume;
 
     if (name[0] == '\0') {
-        const struct app_host *best = best_host(c, entry, needs_capacity);
+        const struct app_host *best = hosts_best(&search);
         if (best == NULL) {
             (void)app_refuse(c->refusal, FLY_RESOURCE_EXHAUSTED,
                              FLY__V1__REASON__REASON_REGION_FULL,
@@ -116,7 +59,7 @@ static const struct app_host *choose_host(const struct change *c, const Fly__V1_
     const struct app_host *host = find_host(c, name);
     const char *why = host == NULL                    ? NULL
                       : host->slice == entry->primary ? "already has it"
-                                                      : obstacle(c, entry, host, needs_capacity);
+                                                      : hosts_obstacle(&search, host);
     if (why != NULL) {
         (void)REFUSE(c, NULL, "volume '%s' cannot go to host %s, which %s", volume, host->name,
                      why);
@@ -126,32 +69,47 @@ static const struct app_host *choose_host(const struct change *c, const Fly__V1_
 
 /* --- the entry --- */
 
-static bool describes(const Fly__V1__AppStandby *entry, const struct volume_names *group)
+static bool refuse_as_busy(const struct change *c, const Fly__V1__AppStandby *entry)
 {
-    bool same = entry->primary == group->slice && entry->n_volumes == group->count;
-
-    for (size_t i = 0; same && i < group->count; i++) {
-        same = app_names_include(entry->volumes, entry->n_volumes, group->names[i]);
-    }
-    return same;
+    return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY, "try again",
+                      "the standby of volume '%s' is being changed", entry->volumes[0]);
 }
 
-/* Makes room by forgetting the oldest entry without a standby. NULL: every entry has one. */
-static Fly__V1__AppStandby *add_entry(struct app_draft *d)
+/* The standby that new volumes join, so that all are copied at one moment. NULL: they get their
+ * own, because the request contradicts that standby, or they may not exist yet. */
+static Fly__V1__AppStandby *entry_to_join(const struct change *c, const struct volume_names *group)
 {
-    size_t *count = &d->app.n_standbys;
+    const Fly__V1__StandbyChange *q = c->q->standby;
+    const Fly__V1__AppRelease *release = c->d->app.current;
+    Fly__V1__AppStandby *entry = regroup_entry_on(c->d, group->slice);
+    bool joins = q->action == ACTION(ON) && c->v->may_regroup && entry != NULL &&
+                 view_host(c->v, group->slice)->up != NULL &&
+                 entry->n_volumes + group->count <= STANDBY_VOLUMES_MAX &&
+                 !(q->no_failover && entry->failover_s != 0) &&
+                 (q->machine[0] == '\0' || has_name(view_host(c->v, entry->standby), q->machine));
 
-    for (size_t i = 0; *count == APP_STANDBYS_MAX && i < APP_STANDBYS_MAX; i++) {
-        if (d->standbys[i].standby == 0) {
-            --*count;
-            memmove(&d->standbys[i], &d->standbys[i + 1], (*count - i) * sizeof d->standbys[0]);
+    for (size_t i = 0; joins && i < group->count; i++) {
+        joins = false;
+        for (size_t k = 0; !joins && k < release->n_processes; k++) {
+            const Fly__V1__AppProcess *p = release->processes[k];
+            joins = app_names_include(p->volumes, p->n_volumes, group->names[i]) &&
+                    regroup_has_run(c->v, p);
         }
     }
-    if (*count == APP_STANDBYS_MAX) {
-        return NULL;
+    return joins ? entry : NULL;
+}
+
+static bool join(const struct change *c, Fly__V1__AppStandby *entry,
+                 const struct volume_names *group)
+{
+    struct volume_names all = {.count = 0};
+
+    for (size_t i = 0; i < entry->n_volumes + group->count; i++) {
+        (void)groups_add_name(&all, i < entry->n_volumes ? entry->volumes[i]
+                                                         : group->names[i - entry->n_volumes]);
     }
-    d->standby_pointers[*count] = &d->standbys[*count];
-    return &d->standbys[(*count)++];
+    return (regroup_is_safe(&c->d->app, c->v, entry) && regroup_set(c->d, entry, &all)) ||
+           refuse_as_busy(c, entry);
 }
 
 /* NULL after a refusal. */
@@ -172,28 +130,20 @@ static Fly__V1__AppStandby *entry_for(const struct change *c)
             d->app.name, volume, STANDBY_VOLUMES_MAX);
         return NULL;
     }
-    if (entry != NULL && describes(entry, &group)) {
-        return entry;
-    }
     for (size_t i = 0; i < group.count; i++) {
-        const Fly__V1__AppStandby *other = groups_entry_of(&d->app, group.names[i]);
-        if (other != NULL && other->standby != 0) {
+        if (groups_cover(&d->app, group.names[i])) {
             (void)REFUSE(c, NULL, "volume '%s' already has a standby", group.names[i]);
             return NULL;
         }
     }
-    entry = add_entry(d);
+    entry = entry_to_join(c, &group);
+    if (entry != NULL) {
+        return join(c, entry, &group) ? entry : NULL;
+    }
+    entry = regroup_open(d, c->v, &group);
     if (entry == NULL) {
         (void)REFUSE(c, NULL, "an app is limited to %d standbys", APP_STANDBYS_MAX);
-        return NULL;
     }
-    memcpy((void *)d->standby_volumes, (const void *)group.names, group.count * sizeof(char *));
-    *entry = (Fly__V1__AppStandby)FLY__V1__APP_STANDBY__INIT;
-    entry->id = c->v->step_id;
-    entry->volumes = d->standby_volumes;
-    entry->n_volumes = group.count;
-    entry->epoch = 1;
-    entry->primary = group.slice;
     return entry;
 }
 
@@ -218,6 +168,18 @@ static bool is_settled(const struct change *c, const Fly__V1__AppStandby *entry)
                       "%s is being deployed", c->d->app.name);
 }
 
+/* A volume that joins a group does not weaken the protection of the others. */
+static uint32_t interval_for(const struct change *c, const Fly__V1__AppStandby *entry)
+{
+    const uint32_t given = c->q->standby->interval_ms;
+    const bool joined = entry->volumes == c->d->standby_volumes;
+
+    if (entry->interval_ms == 0) {
+        return given != 0 ? given : STANDBY_INTERVAL_MS;
+    }
+    return given == 0 || (joined && given > entry->interval_ms) ? entry->interval_ms : given;
+}
+
 static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
 {
     const Fly__V1__StandbyChange *q = c->q->standby;
@@ -225,9 +187,10 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     /* a change of settings does not replace a standby whose host is only away */
     const bool stays = q->machine[0] == '\0' && entry->standby != 0 && present->up == NULL &&
                        (q->interval_ms != 0 || q->failover_s != 0 || q->no_failover);
-    const struct app_host *host = stays                   ? present
-                                  : q->machine[0] == '\0' ? best_host(c, entry, true)
-                                                          : NULL;
+    const struct app_host *host =
+        stays                   ? present
+        : q->machine[0] == '\0' ? hosts_for_standby(&c->d->app, c->v, entry, c->caller->region)
+                                : NULL;
 
     if (!is_settled(c, entry)) {
         return false;
@@ -239,17 +202,42 @@ static bool turn_on(const struct change *c, Fly__V1__AppStandby *entry)
     const uint32_t failover_s = q->no_failover       ? 0
                                 : q->failover_s != 0 ? q->failover_s
                                                      : entry->failover_s;
+    if (failover_s == 0 && entry->failover_s != 0 && !change_may_unprotect(c)) {
+        return false;
+    }
+    c->d->protection.paused = c->d->protection.paused || q->no_failover;
     entry->armed = entry->armed && failover_s == entry->failover_s;
     entry->failover_s = failover_s;
     entry->fence = 0;
     entry->failure = "";
     entry_pair(entry, stays ? entry->standby : host->slice, c->v->step_id);
-    entry->interval_ms = q->interval_ms != 0       ? q->interval_ms
-                         : entry->interval_ms != 0 ? entry->interval_ms
-                                                   : STANDBY_INTERVAL_MS;
+    entry->interval_ms = interval_for(c, entry);
     NOTE(c, SETTINGS, "put a standby of volume %s on %s, %s failover", q->volume, host->name,
          failover_s != 0 ? "with" : "without");
     return true;
+}
+
+/* Lists what keeps its standby without the volume and those that share a process with it. Returns
+ * whether the release uses one of them. */
+static bool find_remaining(const struct change *c, const Fly__V1__AppStandby *entry,
+                           struct volume_names *out)
+{
+    const Fly__V1__AppRelease *release = c->d->app.current;
+    const char *volume = c->q->standby->volume;
+    struct volume_names leaving;
+    struct volume_names other;
+    bool used = false;
+
+    (void)groups_find(release, volume, &leaving);
+    out->count = 0;
+    for (size_t i = 0; i < entry->n_volumes; i++) {
+        char *name = entry->volumes[i];
+        if (strcmp(name, volume) != 0 && !app_names_include(leaving.names, leaving.count, name)) {
+            (void)groups_add_name(out, name);
+            used = used || groups_find(release, name, &other);
+        }
+    }
+    return used;
 }
 
 static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
@@ -257,10 +245,18 @@ static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
     if (entry->standby == 0 && entry->failure[0] == '\0') {
         return REFUSE(c, NULL, "volume '%s' has no standby", c->q->standby->volume);
     }
-    if (!is_settled(c, entry)) {
+    if (!change_may_unprotect(c) || !is_settled(c, entry)) {
         return false;
     }
-    entry_turn_off(entry);
+    struct volume_names names;
+    if (!c->v->may_regroup || entry->standby == 0 || view_host(c->v, entry->primary)->up == NULL ||
+        !find_remaining(c, entry, &names)) {
+        entry_turn_off(entry);
+    } else if (!regroup_is_safe(&c->d->app, c->v, entry) || !regroup_set(c->d, entry, &names)) {
+        return refuse_as_busy(c, entry);
+    }
+    c->d->protection.paused =
+        c->d->protection.paused || groups_find(c->d->app.current, c->q->standby->volume, &names);
     NOTE(c, SETTINGS, "removed the standby of volume %s", c->q->standby->volume);
     return true;
 }
@@ -268,9 +264,14 @@ static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
 static bool move_to(const struct change *c, Fly__V1__AppStandby *entry, const char *name)
 {
     const struct app_host *host = is_settled(c, entry) ? choose_host(c, entry, name, true) : NULL;
+    const char *left = groups_left_behind(&c->d->app, entry, entry->n_volumes);
 
     if (host == NULL) {
         return false;
+    }
+    if (left != NULL) {
+        return REFUSE(c, "run `flyrpc protect` first", "volume '%s' has not joined the standby yet",
+                      left);
     }
     entry_pair(entry, host->slice, c->v->step_id);
     entry->move = c->v->step_id;
@@ -311,7 +312,8 @@ static bool promote(const struct change *c, Fly__V1__AppStandby *entry)
         return host != NULL && move_to(c, entry, host->name);
     }
     const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
-    if (host->up == NULL || report == NULL || !entry_can_promote(entry, report)) {
+    if (host->up == NULL || report == NULL || !entry_can_promote(entry, report) ||
+        groups_copied(entry, report) == 0) {
         return REFUSE(
             c, "`flyrpc volume list` shows the copies", "host %s %s of volume '%s'", host->name,
             host->up == NULL ? "is unreachable, and may have a copy" : "has no complete copy",
@@ -328,17 +330,10 @@ static bool promote(const struct change *c, Fly__V1__AppStandby *entry)
                           q->volume);
     }
     entry_promote(entry, host->slice);
+    standbys_keep_copied(entry, report);
     standbys_repoint(c->d, entry);
     NOTE(c, MOVED, "promoted the standby of volume %s on %s", q->volume, host->name);
     return true;
-}
-
-static bool is_valid(const Fly__V1__StandbyChange *q)
-{
-    return (q->interval_ms == 0 || (q->interval_ms >= STANDBY_INTERVAL_MIN_MS &&
-                                    q->interval_ms <= STANDBY_INTERVAL_MAX_MS)) &&
-           (q->failover_s == 0 || (q->failover_s >= FAILOVER_MIN_S &&
-                                   q->failover_s <= FAILOVER_MAX_S && !q->no_failover));
 }
 
 bool change_standby(const struct change *c)
@@ -350,7 +345,8 @@ bool change_standby(const struct change *c)
     const Fly__V1__StandbyChange *q = c->q->standby;
 
     if (q == NULL || q->action == ACTION(NONE) || (unsigned)q->action > ACTION(PROMOTE) ||
-        !is_valid(q)) {
+        !change_times_are_valid(q->interval_ms, q->failover_s) ||
+        (q->failover_s != 0 && q->no_failover)) {
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                           NULL,
                           "a standby needs a known action, an interval from 1s to 24h, and a "
@@ -359,54 +355,4 @@ bool change_standby(const struct change *c)
     }
     Fly__V1__AppStandby *entry = entry_for(c);
     return entry != NULL && actions[q->action](c, entry);
-}
-
-static bool spares(const struct change *c, const Fly__V1__AppStandby *entry,
-                   const Fly__V1__AppProcess *p)
-{
-    for (size_t i = 0; p != NULL && groups_include(entry, p) && i < p->n_volumes; i++) {
-        if (!app_names_include(entry->volumes, entry->n_volumes, p->volumes[i])) {
-            return REFUSE(c, "run `flyrpc volume standby NAME --off`, deploy, and turn it on again",
-                          "the standby of volume '%s' does not include the new volume '%s'",
-                          entry->volumes[0], p->volumes[i]);
-        }
-    }
-    return true;
-}
-
-/* Without the app, nobody could promote the only copy that is left. */
-static bool may_destroy(const struct change *c)
-{
-    for (size_t i = 0; i < c->d->app.n_standbys; i++) {
-        const Fly__V1__AppStandby *entry = c->d->app.standbys[i];
-        const Fly__V1__StandbyReport *report =
-            entry->standby != 0 ? standbys_report(view_host(c->v, entry->standby), entry->id)
-                                : NULL;
-        if (view_host(c->v, entry->primary)->up == NULL && report != NULL &&
-            entry_can_promote(entry, report)) {
-            return REFUSE(c, "run `flyrpc volume promote` first, or start the volume's host",
-                          "only the standby of volume '%s' is reachable", entry->volumes[0]);
-        }
-    }
-    return true;
-}
-
-bool change_spares_standbys(const struct change *c)
-{
-    const Fly__V1__AppRollout *rollout = c->q->rollout;
-    const bool deploys = c->q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
-    bool ok = c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY || may_destroy(c);
-
-    for (size_t i = 0; deploys && ok && i < c->d->app.n_standbys; i++) {
-        const Fly__V1__AppStandby *entry = c->d->app.standbys[i];
-        if (entry->move != 0) {
-            return REFUSE(c, "wait, or run `flyrpc volume move --cancel`", "volume '%s' is moving",
-                          entry->volumes[0]);
-        }
-        ok = entry->standby == 0 || spares(c, entry, rollout->command);
-        for (size_t k = 0; ok && entry->standby != 0 && k < rollout->release->n_processes; k++) {
-            ok = spares(c, entry, rollout->release->processes[k]);
-        }
-    }
-    return ok;
 }

@@ -6,9 +6,7 @@
 
 #include "node/apps/decide/change_parts.h"
 
-/* These return false after a refusal. */
+/* False after a refusal. */
 bool change_standby(const struct change *c);
-/* A deploy must not begin during a move, or give a process a volume that its standby lacks. */
-bool change_spares_standbys(const struct change *c);
 
 #endif

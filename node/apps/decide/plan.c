@@ -5,6 +5,7 @@
 #include "node/apps/services/services.h"
 #include "node/apps/services/stop_order.h"
 #include "node/apps/slots.h"
+#include "node/apps/standby/protection.h"
 #include "node/apps/standby/standbys.h"
 
 static bool slot_is_steady(const Fly__V1__App *app, const struct app_view *v,
@@ -48,7 +49,7 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
         return app->stop_depth == 0;
     }
     if (app->rollout != NULL || app->unmanaged || services_wait(app) ||
-        !standbys_are_steady(app, v)) {
+        !standbys_are_steady(app, v) || !protection_is_steady(app, v)) {
         return false;
     }
     for (size_t i = 0; i < app->n_slots; i++) {
@@ -63,6 +64,18 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
         }
     }
     return keepers_are_steady(app, v);
+}
+
+/* In a failover, a replaced service starts after the dependencies that were lost with it. */
+static void repair(struct app_draft *d, const struct app_view *v, Fly__V1__AppProcess *p)
+{
+    const uint32_t lost = app_slots(&d->app, p, 0, SLOTS_LOST);
+
+    (void)slots_repair(d, v, p, slots_patience_ms(&d->app, p));
+    if (app_fails_over(&d->app) && app_slots(&d->app, p, 0, SLOTS_LOST) > lost &&
+        view_healthy(v, p, 0) == 0) {
+        services_hold(d, p);
+    }
 }
 
 bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *timers)
@@ -81,11 +94,12 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
         for (size_t i = 0; app->current != NULL && i < app->current->n_processes; i++) {
             Fly__V1__AppProcess *p = &d->current.processes[i];
             if (!slots_displaced(app, p)) {
-                (void)slots_repair(d, v, p, slots_patience_ms(app, p));
+                repair(d, v, p);
             }
         }
         if (app_exists(app)) {
             slots_choose_keepers(d, v);
+            protection_plan(d, v, NULL, 0);
         }
     }
     if (d->changed) {

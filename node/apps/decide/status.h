@@ -5,6 +5,7 @@
 #define FLY_NODE_APPS_DECIDE_STATUS_H
 
 #include "node/apps/health/health.h"
+#include "node/apps/standby/survival.h"
 #include "node/apps/view.h"
 
 enum { APP_UNREACHABLE_MAX = 32 };
@@ -17,6 +18,7 @@ struct app_status {
     char causes[APP_PROCESSES_MAX + 1][2 * APP_TEXT_SIZE];
     char *unreachable[APP_UNREACHABLE_MAX];
     struct app_health health;
+    struct app_survival survival;
 };
 
 /* Also sets `process` in the view's replicas. */

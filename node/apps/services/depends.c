@@ -253,13 +253,29 @@ static uint32_t quorum_of(const Fly__V1__App *app, const struct app_view *v,
     return slots > 0 ? slots : 1;
 }
 
+/* A service without volumes that cannot leave its lost host must not hold up a failover. */
+static bool is_stranded(const Fly__V1__App *app, const struct app_view *v,
+                        const Fly__V1__AppProcess *p)
+{
+    if (!app_fails_over(app) || p->n_volumes > 0 || app_release_of(app, p) != app->current) {
+        return false;
+    }
+    uint32_t lost = 0;
+    for (size_t i = 0; i < v->host_count; i++) {
+        const struct app_host *host = &v->hosts[i];
+        lost += host->away_ms >= APP_HEAL_MS ? app_slots(app, p, host->slice, SLOTS_ACTIVE) : 0;
+    }
+    return lost >= p->count &&
+           (p->host_bound || app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF);
+}
+
 static struct depends_wait judge(const Fly__V1__App *app, const struct app_view *v,
                                  const Fly__V1__AppProcess *p, Fly__V1__ServiceCondition condition)
 {
     struct depends_wait wait = {.on = p, .condition = condition};
     const struct tally t = count_all(app, v, p);
     const uint32_t quorum = quorum_of(app, v, p);
-    bool met = p->count == 0 || p->stopped || p->completed;
+    bool met = p->count == 0 || p->stopped || p->completed || is_stranded(app, v, p);
 
     if (met || p->waiting) {
         wait.on = met ? NULL : p;

@@ -59,8 +59,8 @@ static const Fly__V1__AppProcess *find_barred(const struct group *g, const struc
     return NULL;
 }
 
-/* Higher is better: room for the whole group, then the region, the project's other services, the
- * stored release, and free memory. */
+/* Higher is better: room for the whole group, then the region, the project's other volumes, its
+ * other services, the stored release, and free memory. */
 static uint64_t rate(const struct group *g, const struct app_host *host)
 {
     const size_t before = g->d->app.n_slots;
@@ -69,7 +69,8 @@ static uint64_t rate(const struct group *g, const struct app_host *host)
 
     g->d->app.n_slots = before;
     const bool is_near = app_slots(&g->d->app, NULL, host->slice, SLOTS_RUNNING) > 0;
-    return (uint64_t)fits << 63 | (uint64_t)(PLACE_NO_REGION - rank) << 49 |
+    return (uint64_t)fits << 63 | (uint64_t)(PLACE_NO_REGION - rank) << 50 |
+           (uint64_t)(fits && place_has_volumes(&g->d->app, host->slice)) << 49 |
            (uint64_t)(fits && is_near) << 48 |
            (uint64_t)(fits && app_is_keeper(&g->d->app, host->slice)) << 47 |
            host->up->memory_free_bytes >> 10;

@@ -18,6 +18,16 @@ struct volume_names {
 bool groups_find(const Fly__V1__AppRelease *release, const char *volume, struct volume_names *out);
 /* The latest entry that names the volume; NULL: none does. */
 const Fly__V1__AppStandby *groups_entry_of(const Fly__V1__App *app, const char *volume);
+/* Whether an entry with a standby names the volume. */
+bool groups_cover(const Fly__V1__App *app, const char *volume);
+/* A volume that a running process would lose if only the entry's first `count` volumes went to
+ * another host with it; NULL: there is none. */
+const char *groups_left_behind(const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
+                               size_t count);
+/* How many of the entry's first volumes the reported copy has. */
+size_t groups_copied(const Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report);
+/* Adds a name unless the list has it. False: the list is full. */
+bool groups_add_name(struct volume_names *names, char *volume);
 /* NULL is allowed for the app, and returned if it has no such entry. */
 const Fly__V1__AppStandby *groups_entry(const Fly__V1__App *app, uint64_t id);
 bool groups_include(const Fly__V1__AppStandby *entry, const Fly__V1__AppProcess *p);

@@ -5,6 +5,7 @@
 
 #include "node/apps/services/services.h"
 #include "node/apps/standby/groups.h"
+#include "node/apps/standby/hosts.h"
 #include "node/standby/entry.h"
 
 #define ABANDONED "abandoned the move of volume %s: "
@@ -18,11 +19,33 @@ static bool is_away(const struct app_view *v, uint32_t slice)
     return host->away_ms > 0 || host->forgotten;
 }
 
+bool standbys_have_spare_host(const struct app_view *v, uint32_t primary)
+{
+    for (size_t i = 0; i < v->host_count; i++) {
+        if (v->hosts[i].slice != primary && !is_away(v, v->hosts[i].slice)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A node that has just started does not know the other members yet, so even a departed host gets a
+ * moment. */
+static bool needs_new_standby(const struct app_view *v, const Fly__V1__AppStandby *entry)
+{
+    const struct app_host *host = view_host(v, entry->standby);
+
+    return entry->interval_ms != 0 && entry->move == 0 && entry->fence == 0 &&
+           !is_away(v, entry->primary) && standbys_have_spare_host(v, entry->primary) &&
+           (host->forgotten || host->away_ms >= (host->departed ? APP_HEAL_MS : STANDBYS_LOST_MS));
+}
+
 bool standbys_are_steady(const Fly__V1__App *app, const struct app_view *v)
 {
     for (size_t i = 0; i < app->n_standbys; i++) {
         if (!entry_is_steady(app->standbys[i], is_away(v, app->standbys[i]->primary)) ||
-            !entry_suits_store(app->standbys[i], v->store)) {
+            !entry_suits_store(app->standbys[i], v->store) ||
+            needs_new_standby(v, app->standbys[i])) {
             return false;
         }
     }
@@ -86,6 +109,35 @@ static size_t recent_failures(const Fly__V1__App *app, const struct app_view *v,
     return count;
 }
 
+void standbys_keep_copied(Fly__V1__AppStandby *entry, const Fly__V1__StandbyReport *report)
+{
+    const size_t count = report != NULL ? groups_copied(entry, report) : 0;
+
+    entry->n_volumes = count > 0 ? count : entry->n_volumes;
+}
+
+bool standbys_need_consent(const Fly__V1__App *app, const Fly__V1__AppStandby *entry,
+                           const Fly__V1__StandbyReport *report)
+{
+    const size_t count = groups_copied(entry, report);
+
+    return report->stale || count == 0 || groups_left_behind(app, entry, count) != NULL;
+}
+
+static void replace_standby(struct app_draft *d, const struct app_view *v,
+                            Fly__V1__AppStandby *entry)
+{
+    const struct app_host *lost = view_host(v, entry->standby);
+    const struct app_host *host = hosts_for_standby(&d->app, v, entry, "");
+
+    if (host != NULL) {
+        entry_pair(entry, host->slice, v->step_id);
+        (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
+                          "put the standby of volume %s on %s, because host %s is gone",
+                          entry->volumes[0], host->name, lost->name);
+    }
+}
+
 /* A failover would lose the last interval, so a primary that shuts down hands over first. */
 static bool evacuates(const struct app_draft *d, const struct app_view *v,
                       const Fly__V1__AppStandby *entry)
@@ -97,24 +149,30 @@ static bool evacuates(const struct app_draft *d, const struct app_view *v,
     return groups_evacuate(entry) && entry->move == 0 && d->app.rollout == NULL &&
            primary != NULL && primary->evacuating && standby->up != NULL &&
            !standby->up->evacuating && report != NULL && entry_can_promote(entry, report) &&
-           recent_failures(&d->app, v, entry) < EVACUATION_TRIES;
+           recent_failures(&d->app, v, entry) < EVACUATION_TRIES &&
+           groups_left_behind(&d->app, entry, entry->n_volumes) == NULL;
 }
 
 static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__AppStandby *entry)
 {
     struct entry_witness witnesses[WITNESSES_MAX];
+    Fly__V1__StandbyReport reports[WITNESSES_MAX];
     struct entry_view view = {.witnesses = witnesses,
                               .primary_away = is_away(v, entry->primary),
                               .random = v->step_id,
                               .store = v->store};
-    const char *from = view_host(v, entry->primary)->name;
+    const struct app_host *former = view_host(v, entry->primary);
+    const char *from = former->name;
 
     for (size_t i = 0; i < v->host_count && view.count < WITNESSES_MAX; i++) {
         const struct app_host *host = &v->hosts[i];
         const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
         if (report != NULL) {
-            witnesses[view.count++] =
-                (struct entry_witness){host->slice, host_acts(host, &d->app), report};
+            reports[view.count] = *report;
+            reports[view.count].stale = standbys_need_consent(&d->app, entry, report);
+            witnesses[view.count] =
+                (struct entry_witness){host->slice, host_acts(host, &d->app), &reports[view.count]};
+            view.count++;
         }
     }
     const enum entry_change change = entry_plan(entry, &view);
@@ -131,10 +189,14 @@ static void plan_entry(struct app_draft *d, const struct app_view *v, Fly__V1__A
                               ? "resumed the failover of volume %s"
                               : "suspended the failover of volume %s, until three nodes use etcd",
                           entry->volumes[0]);
+    } else if (change == ENTRY_UNCHANGED && app_exists(&d->app) && needs_new_standby(v, entry)) {
+        replace_standby(d, v, entry);
     } else if (change == ENTRY_MOVE_FAILED) {
         (void)draft_event(d, FLY__V1__APP_EVENT_KIND__APP_EVENT_SETTINGS, v->wall_ms, "",
                           ABANDONED "%s", entry->volumes[0], entry->failure);
     } else if (change == ENTRY_MOVED || change == ENTRY_PROMOTED) {
+        standbys_keep_copied(entry, standbys_report(former, entry->id));
+        standbys_keep_copied(entry, standbys_report(view_host(v, entry->primary), entry->id));
         standbys_repoint(d, entry);
         (void)draft_event(
             d, FLY__V1__APP_EVENT_KIND__APP_EVENT_MOVED, v->wall_ms, "",
@@ -157,4 +219,5 @@ void standbys_end(struct app_draft *d)
     for (size_t i = 0; i < d->app.n_standbys; i++) {
         entry_turn_off(&d->standbys[i]);
     }
+    d->app.protection = NULL;
 }

@@ -67,6 +67,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
         return false;
     }
     return has_scopes(f, in, q) &&
+           (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
+            front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE || nodes_agree(f, in->call));
 }
 
@@ -197,11 +199,9 @@ static bool is_listed(const Fly__V1__VolumesReply *told, const char *name)
     return false;
 }
 
-static void note_found(Fly__V1__ChangeAppRequest *q, const Fly__V1__VolumesReply *told,
-                       struct pool *pool)
+static void note_found(Fly__V1__ChangeAppRequest *q, const Fly__V1__AppRelease *release,
+                       const Fly__V1__VolumesReply *told, struct pool *pool)
 {
-    const Fly__V1__AppRelease *release = q->rollout->release;
-
     q->found_volumes =
         (char **)pool_take(pool, release->n_processes * WORKLOAD_VOLUMES_MAX, sizeof(char *));
     q->n_found_volumes = 0;
@@ -233,10 +233,41 @@ static void submit_deploy(struct front *f, struct rpc_call *call, const Protobuf
         release.region = regions;
         rollout.release = &release;
         q.rollout = &rollout;
-        note_found(&q, (const Fly__V1__VolumesReply *)volumes, &pool);
+        note_found(&q, &release, (const Fly__V1__VolumesReply *)volumes, &pool);
         submit(f, call, &q);
     }
     pool_free(&pool);
+}
+
+static void submit_protect(struct front *f, struct rpc_call *call, const ProtobufCMessage *volumes,
+                           void *user)
+{
+    (void)user;
+    if (call == NULL) {
+        return;
+    }
+    Fly__V1__ChangeAppRequest q = *(const Fly__V1__ChangeAppRequest *)rpc_call_request(call);
+    const Fly__V1__App *app = apps_resolve(f, front_user(call), q.owner, q.name);
+    struct pool pool = {0};
+
+    q.n_found_volumes = 0;
+    if (app != NULL && app->current != NULL) {
+        note_found(&q, app->current, (const Fly__V1__VolumesReply *)volumes, &pool);
+    }
+    submit(f, call, &q);
+    pool_free(&pool);
+}
+
+static void protect(struct front *f, const struct front_request *in)
+{
+    const Fly__V1__ChangeAppRequest *q = in->message;
+    const Fly__V1__App *app = apps_resolve(f, in->user, q->owner, q->name);
+
+    if (q->protection != NULL && app_exists(app) && apps_may_change(app, in->user)) {
+        front_volumes_of(f, in->call, app->owner, submit_protect, NULL);
+    } else {
+        submit_protect(f, in->call, NULL, NULL);
+    }
 }
 
 static void change(struct front *f, const struct front_request *in)
@@ -244,6 +275,10 @@ static void change(struct front *f, const struct front_request *in)
     const Fly__V1__ChangeAppRequest *q = in->message;
 
     if (!is_allowed(f, in, q)) {
+        return;
+    }
+    if (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT) {
+        protect(f, in);
         return;
     }
     if (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY) {

@@ -290,6 +290,7 @@ struct app_view gather_view(struct reconciler *r, struct gather *g, const Fly__V
     }
     v.hosts = hosts;
     v.store = store_outlook(r, app);
+    members_describe(r, &v);
     take_replicas(g, app, &v);
     take_reports(g, app, &v);
     return v;

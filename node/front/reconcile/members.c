@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/decide/host.h"
+#include "node/apps/standby/standbys.h"
 #include "node/front/reconcile/store.h"
 #include "proto/base/check.h"
 #include "proto/model/software.h"
@@ -12,7 +13,7 @@
 enum { LOOK_MS = 100 };
 
 /* The absences after which the coordinator or a standby acts. */
-static const int64_t stages_ms[] = {0, 5000, APP_HEAL_MS};
+static const int64_t stages_ms[] = {0, 5000, APP_HEAL_MS, STANDBYS_LOST_MS};
 
 bool members_stores(const struct gossip_member *m, uint32_t roles)
 {
@@ -76,6 +77,7 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
         (void)fly_copy_string(host->region, sizeof host->region,
                               dev ? f->config.region : m->meta.region);
     }
+    r->members_version += host->listed != (m != NULL || dev);
     host->listed = m != NULL || dev;
     host->away_since_ms = serves ? 0 : host->away_since_ms != 0 ? host->away_since_ms : now_ms;
     while (!serves && stage < FLY_ARRAY_COUNT(stages_ms) &&
@@ -145,6 +147,12 @@ static bool names(const Fly__V1__App *app, uint32_t slice)
             return true;
         }
     }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        if (entry->standby == slice || (entry->standby != 0 && entry->primary == slice)) {
+            return true;
+        }
+    }
     return app_is_keeper(app, slice) || app_slots(app, NULL, slice, SLOTS_ALL) > 0;
 }
 
@@ -164,6 +172,12 @@ static void learn(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms)
     }
     for (size_t i = 0; i < app->n_keepers; i++) {
         (void)known(r, app->keepers[i], now_ms);
+    }
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->standby != 0) {
+            (void)known(r, app->standbys[i]->primary, now_ms);
+            (void)known(r, app->standbys[i]->standby, now_ms);
+        }
     }
     for (size_t i = before; i < r->host_count; i++) {
         look_at(r, &r->hosts[i], now_ms);
@@ -193,4 +207,25 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
         }
     }
     return hosts;
+}
+
+void members_describe(const struct reconciler *r, struct app_view *view)
+{
+    const struct directory *d = r->f->config.directory;
+    uint32_t voters = 0;
+    uint32_t absent = 0;
+    bool shared = false;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        const bool alive = m->state == GOSSIP_ALIVE;
+        const bool votes = alive && !m->meta.member_fails && !m->meta.member_learns;
+        voters += m->meta.seat != 0 && votes;
+        absent += m->meta.seat != 0 && !votes;
+        shared = shared || (alive && m->meta.shares);
+    }
+    view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
+    view->has_store = r->f->host != NULL ? store_is_used(r) : shared;
+    /* A member that was replaced still counts as absent. An external etcd has no seats. */
+    view->store_at_risk = voters + absent > 0 && (voters < 3 || voters <= absent + 1);
 }

@@ -20,5 +20,7 @@ int64_t members_away_ms(struct reconciler *r, uint32_t slice, int64_t now_ms);
 /* All hosts, and those that `app` (may be NULL) names, without reports. */
 struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, int64_t now_ms,
                                struct pool *pool, size_t *count);
+/* Fills in what the view says about versions and etcd. */
+void members_describe(const struct reconciler *r, struct app_view *view);
 
 #endif

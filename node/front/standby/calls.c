@@ -99,10 +99,11 @@ const char *calls_host_name(const struct front *f, uint32_t slice)
                                   : "unknown";
 }
 
-static void fail_exchange(struct pending *p, uint64_t context, const char *why)
+static void fail_exchange(struct pending *p, uint64_t context, const char *why, bool disconnected)
 {
     char error[CAUSE_SIZE];
 
+    p->group->disconnected = disconnected;
     (void)snprintf(error, sizeof error, "host %.63s: %.180s",
                    calls_host_name(p->standby->front, p->slice), why);
     p->exchange_done(p->group, context, NULL, error);
@@ -118,7 +119,8 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
     } else {
         fail_exchange(p, context,
                       reply->status == FLY_UNIMPLEMENTED ? "too old for standby volumes: upgrade it"
-                                                         : reply->text);
+                                                         : reply->text,
+                      reply->status == FLY_UNAVAILABLE || reply->status == FLY_DEADLINE_EXCEEDED);
     }
     rpc_reply_fini(reply);
     end(p);
@@ -140,7 +142,7 @@ void calls_exchange(struct group *g, uint32_t slice, Fly__V1__StandbyExchangeReq
     request->id = g->id;
     if (g->standby->closed || remote.to == NULL || !directory_serves(remote.to) ||
         !front_send(f, &remote, on_reply, p, context)) {
-        fail_exchange(p, context, "unreachable");
+        fail_exchange(p, context, "unreachable", true);
         end(p);
     }
 }

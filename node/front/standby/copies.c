@@ -8,6 +8,7 @@
 #include "node/apps/standby/groups.h"
 #include "node/front/apps/apps.h"
 #include "node/front/standby/calls.h"
+#include "node/front/standby/expiry.h"
 #include "node/front/standby/table.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
@@ -44,9 +45,9 @@ static void add(Fly__V1__StandbyCopiesReply *reply, struct pool *pool,
                 const Fly__V1__StandbyCopy *copy, struct group *g)
 {
     Fly__V1__StandbyHostGroup *one = pool_message(pool, &fly__v1__standby_host_group__descriptor);
-    const int64_t time_ms = copy->role == ROLE_OLD   ? copy->retired_ms
-                            : copy_is_complete(copy) ? copy->round->time_ms
-                                                     : 0;
+    const int64_t time_ms = copy->role == ROLE_OLD         ? copy->retired_ms
+                            : copy_whole_volumes(copy) > 0 ? copy->round->time_ms
+                                                           : 0;
 
     one->copy = (Fly__V1__StandbyCopy *)(uintptr_t)copy;
     one->age_ms = time_ms != 0 && fly_clock_wall_ms() > time_ms ? fly_clock_wall_ms() - time_ms : 0;
@@ -110,6 +111,7 @@ static void collect(struct standby *s, const Fly__V1__StandbyCopiesRequest *q,
         struct group *g = group_find(s, copy->id);
         if (is_asked(q, copy) && (!q->remove_old || is_removable(s->front, copy))) {
             add(reply, pool, copy, g != NULL && g->copy == copy ? g : NULL);
+            reply->groups[reply->n_groups - 1]->expires_ms = expiry_of(s, copy);
         }
     }
     if (!q->remove_old) {

@@ -26,6 +26,24 @@ static bool needs_attention(struct front *f, const Fly__V1__App *app)
     return false;
 }
 
+static void describe_copy(const struct duty_facts *facts, struct pool *pool,
+                          Fly__V1__StandbyReport *report)
+{
+    const Fly__V1__StandbyCopy *copy = facts->copy;
+
+    if (copy == NULL) {
+        return;
+    }
+    report->n_volumes = copy->role == ROLE_PRIMARY ? copy->n_volumes : copy_whole_volumes(copy);
+    report->volumes = (char **)pool_take(pool, report->n_volumes, sizeof(char *));
+    for (size_t i = 0; i < report->n_volumes; i++) {
+        report->volumes[i] = pool_text(pool, copy->volumes[i]);
+    }
+    report->tracked = copy->tracked && !copy->sealed;
+    report->age_ms = report->time_ms != 0 ? facts->wall_ms - report->time_ms : 0;
+    report->percent = copy->round != NULL ? copy->round->percent : 0;
+}
+
 static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *pool,
                         Fly__V1__AppReport *out)
 {
@@ -37,7 +55,9 @@ static void add_reports(struct front *f, const Fly__V1__App *app, struct pool *p
             Fly__V1__StandbyReport *report =
                 pool_message(pool, &fly__v1__standby_report__descriptor);
             duty_report(&g->duty, &facts, report);
+            describe_copy(&facts, pool, report);
             report->id = g->id;
+            report->cause = pool_text(pool, g->cause);
             report->failure = pool_text(pool, g->move_failure);
             out->standbys[out->n_standbys++] = report;
         }
@@ -51,9 +71,9 @@ static const char *shared_with(const Fly__V1__App *other, char *const *volumes, 
     struct volume_names group;
 
     for (size_t i = 0; i < count; i++) {
-        const Fly__V1__AppStandby *entry = groups_entry_of(other, volumes[i]);
-        if (standbys ? entry != NULL && entry->standby != 0
-                     : groups_find(app_target(other), volumes[i], &group)) {
+        if ((standbys && groups_cover(other, volumes[i])) ||
+            ((!standbys || other->protection != NULL) &&
+             groups_find(app_target(other), volumes[i], &group))) {
             return volumes[i];
         }
     }
@@ -83,13 +103,18 @@ static bool may_change(struct front *f, const Fly__V1__App *app, const Fly__V1__
                        struct app_refusal *why)
 {
     const Fly__V1__StandbyChange *change = q->standby;
+    const bool deploys = q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+    const bool protects =
+        q->change == FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT && q->protection != NULL;
+    const Fly__V1__AppRelease *release = deploys    ? q->rollout->release
+                                         : protects ? app_target(app)
+                                                    : NULL;
     struct volume_names group;
 
-    for (size_t i = 0; q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY &&
-                       i < q->rollout->release->n_processes;
-         i++) {
-        const Fly__V1__AppProcess *p = q->rollout->release->processes[i];
-        if (!spares_others(f, app, p->volumes, p->n_volumes, true, why)) {
+    for (size_t i = 0; release != NULL && i < release->n_processes; i++) {
+        const Fly__V1__AppProcess *p = release->processes[i];
+        if (!spares_others(f, app, p->volumes, p->n_volumes, deploys && app->protection == NULL,
+                           why)) {
             return false;
         }
     }

@@ -25,9 +25,14 @@ Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
     out->machine = name_of(o, slice);
     out->slice = slice;
     out->old = copy->role != ROLE_STANDBY;
-    out->time_ms = out->old ? copy->retired_ms : copy_is_complete(copy) ? copy->round->time_ms : 0;
+    out->time_ms = out->old                       ? copy->retired_ms
+                   : copy_whole_volumes(copy) > 0 ? copy->round->time_ms
+                                                  : 0;
+    out->expires_ms = told->expires_ms;
     out->age_ms = told->age_ms;
-    out->percent = out->time_ms != 0 ? 100 : copy->round != NULL ? copy->round->percent : 0;
+    out->percent = out->old || copy_is_complete(copy) ? 100
+                   : copy->round != NULL              ? copy->round->percent
+                                                      : 0;
     out->size_bytes = copy->size_bytes;
     out->directory = pool_take(&o->pool, size, 1);
     (void)snprintf(out->directory, size, "%s/volumes", copy->directory);
@@ -52,7 +57,24 @@ static bool is_writable(const Fly__V1__AppStandby *entry, const Fly__V1__Standby
         return entry->standby == 0 && copy->role != ROLE_STANDBY;
     }
     return copy->permitted && copy->tracked && !copy->sealed &&
+           copy_roster(copy->volumes, copy->n_volumes) ==
+               copy_roster(entry->volumes, entry->n_volumes) &&
            (entry->standby != 0 || entry->failure[0] != '\0');
+}
+
+static Fly__V1__VolumeCopy *describe_standby(struct overview *o, const Fly__V1__VolumeGroup *g,
+                                             uint32_t slice, const Fly__V1__StandbyHostGroup *told)
+{
+    Fly__V1__VolumeCopy *out = overview_copy(o, slice, told);
+    const size_t whole = copy_whole_volumes(told->copy);
+
+    out->lacks = (char **)pool_take(&o->pool, g->n_volumes, sizeof(char *));
+    for (size_t i = 0; whole > 0 && i < g->n_volumes; i++) {
+        if (out->n_lacks > 0 || !app_names_include(told->copy->volumes, whole, g->volumes[i])) {
+            out->lacks[out->n_lacks++] = g->volumes[i];
+        }
+    }
+    return out;
 }
 
 static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1__AppStandby *entry,
@@ -68,9 +90,11 @@ static void add_told(struct overview *o, Fly__V1__VolumeGroup *g, const Fly__V1_
         g->round_sent_bytes = told->round_sent_bytes;
         g->writable = is_writable(entry, copy);
     } else if (current && slice == entry->standby && copy->role == ROLE_STANDBY) {
-        g->standby = overview_copy(o, slice, told);
+        g->standby = describe_standby(o, g, slice, told);
+    } else if (copy->role == ROLE_PRIMARY && slice == g->slice) {
+        g->writable = false; /* the volumes have yet to leave another group */
     } else if ((copy->role == ROLE_OLD || copy->role == ROLE_STANDBY) && g->n_others < OTHERS_MAX) {
-        g->others[g->n_others++] = overview_copy(o, slice, told);
+        g->others[g->n_others++] = describe_standby(o, g, slice, told);
     }
 }
 
@@ -83,7 +107,7 @@ static const char *state_of(const Fly__V1__VolumeGroup *g, const Fly__V1__AppSta
     if (entry->fence != 0 || entry->move != 0) {
         return entry->fence != 0 ? "failing over" : "moving";
     }
-    if (!answered || g->standby == NULL || g->standby->time_ms == 0) {
+    if (!answered || g->standby == NULL || g->standby->time_ms == 0 || g->standby->n_lacks > 0) {
         return answered ? "copying" : "unknown";
     }
     return g->standby->age_ms > (int64_t)BEHIND_INTERVALS * entry->interval_ms ? "behind"

@@ -20,6 +20,7 @@ struct sending {
     uint32_t peer;
     uint64_t epoch;
     uint64_t pairing;
+    uint64_t roster;
     int64_t began_ms;
     bool sealed;
     bool stocked;
@@ -32,6 +33,9 @@ struct sending {
     uint64_t next;
     uint32_t pieces; /* in flight */
     bool busy;
+    bool interrupted;    /* the group's cause is about a lost connection */
+    uint64_t resume;     /* the first piece that a lost connection has failed; UINT64_MAX: none */
+    int64_t progress_ms; /* when a piece last arrived */
     char error[CAUSE_SIZE];
 };
 
@@ -50,6 +54,7 @@ struct group {
     bool hashed;          /* since the primary last read the hashes */
     bool hashing_failed;
     bool attention;
+    bool disconnected; /* the exchange that has just failed got no answer */
 
     bool permitting;
     int64_t permitted_ms;    /* the lease that the tracker has */
@@ -78,7 +83,8 @@ struct standby {
     int64_t list_ms; /* when the next one is due */
     uint64_t seen_records;
     int64_t due_ms;
-    uint32_t pieces; /* in flight, of all rounds */
+    int64_t expiry_ms; /* of the next look at the old copies */
+    uint32_t pieces;   /* in flight, of all rounds */
 };
 
 #endif

@@ -146,6 +146,13 @@ static void forward(struct group *g, const struct front_request *in,
     calls_order_for(g, &order, topics[q->topic].done, ticket);
 }
 
+static bool admits(const struct duty_facts *facts, const Fly__V1__StandbyRound *round)
+{
+    return duty_admits(facts, round) &&
+           (round->roster == 0 ||
+            round->roster == copy_roster(facts->entry->volumes, facts->entry->n_volumes));
+}
+
 static void exchange(struct front *f, const struct front_request *in)
 {
     const Fly__V1__StandbyExchangeRequest *q = in->message;
@@ -170,8 +177,7 @@ static void exchange(struct front *f, const struct front_request *in)
     }
     struct group *g = group_open(f->standby, q->id, q->owner, q->app);
     const struct duty_facts facts = group_facts(g);
-    if (facts.entry == NULL ||
-        (q->topic != STANDBY_TOPIC(STATUS) && !duty_admits(&facts, q->round))) {
+    if (facts.entry == NULL || (q->topic != STANDBY_TOPIC(STATUS) && !admits(&facts, q->round))) {
         reply(g, in->call, NULL, false);
     } else if (q->topic != STANDBY_TOPIC(STATUS) && q->topic != STANDBY_TOPIC(PUT) &&
                (g->receiving || g->step != DUTY_WAIT)) {

@@ -12,6 +12,10 @@ enum {
     SEALED_MS = 10000, /* the app is down for this long at most, if the standby does not answer */
     APPLY_BYTES_PER_MS = 2000,
     BUSY_MS = 100,
+    RESUME_BYTES = 1 << 20, /* a smaller round is cut anew after a lost connection */
+    RESUME_MS = 300000,     /* a larger one waits so long for the connection to return, … */
+    MOVE_RESUME_MS = 10000, /* … or in a move so long */
+    RECONNECT_MS = 500,
     PIECES_MAX = 8,
     ALL_PIECES_MAX = 64,
 };
@@ -58,7 +62,8 @@ static bool ends(struct group *g, const char *error)
     } else if (error == NULL) {
         const struct duty_facts facts = group_facts(g);
         const bool wanted = facts.entry != NULL && facts.copy != NULL && facts.copy->tracked &&
-                            facts.entry->epoch == t->epoch && facts.entry->standby == t->peer;
+                            !facts.regroups && facts.entry->epoch == t->epoch &&
+                            facts.entry->standby == t->peer;
         error = wanted ? NULL : "the round was interrupted";
     }
     if (error != NULL) {
@@ -72,6 +77,21 @@ static int64_t patience_ms(const struct sending *t)
     return t->sealed ? SEALED_MS : CALL_MS;
 }
 
+/* Whether the round outlasts the failure of an exchange. The standby keeps the pieces that it has,
+ * and checks the whole file at the commit. */
+static bool survives(struct group *g, const char *error)
+{
+    const struct sending *t = &g->sending;
+    const Fly__V1__AppStandby *entry = group_facts(g).entry;
+
+    if (!g->disconnected || t->sealed || t->size < RESUME_BYTES || entry == NULL ||
+        fly_clock_boot_ms() - t->progress_ms > (entry->move != 0 ? MOVE_RESUME_MS : RESUME_MS)) {
+        return false;
+    }
+    group_set_cause(g, error);
+    return true;
+}
+
 /* What every request says about its sender. */
 static Fly__V1__StandbyRound heading(const struct group *g, uint64_t id)
 {
@@ -80,6 +100,7 @@ static Fly__V1__StandbyRound heading(const struct group *g, uint64_t id)
     round.id = id;
     round.epoch = g->sending.epoch;
     round.pairing = g->sending.pairing;
+    round.roster = g->sending.roster;
     round.primary = g->standby->front->config.tag;
     round.origin = g->copy != NULL ? g->copy->origin : 0;
     return round;
@@ -134,6 +155,8 @@ static void begin_transfer(struct group *g, bool downloads, uint64_t size)
     t->downloads = downloads;
     t->size = size;
     t->next = 0;
+    t->resume = UINT64_MAX;
+    t->progress_ms = fly_clock_boot_ms();
     t->busy = false;
     t->error[0] = '\0';
     continue_with(g, transfer, 0);
@@ -194,14 +217,33 @@ static void end_piece(struct group *g, const char *error)
     if (error != NULL && t->error[0] == '\0') {
         (void)fly_copy_string(t->error, sizeof t->error, error);
     }
-    continue_with(g, transfer, t->busy ? BUSY_MS : 0);
+    continue_with(g, transfer, t->resume != UINT64_MAX ? RECONNECT_MS : t->busy ? BUSY_MS : 0);
 }
 
-static void on_put(struct group *g, uint64_t context, const Fly__V1__StandbyExchangeReply *reply,
+/* Takes the outcome of a piece's exchange. Returns the error that ends the round, or NULL. */
+static const char *note_piece(struct group *g, uint64_t offset, const char *error)
+{
+    struct sending *t = &g->sending;
+
+    if (error == NULL) {
+        t->progress_ms = fly_clock_boot_ms();
+        if (t->interrupted && t->resume == UINT64_MAX) {
+            t->interrupted = false;
+            group_set_cause(g, NULL);
+        }
+    } else if (survives(g, error)) {
+        t->resume = offset < t->resume ? offset : t->resume;
+        t->interrupted = true;
+        return NULL;
+    }
+    return error;
+}
+
+static void on_put(struct group *g, uint64_t offset, const Fly__V1__StandbyExchangeReply *reply,
                    const char *error)
 {
-    (void)context;
-    end_piece(g, reply != NULL && reply->answer == NULL ? "the standby refused the round" : error);
+    end_piece(g, reply != NULL && reply->answer == NULL ? "the standby refused the round"
+                                                        : note_piece(g, offset, error));
 }
 
 static void on_read(void *user, uint64_t offset, const Fly__V1__StandbyAnswer *answer,
@@ -219,7 +261,7 @@ static void on_read(void *user, uint64_t offset, const Fly__V1__StandbyAnswer *a
     request.round = &round;
     request.offset = offset;
     request.data = answer->data;
-    calls_exchange(g, g->sending.peer, &request, patience_ms(&g->sending), on_put, 0);
+    calls_exchange(g, g->sending.peer, &request, patience_ms(&g->sending), on_put, offset);
 }
 
 static void on_written(void *user, uint64_t context, const Fly__V1__StandbyAnswer *answer,
@@ -238,9 +280,10 @@ static void on_hashes(struct group *g, uint64_t offset, const Fly__V1__StandbyEx
     Fly__V1__StandbyRound round = heading(g, t->theirs->id);
 
     t->busy = reply != NULL && reply->busy && offset == 0;
+    error = note_piece(g, offset, error);
     if (reply == NULL || reply->answer == NULL) {
         t->next = t->busy ? 0 : t->next;
-        end_piece(g, t->busy || error != NULL ? error : "the standby has no hashes");
+        end_piece(g, t->busy || reply == NULL ? error : "the standby has no hashes");
         return;
     }
     t->size = reply->answer->size;
@@ -281,12 +324,16 @@ static void transfer(struct front *f, struct front_timer *timer)
     if (t->pieces == 0 && ends(g, t->error[0] != '\0' ? t->error : NULL)) {
         return;
     }
+    if (t->pieces == 0 && t->resume != UINT64_MAX) {
+        t->next = t->resume;
+        t->resume = UINT64_MAX;
+    }
     if (t->pieces == 0 && t->next >= t->size) {
         continue_with(g, t->downloads ? cut : commit, 0);
         return;
     }
-    while (t->error[0] == '\0' && t->next < t->size && t->pieces < PIECES_MAX &&
-           (t->pieces == 0 || g->standby->pieces < ALL_PIECES_MAX)) {
+    while (t->error[0] == '\0' && t->resume == UINT64_MAX && t->next < t->size &&
+           t->pieces < PIECES_MAX && (t->pieces == 0 || g->standby->pieces < ALL_PIECES_MAX)) {
         begin_piece(g);
     }
 }
@@ -296,8 +343,16 @@ static void transfer(struct front *f, struct front_timer *timer)
 static void on_committed(struct group *g, uint64_t context,
                          const Fly__V1__StandbyExchangeReply *reply, const char *error)
 {
+    const bool repeats = reply != NULL ? reply->busy && g->sending.interrupted : survives(g, error);
+
     (void)context;
-    if (!ends(g, error)) {
+    if (ends(g, repeats ? NULL : error)) {
+        return;
+    }
+    if (repeats) { /* if the first commit did arrive, this one fails, and the next round follows */
+        g->sending.interrupted = true;
+        continue_with(g, commit, RECONNECT_MS);
+    } else {
         finish(g, reply->answer != NULL ? NULL : "the standby refused the round");
     }
 }
@@ -328,6 +383,7 @@ void sender_begin(struct group *g, const struct duty_facts *facts, step_done *do
                           .peer = facts->entry->standby,
                           .epoch = facts->entry->epoch,
                           .pairing = facts->entry->pairing,
+                          .roster = copy_roster(facts->copy->volumes, facts->copy->n_volumes),
                           .began_ms = facts->now_ms,
                           .sealed = facts->copy->sealed};
     continue_with(g, offer, 0);

@@ -4,6 +4,8 @@
 
 #include "node/front/apps/apps.h"
 #include "node/front/standby/calls.h"
+#include "node/front/standby/expiry.h"
+#include "node/front/standby/handoff.h"
 #include "node/front/standby/hooks.h"
 #include "node/front/standby/sender.h"
 #include "node/front/standby/table.h"
@@ -24,6 +26,7 @@ static const struct {
     [DUTY_RELEASE] = {STANDBY_VERB(RELEASE), "release"},
     [DUTY_RETIRE] = {STANDBY_VERB(RETIRE), "retire"},
     [DUTY_DROP] = {STANDBY_VERB(DROP), "drop"},
+    [DUTY_REGROUP] = {STANDBY_VERB(REGROUP), "regroup"},
 };
 
 /* --- steps --- */
@@ -38,7 +41,8 @@ static void end_step(struct group *g, const struct duty_outcome *outcome, const 
         (void)fly_copy_string(g->move_failure, sizeof g->move_failure, error);
     }
     if (g->step != DUTY_ASK) {
-        group_set_cause(g, error);
+        /* a round for the group's former volumes is expected to fail */
+        group_set_cause(g, g->step == DUTY_ROUND && facts.regroups ? NULL : error);
         group_changed(g);
     }
     g->step = DUTY_WAIT;
@@ -64,6 +68,7 @@ static void give_order(struct group *g, const struct duty_facts *facts)
     Fly__V1__StandbyOrder order = FLY__V1__STANDBY_ORDER__INIT;
     Fly__V1__StandbyCopy copy = FLY__V1__STANDBY_COPY__INIT;
     Fly__V1__StandbyRound kept = FLY__V1__STANDBY_ROUND__INIT;
+    char *staying[STANDBY_VOLUMES_MAX];
 
     copy.id = g->id;
     copy.owner = g->owner;
@@ -72,9 +77,13 @@ static void give_order(struct group *g, const struct duty_facts *facts)
         copy.epoch = facts->entry->epoch;
         copy.peer = facts->entry->standby;
     }
-    if (facts->entry != NULL && g->step == DUTY_ADOPT) {
+    if (facts->entry != NULL &&
+        (g->step == DUTY_ADOPT || g->step == DUTY_REGROUP || g->step == DUTY_ACTIVATE)) {
         copy.volumes = facts->entry->volumes;
         copy.n_volumes = facts->entry->n_volumes;
+    } else if (g->step == DUTY_RETIRE) {
+        copy.volumes = staying;
+        copy.n_volumes = handoff_staying(g, facts, staying);
     }
     kept.id = g->duty.dispensable_round;
     order.verb = orders[g->step].verb;
@@ -100,6 +109,7 @@ static void begin_step(struct group *g, const struct duty_facts *facts)
     Fly__V1__StandbyExchangeRequest status = FLY__V1__STANDBY_EXCHANGE_REQUEST__INIT;
 
     g->step = duty_next(&g->duty, facts);
+    g->step = handoff_delays(g, g->step) ? DUTY_WAIT : g->step;
     if (g->step == DUTY_ASK) {
         calls_exchange(g, duty_peer(facts), &status, ASK_MS, on_status, copy_round(facts->copy));
     } else if (g->step == DUTY_ROUND) {
@@ -213,6 +223,8 @@ void standby_turn(struct front *f, int64_t now_ms)
     for (struct fly_list *at = s->groups.next; s->list != NULL && at != &s->groups; at = at->next) {
         group_turn(FLY_CONTAINER(at, struct group, link));
     }
+    const int64_t expiry_ms = expiry_turn(s, now_ms);
+    s->due_ms = earlier_ms(expiry_ms, s->due_ms);
     if (!fly_list_empty(&s->groups)) {
         s->due_ms = earlier_ms(s->due_ms, now_ms + TICK_MS);
     } else if (s->list == NULL && !s->listing) {

@@ -53,8 +53,13 @@ struct duty_facts group_facts(struct group *g)
 {
     const struct front *f = g->standby->front;
     const Fly__V1__App *app = apps_find(f, g->owner, g->app);
+    const Fly__V1__AppStandby *entry = groups_entry(app, g->id);
+    const bool regroups = entry != NULL && g->copy != NULL &&
+                          copy_roster(entry->volumes, entry->n_volumes) !=
+                              copy_roster(g->copy->volumes, g->copy->n_volumes);
     const struct duty_facts facts = {.self = f->config.tag,
-                                     .entry = groups_entry(app, g->id),
+                                     .entry = entry,
+                                     .regroups = regroups,
                                      .copy = g->copy,
                                      .quorum = store_guards(f->reconciler, app),
                                      .synced = apps_synced(f),

@@ -9,12 +9,14 @@
  *   ACTIVATE   makes a standby the primary of `copy.epoch`; then as TRACK, or as RELEASE if
  *              `copy.peer` is 0
  *   RELEASE    returns the volumes to the direct path, and forgets the group
- *   RETIRE     sets the copy aside as an old one
+ *   REGROUP    ends the tracker, and gives the primary the volumes of `copy`; TRACK follows
+ *   RETIRE     sets the copy aside as an old one, except the volumes of `copy`, which stay in use
  *   DROP       deletes a standby that still has `round`
- *   OFFER      prepares a standby for the primary that `round` names
+ *   OFFER      prepares a standby for the primary that `round` names, with the volumes of `copy`
  *   HASH       writes a standby's hashes
  *   APPLY      stores and applies a round
- *   REMOVE     deletes the old copy in the directory `name`
+ *   REMOVE     deletes the old copy in the directory `name`, or only its images if it has snapshots
+ *              and `keep_snapshots` is set
  *
  * An order that was interrupted can be repeated, or its effect is completed by the next one.
  */
@@ -35,6 +37,7 @@
 #include "node/standby/tool/hashes.h"
 #include "node/standby/tool/keepers.h"
 #include "node/standby/tool/qmp.h"
+#include "node/standby/tool/regroup.h"
 #include "node/standby/tool/snapshot.h"
 #include "node/standby/tool/supervisor.h"
 #include "node/standby/tool/tracker.h"
@@ -142,16 +145,14 @@ static void release(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     (void)order;
     require_role(g, ROLE_PRIMARY);
-    group_lock_volumes(g);
-    if (layout_is_tracked(AT_FDCWD)) {
-        tracker_seal(g);
-    }
-    if (access("tracker", F_OK) == 0) {
-        tracker_stop(g);
-    }
-    group_put(g, PLACE_LIVE);
-    group_mark(g, false);
+    tracker_release(g);
     group_delete(g);
+}
+
+static void regroup(struct group *g, const Fly__V1__StandbyOrder *order)
+{
+    require_role(g, ROLE_PRIMARY);
+    regroup_primary(g, order->copy);
 }
 
 /* --- the standby --- */
@@ -160,6 +161,9 @@ static void activate(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     require_role(g, ROLE_STANDBY);
     apply_recover(g);
+    if (order->copy->n_volumes > 0) {
+        regroup_standby(g, order->copy);
+    }
     const uint64_t round = copy_round(g->copy);
     if (!copy_activate(g->copy, order->copy->epoch, order->copy->peer)) {
         fail("the standby's copy is incomplete");
@@ -178,8 +182,7 @@ static void retire(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     char name[LAYOUT_NAME_SIZE];
 
-    (void)order;
-    if (g->copy->role == ROLE_STANDBY && !copy_is_complete(g->copy)) {
+    if (g->copy->role == ROLE_STANDBY && copy_whole_volumes(g->copy) == 0) {
         group_delete(g);
         return;
     }
@@ -188,6 +191,7 @@ static void retire(struct group *g, const Fly__V1__StandbyOrder *order)
     if (live) {
         (void)layout_set_lease(AT_FDCWD, 1);
         tracker_stop(g);
+        regroup_leave_out(g, order->copy);
         group_put(g, PLACE_PARKED);
     }
     g->copy->role = ROLE_OLD;
@@ -254,6 +258,7 @@ static void offer(struct group *g, const Fly__V1__StandbyOrder *order)
         fail("the host is setting an earlier copy aside");
     }
     apply_recover(g);
+    regroup_standby(g, order->copy);
     answer.round = g->copy->round;
 }
 
@@ -281,11 +286,16 @@ static void apply(struct group *g, const Fly__V1__StandbyOrder *order)
 
 static void remove_old(struct group *g, const Fly__V1__StandbyOrder *order)
 {
-    (void)order;
     if (g->copy->role == ROLE_PRIMARY) {
         fail("the copy is the primary");
     }
-    group_delete(g);
+    if (!order->keep_snapshots || !has_snapshots(g)) {
+        group_delete(g);
+        return;
+    }
+    for (size_t i = 0; i < g->copy->n_volumes; i++) {
+        regroup_delete_image(g->copy->volumes[i]);
+    }
 }
 
 static const struct {
@@ -306,6 +316,7 @@ static const struct {
     [STANDBY_VERB(HASH)] = {hash, false, false},
     [STANDBY_VERB(APPLY)] = {apply, false, true},
     [STANDBY_VERB(REMOVE)] = {remove_old, false, false},
+    [STANDBY_VERB(REGROUP)] = {regroup, false, false},
 };
 
 /* The order comes from a node without root, so it is checked before it names a path. */

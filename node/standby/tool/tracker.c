@@ -263,3 +263,16 @@ void tracker_seal(const struct group *g)
     mark_sealed();
     end_exports(g);
 }
+
+void tracker_release(const struct group *g)
+{
+    group_lock_volumes(g);
+    if (layout_is_tracked(AT_FDCWD)) {
+        tracker_seal(g);
+    }
+    if (access("tracker", F_OK) == 0) {
+        tracker_stop(g);
+    }
+    group_put(g, PLACE_LIVE);
+    group_mark(g, false);
+}

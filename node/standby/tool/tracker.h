@@ -19,6 +19,8 @@ void tracker_start(const struct group *g, int64_t until_ms, uint64_t round);
 void tracker_seal(const struct group *g);
 /* Ends the daemon and the VMs at once, and waits until nothing has the images open for writing. */
 void tracker_stop(const struct group *g);
+/* Stops the VMs gracefully, ends the daemon, and returns the volumes to the direct path. */
+void tracker_release(const struct group *g);
 /* Starts a bitmap of the writes that follow `round`. */
 void tracker_add_bitmap(size_t volume, const char *name, bool disabled);
 

@@ -155,6 +155,7 @@ static void test_bad_input_reaches_no_edge(void **state)
         {"POST /v1/apps/shop/scale", "{\"processes\":{\"web\":1},\"cores\":1}", "combined"},
         {"POST /v1/apps/shop/secrets", "{\"set\":{\"A\":\"hunter2\"},\"unset\":[\"B\"]}", "either"},
         {"POST /v1/apps/shop/env", "{\"set\":{}}", "either"},
+        {"POST /v1/apps/shop/protection", "{}", "must have enabled"},
         {"POST /v1/apps/shop/collaborators", "{}", "at least one user"},
         {"PUT /v1/apps/shop/archive", "", "the body is empty"},
     };

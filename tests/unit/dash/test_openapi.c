@@ -401,6 +401,8 @@ static void test_apps(void **state)
     Fly__V1__AppRelease release = FLY__V1__APP_RELEASE__INIT;
     Fly__V1__AppRollout rollout = FLY__V1__APP_ROLLOUT__INIT;
     Fly__V1__AppFollow follow = FLY__V1__APP_FOLLOW__INIT;
+    Fly__V1__AppProtection protection = FLY__V1__APP_PROTECTION__INIT;
+    Fly__V1__AppSurvival survival = FLY__V1__APP_SURVIVAL__INIT;
     Fly__V1__AppEvent event = FLY__V1__APP_EVENT__INIT;
     Fly__V1__App app = FLY__V1__APP__INIT;
     Fly__V1__Vm vm = FLY__V1__VM__INIT;
@@ -419,6 +421,8 @@ static void test_apps(void **state)
     app.current = rollout.release = &release;
     app.rollout = &rollout;
     app.follow = &follow;
+    app.protection = &protection;
+    status.survival = &survival;
     replica.vm = &vm;
     status.n_processes = status.n_replicas = 1;
     status.processes = (Fly__V1__AppProcessStatus *[]){&observed};

@@ -29,6 +29,20 @@ export interface App {
   readonly events: readonly Happening[]
   /** By VM, the names of its replicas: "shop/db", or only the app's if it has one process. */
   readonly replicaNames: ReadonlyMap<string, string>
+  /** Whether the app would survive the loss of a host, as a sentence. Empty if the cluster does not tell. */
+  readonly hostLoss: string
+  /** The app is protected, but would not survive. */
+  readonly exposed: boolean
+}
+
+function hostLossOf(from: Json): string {
+  const loss = from['host_loss']
+  if (!isObject(loss)) {
+    return ''
+  }
+  const verdict =
+    loss['survives'] === true ? 'Survives the loss of a host.' : `Would not survive the loss of a host: ${text(loss, 'cause')}.`
+  return text(loss, 'note') === '' ? verdict : `${verdict} Note: ${text(loss, 'note')}.`
 }
 
 function portsOf(from: Json): string {
@@ -105,6 +119,8 @@ export function appOf(from: Json): App {
     ports: portsOf(from),
     events: happenings(text(from, 'name'), listOf(from, 'history')),
     replicaNames: replicaNamesOf(from),
+    hostLoss: hostLossOf(from),
+    exposed: isObject(from['protection']) && isObject(from['host_loss']) && from['host_loss']['survives'] !== true,
   }
 }
 

@@ -83,6 +83,7 @@
 {:else}
   {#if page.status.error !== ''}<p class="note warn gap" role="status">The app's status could not be updated: {page.status.error}</p>{/if}
   {#if app.cause !== '' && app.rollout === 0}<p class="note gap" class:warn={app.look.tone === 'warn' || app.look.tone === 'bad'}>{app.cause}</p>{/if}
+  {#if app.hostLoss !== ''}<p class={app.exposed ? 'note warn gap' : 'muted small gap'} data-host-loss>{app.hostLoss}</p>{/if}
   {#if live.who !== null && page.denied('change') !== ''}
     <p class="muted small gap" data-rights>{page.denied('run') === '' ? 'You cannot change settings.' : 'Read-only.'} {page.denied('change')}</p>
   {/if}

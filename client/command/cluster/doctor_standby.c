@@ -1,0 +1,91 @@
+#include "client/command/cluster/doctor_standby.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "fly/v1/standby.rpc.h"
+
+#define ALERT_KEY "standby:%s/%s"
+
+enum { BEHIND_MIN_MS = 30000 }; /* with a short interval, one slow round is no problem */
+
+static void look_at_group(struct doctor *d, const Fly__V1__VolumeGroup *g)
+{
+    const bool is_silent = strcmp(g->state, "unknown") == 0;
+    const bool is_behind =
+        strcmp(g->state, "behind") == 0 && g->standby != NULL && g->standby->age_ms > BEHIND_MIN_MS;
+    const bool fails = strcmp(g->state, "copying") == 0 && g->cause[0] != '\0';
+    char fix[DOCTOR_TEXT_SIZE];
+
+    if (!g->reachable || (!is_silent && !is_behind && !fails)) {
+        if (!g->reachable || strcmp(g->state, "current") != 0) {
+            doctor_unknown(d, ALERT_KEY, g->owner, g->app);
+        }
+        return;
+    }
+    (void)snprintf(fix, sizeof fix,
+                   "%s, or choose another host: flyrpc volume standby %.63s --to MACHINE",
+                   is_silent ? "start the standby's host, wait ten minutes for a spare host to "
+                               "replace it"
+                             : "see flyrpc volume list",
+                   g->volumes[0]);
+    doctor_put(d, "volumes",
+               doctor_text(d, "the standby of volume %.63s of %.63s is %s", g->volumes[0], g->owner,
+                           is_silent   ? "unreachable"
+                           : is_behind ? "behind"
+                                       : "incomplete"),
+               fix);
+    doctor_alert(d, ALERT_KEY, g->owner, g->app);
+}
+
+void doctor_check_standbys(struct doctor *d)
+{
+    const Fly__V1__ListStandbysRequest request = FLY__V1__LIST_STANDBYS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const Fly__V1__ListStandbysReply *found =
+        command_try(d->command, &rpc_standby_list, &request.base, &reply, NULL) == FLY_OK
+            ? (const Fly__V1__ListStandbysReply *)reply.message
+            : NULL;
+
+    for (size_t i = 0; found != NULL && i < found->n_groups; i++) {
+        if (found->groups[i]->n_volumes > 0 && found->groups[i]->interval_ms != 0) {
+            look_at_group(d, found->groups[i]);
+        }
+    }
+    if (found == NULL) {
+        doctor_unknown(d, "standby:");
+    }
+    rpc_reply_fini(&reply);
+}
+
+void doctor_check_protection(struct doctor *d, const Fly__V1__AppStatus *status)
+{
+    const Fly__V1__AppSurvival *survival = status->survival;
+    const Fly__V1__App *app = status->app;
+    char fix[DOCTOR_TEXT_SIZE];
+
+    if (survival == NULL || survival->unprotected[0] == '\0') {
+        return;
+    }
+    if (app->protection == NULL && survival->has_spare_host) {
+        doctor_put(d, "protection",
+                   doctor_text(d,
+                               "volume %.63s of %.63s is on one host only; to keep a copy on "
+                               "another: flyrpc protect %.63s",
+                               survival->unprotected, app->name, app->name),
+                   NULL);
+    } else if (app->protection != NULL &&
+               (app->stopped || app->rollout != NULL ||
+                (survival->activity[0] != '\0' && status->healthy >= status->desired))) {
+        doctor_unknown(d, ALERT_KEY, app->owner, app->name);
+    } else if (app->protection != NULL) {
+        (void)snprintf(fix, sizeof fix, "%sflyrpc protect %.63s",
+                       survival->has_spare_host ? "" : "add or start a host, or see why with ",
+                       app->name);
+        doctor_put(d, "protection",
+                   doctor_text(d, "%.63s is protected, but its volume %.63s has no standby",
+                               app->name, survival->unprotected),
+                   fix);
+        doctor_alert(d, ALERT_KEY, app->owner, app->name);
+    }
+}
