@@ -231,10 +231,11 @@ static bool restore_record(struct app_restore *a)
     follow_volumes(a);
     const Fly__V1__ChangeAppReply *plan = submit(a, true);
     if (plan == NULL && job->error.status == FLY_ALREADY_EXISTS) { /* its name, or a port */
-        command_say(job->command,
-                    "--app %s --as NAME restores it under another name, and without "
-                    "its published ports",
-                    a->app->name);
+        const char *cause = job->error.text; /* without its hint, which is for a deploy */
+        return backup_fail(job, FLY_ALREADY_EXISTS,
+                           "%.*s: free it, or restore a copy with --app and --as NAME, which "
+                           "publishes no port",
+                           (int)strcspn(cause, ";"), cause);
     }
     if (plan == NULL || !restore_volumes(a, plan)) {
         return false;

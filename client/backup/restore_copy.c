@@ -215,6 +215,9 @@ static Fly__V1__App *copy_record(struct copying *c)
     if (c->app->follow != NULL) {
         leave_out(c, "the followed branch");
     }
+    if (c->app->protection != NULL) {
+        leave_out(c, "protection");
+    }
     for (size_t i = 0; i < c->app->n_standbys; i++) {
         if (c->app->standbys[i]->standby != 0) {
             leave_out(c, "a standby");

@@ -67,25 +67,32 @@ const Fly__V1__App *restore_find_app(const struct restoring *r, const char *owne
     return NULL;
 }
 
-/* Of several copies, the one that an app uses counts. */
+/* The slice at which an app expects the volume; 0: none does, or that host was given up. */
+static uint32_t slice_in_use(const struct restoring *r, const char *owner, const char *name)
+{
+    for (size_t i = 0; i < r->apps->n_apps; i++) {
+        const Fly__V1__AppProcess *p = backup_volume_user(r->apps->apps[i]->app, owner, name);
+        if (p != NULL && restore_find_host(r, p->slice) != NULL) {
+            return p->slice;
+        }
+    }
+    return 0;
+}
+
+/* While an app uses the volume, a copy on another host does not count. */
 const Fly__V1__HostVolume *restore_find_volume(const struct restoring *r, const char *owner,
                                                const char *name)
 {
+    const uint32_t slice = slice_in_use(r, owner, name);
     const Fly__V1__HostVolume *found = NULL;
 
     for (size_t i = 0; i < r->volumes->n_volumes + r->placed.n_volumes; i++) {
-        const Fly__V1__HostVolume *v = i < r->volumes->n_volumes
-                                           ? r->volumes->volumes[i]
-                                           : r->placed.volumes[i - r->volumes->n_volumes];
-        if (strcmp(v->subject, owner) != 0 || strcmp(v->name, name) != 0) {
-            continue;
-        }
-        found = v;
-        for (size_t k = 0; k < r->apps->n_apps; k++) {
-            const Fly__V1__AppProcess *p = backup_volume_user(r->apps->apps[k]->app, owner, name);
-            if (p != NULL && p->slice == v->slice) {
-                return v;
-            }
+        const bool placed = i >= r->volumes->n_volumes;
+        const Fly__V1__HostVolume *v =
+            placed ? r->placed.volumes[i - r->volumes->n_volumes] : r->volumes->volumes[i];
+        if (strcmp(v->subject, owner) == 0 && strcmp(v->name, name) == 0 &&
+            (placed || slice == 0 || v->slice == slice)) {
+            found = v;
         }
     }
     return found;

@@ -70,7 +70,7 @@ static bool refuse_silence(const struct checking *c, uint32_t slice, const char 
 }
 
 /* The record of an app says which host has the volume. Without an app, any host may have it. */
-static bool check_missing(const struct checking *c, const Fly__V1__SavedVolume *v)
+static bool check_host(const struct checking *c, const Fly__V1__SavedVolume *v)
 {
     const struct restoring *r = c->r;
 
@@ -79,6 +79,9 @@ static bool check_missing(const struct checking *c, const Fly__V1__SavedVolume *
         if (p != NULL && p->slice != 0) {
             return !is_silent(c, p->slice) || refuse_silence(c, p->slice, "volume", v->name);
         }
+    }
+    if (restore_find_volume(r, v->owner, v->name) != NULL) {
+        return true;
     }
     for (size_t i = 0; i < c->slices->n_slices; i++) {
         const uint32_t slice = (uint32_t)strtoul(c->slices->slices[i]->slice, NULL, 16);
@@ -121,13 +124,108 @@ const Fly__V1__ListStandbysReply *restore_read_group(struct restoring *r,
     return backup_call(r->job, &rpc_standby_list, &request.base);
 }
 
+/* The host of a standby that could be promoted; NULL: no host that answers has one. */
+static const char *find_promotable(const Fly__V1__ListStandbysReply *list)
+{
+    for (size_t i = 0; i < list->n_groups; i++) {
+        const Fly__V1__VolumeGroup *g = list->groups[i];
+        if (g->standby != NULL && g->standby->time_ms != 0) {
+            return g->standby->machine;
+        }
+        for (size_t k = 0; k < g->n_others; k++) {
+            if (!g->others[k]->old && g->others[k]->time_ms != 0) {
+                return g->others[k]->machine;
+            }
+        }
+    }
+    return NULL;
+}
+
+static bool replaces_group(const struct restoring *r, const char *owner,
+                           const Fly__V1__AppStandby *entry)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < r->plan.n_volumes; i++) {
+        count += strcmp(r->plan.volumes[i]->owner, owner) == 0 &&
+                 backup_names_include(entry->volumes, entry->n_volumes, r->plan.volumes[i]->name);
+    }
+    return count == entry->n_volumes;
+}
+
+/* The primary was given up. Only --yes for the whole group passes over its standby. */
+static bool check_orphan(const struct checking *c, const Fly__V1__SavedVolume *v,
+                         const Fly__V1__AppStandby *entry)
+{
+    struct restoring *r = c->r;
+    const Fly__V1__ListStandbysReply *list = restore_read_group(r, v);
+    const char *host = list != NULL ? find_promotable(list) : NULL;
+    const bool whole = replaces_group(r, v->owner, entry);
+
+    if (list == NULL || (host == NULL && !is_silent(c, entry->standby))) {
+        return list != NULL;
+    }
+    if (whole && r->job->request->overwrite) {
+        restore_note(r, backup_text(r->job,
+                                    "the standby of volume %s may be newer than the backup, and "
+                                    "becomes an old copy",
+                                    v->name));
+        return true;
+    }
+    return host == NULL
+               ? refuse_silence(c, entry->standby, "a newer standby of volume", v->name)
+               : backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                             "volume %s has a standby on %s, which may be newer than the backup: "
+                             "run `flyrpc volume promote %s`%s",
+                             v->name, host, v->name,
+                             whole ? ", or restore with --yes to use the backup" : " first");
+}
+
+static bool is_first_of(const struct restoring *r, const Fly__V1__SavedVolume *v,
+                        const Fly__V1__AppStandby *entry)
+{
+    size_t i = 0;
+
+    while (restore_find_standby(r, r->plan.volumes[i]) != entry) {
+        i++;
+    }
+    return r->plan.volumes[i] == v;
+}
+
 static bool check_standby(const struct checking *c, const Fly__V1__SavedVolume *v)
 {
-    return restore_find_standby(c->r, v) == NULL ||
-           backup_fail(c->r->job, FLY_FAILED_PRECONDITION,
-                       "volume %s has a standby, whose copy may be newer: promote it, or run "
-                       "`flyrpc volume standby %s --off` to overwrite it",
-                       v->name, v->name);
+    struct restoring *r = c->r;
+    const Fly__V1__AppStandby *entry = restore_find_standby(r, v);
+
+    if (entry == NULL) {
+        return true;
+    }
+    if (!r->job->order->protects) {
+        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                           "volume %s has a standby, and a node is older than 0.14.0: run `flyrpc "
+                           "volume standby %s --off` first, or if both copies are lost, upgrade or "
+                           "revoke the older nodes",
+                           v->name, v->name);
+    }
+    if (is_first_of(r, v, entry)) {
+        restore_note(r, backup_text(r->job,
+                                    "the restore ends the standby of volume %s, and the cluster "
+                                    "starts a new one as soon as another host can take it",
+                                    v->name));
+    }
+    if (restore_find_host(r, entry->primary) == NULL) {
+        return check_orphan(c, v, entry);
+    }
+    if (entry->move != 0) {
+        return backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                           "volume %s is moving: wait, or run `flyrpc volume move %s --cancel`",
+                           v->name, v->name);
+    }
+    return r->job->request->overwrite || restore_find_volume(r, v->owner, v->name) != NULL ||
+           backup_fail(r->job, FLY_FAILED_PRECONDITION,
+                       "volume %s has a standby and is not readable now, as during a failover: "
+                       "wait until `flyrpc volume list` shows it, or overwrite it with --yes",
+                       v->name);
 }
 
 /* --- other apps --- */
@@ -210,8 +308,7 @@ bool restore_check_obstacles(struct restoring *r)
                                    restore_check_sharing(r, r->plan.apps[0]->record));
     for (size_t i = 0; ok && i < r->plan.n_volumes; i++) {
         const Fly__V1__SavedVolume *v = r->plan.volumes[i];
-        ok = (restore_find_volume(r, v->owner, v->name) != NULL || check_missing(&c, v)) &&
-             check_standby(&c, v);
+        ok = check_host(&c, v) && check_standby(&c, v);
     }
     return ok;
 }

@@ -32,6 +32,7 @@ void entry_end_move(Fly__V1__AppStandby *entry, const char *failure)
 
 void entry_turn_off(Fly__V1__AppStandby *entry)
 {
+    entry->paused_interval_ms = entry->paused_failover_s = 0;
     entry->interval_ms = 0;
     entry->failover_s = 0;
     entry->suspended = false;

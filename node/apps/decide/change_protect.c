@@ -164,7 +164,9 @@ static bool may_destroy(const struct change *c)
 bool change_spares_standbys(const struct change *c)
 {
     const Fly__V1__AppRollout *rollout = c->q->rollout;
-    const bool deploys = c->q->change == FLY__V1__APP_CHANGE__APP_CHANGE_DEPLOY;
+    /* a restore ends the standbys of its volumes after its dry run */
+    const bool deploys =
+        c->q->change == CHANGE(DEPLOY) && (c->q->restore == NULL || !c->q->dry_run);
     bool ok = c->q->change != FLY__V1__APP_CHANGE__APP_CHANGE_DESTROY || may_destroy(c);
 
     for (size_t i = 0; deploys && ok && i < c->d->app.n_standbys; i++) {

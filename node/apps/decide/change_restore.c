@@ -10,6 +10,8 @@
 #include "node/apps/services/volume_group.h"
 #include "node/apps/slots.h"
 #include "node/apps/standby/groups.h"
+#include "node/apps/standby/pause.h"
+#include "node/apps/standby/standbys.h"
 
 /* An app that exists keeps its collaborators and its followed branch. */
 static void take_settings(const struct change *c, bool existed)
@@ -62,7 +64,8 @@ static void drop_lost_primaries(const struct change *c, const Fly__V1__AppProces
     size_t kept = 0;
 
     for (size_t i = 0; i < d->app.n_standbys; i++) {
-        if (d->standbys[i].standby != 0 || !change_host_is_given_up(c, d->standbys[i].primary) ||
+        if (d->standbys[i].standby != 0 || d->standbys[i].paused_interval_ms != 0 ||
+            !change_host_is_given_up(c, d->standbys[i].primary) ||
             (p != NULL && !groups_include(&d->standbys[i], p))) {
             d->standbys[kept++] = d->standbys[i];
         }
@@ -110,6 +113,16 @@ bool change_restore(const struct change *c)
     return true;
 }
 
+/* Whether the host of the standby may have a copy that a user could still promote. */
+static bool may_have_copy(const struct change *c, const Fly__V1__AppStandby *entry)
+{
+    const struct app_host *host = view_host(c->v, entry->standby);
+    const Fly__V1__StandbyReport *report = standbys_report(host, entry->id);
+
+    return host->up != NULL ? report != NULL && entry_can_promote(entry, report)
+                            : !change_host_is_given_up(c, entry->standby);
+}
+
 static bool may_rehome(const struct change *c, const char *name)
 {
     const Fly__V1__App *app = &c->d->app;
@@ -122,10 +135,11 @@ static bool may_rehome(const struct change *c, const char *name)
                           app->name, name);
     }
     for (size_t i = 0; i < app->n_standbys; i++) {
-        if (app->standbys[i]->standby != 0 && groups_include(app->standbys[i], p)) {
+        if (app->standbys[i]->standby != 0 && groups_include(app->standbys[i], p) &&
+            (!c->v->may_regroup || may_have_copy(c, app->standbys[i]))) {
             return app_refuse(c->refusal, FLY_FAILED_PRECONDITION, none,
-                              "use `flyrpc volume promote`", "the volumes of %s have a standby",
-                              p->name);
+                              "use `flyrpc volume promote`, or restore the app with --yes",
+                              "the volumes of %s have a standby", p->name);
         }
     }
     return true;
@@ -135,6 +149,11 @@ static void rehome(const struct change *c, Fly__V1__AppProcess *p)
 {
     struct app_draft *d = c->d;
 
+    for (size_t i = 0; i < d->app.n_standbys; i++) {
+        if (d->standbys[i].standby != 0 && groups_include(&d->standbys[i], p)) {
+            pause_standby(d, c->v, &d->standbys[i], true);
+        }
+    }
     drop_lost_primaries(c, p);
     p->slice = c->q->slice;
     for (size_t i = 0; i < d->app.n_slots; i++) {

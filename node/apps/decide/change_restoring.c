@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/decide/change_parts.h"
+#include "node/apps/standby/pause.h"
 #include "proto/model/volume/mounts.h"
 
 #define CHANGE(name) FLY__V1__APP_CHANGE__APP_CHANGE_##name
@@ -89,6 +90,37 @@ static bool is_valid(const Fly__V1__AppRestore *given)
            are_volumes(given->written, given->n_written);
 }
 
+static bool is_to_be_written(const Fly__V1__AppRestore *restore, const Fly__V1__AppStandby *entry)
+{
+    for (size_t i = 0; i < restore->n_pending; i++) {
+        if (app_names_include(entry->volumes, entry->n_volumes, restore->pending[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only a primary that answers and has not begun to hand over can give its volumes up. */
+static bool pause_standbys(const struct change *c)
+{
+    for (size_t i = 0; c->v->may_regroup && i < c->d->app.n_standbys; i++) {
+        Fly__V1__AppStandby *entry = &c->d->standbys[i];
+        const struct app_host *primary = view_host(c->v, entry->primary);
+        const bool is_lost = change_host_is_given_up(c, entry->primary);
+        if (entry->standby == 0 || !is_to_be_written(c->q->restoring, entry)) {
+            continue;
+        }
+        if (!is_lost && (primary->up == NULL || entry->move != 0)) {
+            return app_refuse(c->refusal, FLY_ABORTED, FLY__V1__REASON__REASON_BUSY,
+                              "repeat the restore, which names the next step",
+                              "volume '%s' is moving, or its host %s is unreachable",
+                              entry->volumes[0], primary->name);
+        }
+        pause_standby(c->d, c->v, entry, is_lost);
+    }
+    return true;
+}
+
 static bool store(const struct change *c)
 {
     struct app_draft *d = c->d;
@@ -101,6 +133,9 @@ static bool store(const struct change *c)
     if (!is_valid(c->q->restoring)) {
         return app_refuse(c->refusal, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC,
                           NULL, "a restore needs the id of its backup, and valid volume names");
+    }
+    if (!pause_standbys(c)) {
+        return false;
     }
     d->restoring = *c->q->restoring;
     d->restoring.starts_app = starts_app;

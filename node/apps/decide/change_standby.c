@@ -5,6 +5,7 @@
 #include "node/apps/decide/change_protect.h"
 #include "node/apps/standby/groups.h"
 #include "node/apps/standby/hosts.h"
+#include "node/apps/standby/pause.h"
 #include "node/apps/standby/regroup.h"
 #include "node/apps/standby/standbys.h"
 #include "node/standby/entry.h"
@@ -242,7 +243,8 @@ static bool find_remaining(const struct change *c, const Fly__V1__AppStandby *en
 
 static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
 {
-    if (entry->standby == 0 && entry->failure[0] == '\0') {
+    if (!pause_forget(c->d, c->q->standby->volume) && entry->standby == 0 &&
+        entry->failure[0] == '\0') {
         return REFUSE(c, NULL, "volume '%s' has no standby", c->q->standby->volume);
     }
     if (!change_may_unprotect(c) || !is_settled(c, entry)) {

@@ -5,6 +5,7 @@
 #include "node/apps/services/services.h"
 #include "node/apps/services/stop_order.h"
 #include "node/apps/slots.h"
+#include "node/apps/standby/pause.h"
 #include "node/apps/standby/protection.h"
 #include "node/apps/standby/standbys.h"
 
@@ -49,7 +50,7 @@ bool app_is_steady(const Fly__V1__App *app, const struct app_view *v)
         return app->stop_depth == 0;
     }
     if (app->rollout != NULL || app->unmanaged || services_wait(app) ||
-        !standbys_are_steady(app, v) || !protection_is_steady(app, v)) {
+        !standbys_are_steady(app, v) || !protection_is_steady(app, v) || !pause_is_steady(app, v)) {
         return false;
     }
     for (size_t i = 0; i < app->n_slots; i++) {
@@ -99,6 +100,7 @@ bool app_plan(struct app_draft *d, const struct app_view *v, struct app_timers *
         }
         if (app_exists(app)) {
             slots_choose_keepers(d, v);
+            pause_plan(d, v);
             protection_plan(d, v, NULL, 0);
         }
     }
