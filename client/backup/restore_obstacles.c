@@ -76,6 +76,10 @@ static bool check_host(const struct checking *c, const Fly__V1__SavedVolume *v)
 
     for (size_t i = 0; i < r->apps->n_apps; i++) {
         const Fly__V1__AppProcess *p = backup_volume_user(r->apps->apps[i]->app, v->owner, v->name);
+        if (p != NULL && slice_is(c, p->slice, "starting")) {
+            return backup_fail(r->job, FLY_UNAVAILABLE,
+                               "the host of volume %s is starting: try again in a moment", v->name);
+        }
         if (p != NULL && p->slice != 0) {
             return !is_silent(c, p->slice) || refuse_silence(c, p->slice, "volume", v->name);
         }

@@ -150,9 +150,13 @@ static void serve_here(struct front *f, const struct front_request *in,
     const Fly__V1__VolumeTransferRequest *q = in->message;
     const bool is_import = rpc_call_method(in->call) == &rpc_volume_transfers_import;
 
-    if (q->slice != f->config.tag || f->config.fetch == NULL || !front_slice_runs(f, q->slice)) {
+    if (q->slice != f->config.tag || f->config.fetch == NULL) {
         refuse(in->call, FLY_FAILED_PRECONDITION,
                "this node is not the host of that slice's volumes");
+        return;
+    }
+    if (!front_slice_runs(f, q->slice)) { /* as while its log leaves etcd */
+        refuse(in->call, FLY_UNAVAILABLE, "the volume's host is not serving its slice now");
         return;
     }
     if (q->open != NULL && !may_open(f, in, user, is_import)) {
