@@ -1,10 +1,13 @@
 /* restore_plan - chooses the backup and what to restore from it. */
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/backup/restore.h"
 #include "client/lib/output/shape.h"
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/work.rpc.h"
+#include "proto/base/check.h"
 
 /* --- the backup --- */
 
@@ -166,6 +169,42 @@ static void select_volumes(struct restoring *r, const Fly__V1__App *app)
     }
 }
 
+/* Whether the app's release was lost with all hosts that stored it. A doubt counts as no. */
+static bool has_lost_release(struct restoring *r, const Fly__V1__App *live)
+{
+    Fly__V1__ReleasesRequest request = FLY__V1__RELEASES_REQUEST__INIT;
+    uint8_t key[crypto_box_PUBLICKEYBYTES]; /* hosts seal the variables for it */
+    uint8_t unused[crypto_box_SECRETKEYBYTES];
+
+    if (live->current == NULL || live->unmanaged || r->volumes->n_unreachable > 0) {
+        return false;
+    }
+    FLY_CHECK(crypto_box_keypair(key, unused) == 0);
+    request.key = (ProtobufCBinaryData){sizeof key, key};
+    request.app = live->name;
+    request.subject = live->owner;
+    request.number = live->current->number;
+    request.digest = live->current->processes[0]->digest;
+    request.software = UINT32_MAX;
+    const Fly__V1__ReleasesReply *stored = backup_call(r->job, &rpc_edge_releases, &request.base);
+    if (stored == NULL || stored->n_releases > 0 || stored->n_unreachable > 0) {
+        return false;
+    }
+    restore_note(r, backup_text(r->job,
+                                "release %u of app %s was lost with its hosts, so the app gets the "
+                                "backup's release",
+                                live->current->number, live->name));
+    return true;
+}
+
+static bool needs_app(struct restoring *r, const Fly__V1__App *app)
+{
+    const Fly__V1__App *live = restore_find_app(r, app->owner, app->name);
+
+    return live == NULL || (r->job->request->skip_existing && has_lost_release(r, live)) ||
+           meets(r, "app", app->name, app->owner);
+}
+
 static void select_all(struct restoring *r)
 {
     const Fly__V1__StartBackupRequest *q = r->job->request;
@@ -176,8 +215,7 @@ static void select_all(struct restoring *r)
         const Fly__V1__App *app = saved->record;
         const bool is_named = is_wanted(q, q->app, app->owner, app->name);
         named = is_named ? app : named;
-        if ((is_named || !names_one(q)) && (restore_find_app(r, app->owner, app->name) == NULL ||
-                                            meets(r, "app", app->name, app->owner))) {
+        if ((is_named || !names_one(q)) && needs_app(r, app)) {
             BACKUP_APPEND(r->job, &r->plan, apps, saved);
         }
     }
