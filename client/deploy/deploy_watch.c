@@ -39,6 +39,7 @@ struct watch {
     bool said_stops_first;
     bool said_in_place;
     bool said_writer;
+    bool extended;
     bool leaves_writer; /* the command ends when the rollout is extended for a writing start */
 
     uint32_t healthy;   /* how many healthy replicas to wait for after the change … */
@@ -239,6 +240,7 @@ static bool rollout_has_ended(void *user, const Fly__V1__AppStatus *status)
     }
     const bool starts = !ended && rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
     w->command_ended = w->command_ended || starts;
+    w->extended = !ended && rollout->extended;
     follow_command(w, status, ended || starts);
     if (ended || (w->leaves_writer && rollout->extended && rollout->writer[0] != '\0')) {
         return true;
@@ -421,8 +423,9 @@ int deploy_watch_rollout(struct deploy_target *t, uint64_t id)
         return EXIT_DONE;
     }
     int code = wait_for_end(&w);
-    /* To cancel a rollout that has already failed would only stop the start that it waits for. */
-    const bool cancels = code == EXIT_INTERRUPTED && caught == SIGINT && !w.said_writer;
+    /* To cancel a failed or extended rollout would stop the start that it waits for. */
+    const bool cancels =
+        code == EXIT_INTERRUPTED && caught == SIGINT && !w.said_writer && !w.extended;
     if (cancels) {
         (void)session_resume();
         command_say(t->command, "interrupted: cancelling the rollout; interrupt again to quit now");

@@ -215,8 +215,10 @@ static void watch(struct front *f, struct branch *b, bool wanted, int64_t now_ms
     if (deploy_worker_poll(&b->worker, &b->output)) {
         deploy_output_finish(&b->output, failure);
         finish(f->follower, b, b->worker.exit_code != 0 ? failure : NULL, now_ms);
-    } else if (!wanted || now_ms >= b->due_ms) {
+    } else if (!wanted) {
         deploy_worker_interrupt(&b->worker);
+    } else if (now_ms >= b->due_ms) { /* a rollout has its own limits, and may need longer */
+        deploy_worker_terminate(&b->worker);
     }
 }
 

@@ -259,6 +259,11 @@ void deploy_worker_interrupt(struct deploy_worker *w)
     close_fd(&w->control);
 }
 
+void deploy_worker_terminate(struct deploy_worker *w)
+{
+    close_fd(&w->control);
+}
+
 void deploy_worker_abandon(struct deploy_worker *w)
 {
     close_fd(&w->control);

@@ -36,6 +36,8 @@ enum fly_status deploy_worker_start(struct deploy_worker *w, const struct front 
 bool deploy_worker_poll(struct deploy_worker *w, struct deploy_output *output);
 /* Like Ctrl-C: also cancels a rollout. */
 void deploy_worker_interrupt(struct deploy_worker *w);
+/* Like SIGTERM: a rollout continues. */
+void deploy_worker_terminate(struct deploy_worker *w);
 /* For a shutdown: the process ends and cleans up by itself, and a rollout continues. */
 void deploy_worker_abandon(struct deploy_worker *w);
 
