@@ -88,8 +88,10 @@ add_executable(flysite guest/site.c)
 target_link_libraries(flysite PRIVATE fly_options PkgConfig::MICROHTTPD)
 
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/agent/volume/volumes.sh)
+set(upgrades ${CMAKE_CURRENT_SOURCE_DIR}/agent/volume/upgrades.sh)
 set_source_files_properties(agent/volume/script.c PROPERTIES
-    COMPILE_DEFINITIONS FLY_VOLUMES_SCRIPT="${script}" OBJECT_DEPENDS ${script})
+    COMPILE_DEFINITIONS "FLY_VOLUMES_SCRIPT=\"${script}\";FLY_UPGRADES_SCRIPT=\"${upgrades}\""
+    OBJECT_DEPENDS "${script};${upgrades}")
 
 set(data ${CMAKE_SOURCE_DIR}/data)
 set_source_files_properties(inventory/inventory_shipped.c PROPERTIES

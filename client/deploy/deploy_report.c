@@ -369,15 +369,37 @@ int deploy_report_failure(struct deploy_target *t, const Fly__V1__AppEvent *fail
     return command_fail(t->command, &failure);
 }
 
+/* Each clause gets its own line. */
+static void say_clauses(const struct deploy_target *t, const char *prefix, const char *text)
+{
+    while (text[0] != '\0') {
+        const char *end = strstr(text, "; ");
+        const size_t size = end != NULL ? (size_t)(end - text) : strlen(text);
+        command_say(t->command, "%s%.*s", prefix, (int)size, text);
+        text += end != NULL ? size + 2 : size;
+    }
+}
+
 void deploy_report_warning(const struct deploy_target *t, const Fly__V1__AppEvent *event)
 {
-    if (event->warning[0] != '\0') {
+    if (strlen(event->warning) >= RPC_TEXT_SIZE) {
+        say_clauses(t, "warning: ", event->warning);
+    } else if (event->warning[0] != '\0') {
         command_say(t->command, "warning: %s", event->warning);
+    }
+    say_clauses(t, "", event->note);
+    if (t->restore_count > 0 && event->note[0] == '\0' &&
+        event->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_DEPLOYED) {
+        command_say(t->command,
+                    "warning: no data was restored, because a node is older than 0.14.0");
     }
 }
 
 void deploy_report_awaited(const struct deploy_target *t, const Fly__V1__AppRollout *rollout)
 {
+    if (rollout->undoes) {
+        return; /* that is brief, and its outcome follows */
+    }
     command_say(
         t->command,
         "release %u will not go live, but the cluster first lets %s finish its start, which "

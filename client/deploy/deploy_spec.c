@@ -260,7 +260,22 @@ static void describe_volumes(Fly__V1__AppProcess *out, const Fly__V1__Workload *
     }
 }
 
-static char *describe_image(const Fly__V1__Image *image)
+static void describe_read_only(Fly__V1__AppProcess *out, const Fly__V1__Workload *w)
+{
+    out->read_only_volumes = (char **)deploy_allocate(out->n_volumes * sizeof(char *));
+    for (size_t i = 0; i < out->n_volumes; i++) {
+        bool writes = false;
+        for (size_t k = 0; k < w->n_volumes; k++) {
+            writes = writes || (!w->volumes[k]->read_only &&
+                                strcmp(w->volumes[k]->name, out->volumes[i]) == 0);
+        }
+        if (!writes) {
+            out->read_only_volumes[out->n_read_only_volumes++] = out->volumes[i];
+        }
+    }
+}
+
+char *deploy_spec_image(const Fly__V1__Image *image)
 {
     uint8_t hash[crypto_generichash_BYTES_MIN];
     char *out = deploy_allocate(2 * sizeof hash + 1);
@@ -293,13 +308,14 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     out->memory_bytes = p->memory_bytes;
     RESERVATION_SET(out, VM_SIZE_RESERVATION(p));
     out->arch = text(p->files->arch);
-    out->image = describe_image(w->image);
+    out->image = deploy_spec_image(w->image);
     out->web = w->port != 0;
     out->sleep_ms = w->sleep_ms;
     out->slice = p->slice;
     out->refused_by = p->refused_by;
     out->n_refused_by = p->refusal_count;
     describe_volumes(out, w);
+    describe_read_only(out, w);
     if (p->image_paths != NULL) {
         out->image_paths = p->image_paths->list;
         out->n_image_paths = p->image_paths->count;
@@ -434,6 +450,8 @@ Fly__V1__AppRollout *deploy_spec_rollout(struct deploy_target *t)
     out->command = t->release_command.program != NULL ? describe_release_command(t) : NULL;
     out->what = t->what;
     out->allow_downtime = t->allow_downtime;
+    out->restores = t->restores;
+    out->n_restores = t->restore_count;
     out->guesses_port = t->worker_after_ms != 0;
     out->timeout_ms = (uint32_t)t->command->timeout_given_ms;
     if (out->timeout_ms == 0 && (t->installs || t->worker_after_ms != 0)) {

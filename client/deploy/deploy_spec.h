@@ -9,6 +9,8 @@ bool deploy_spec_needs_permission(const Fly__V1__Container *c);
 /* Whether the workload is a service that uses paths, devices or the network of its host. */
 bool deploy_spec_is_host_bound(const Fly__V1__Workload *w);
 void deploy_spec_digest(const struct deploy_target *t, struct deploy_process *p);
+/* As in AppProcess.image. `image` may be NULL. The result lasts until the process ends. */
+char *deploy_spec_image(const Fly__V1__Image *image);
 /* Sets the digest of each process and of the release command. */
 void deploy_spec_digests(struct deploy_target *t);
 /* Gives the release its number and time, and describes it. The result lasts until the process ends.

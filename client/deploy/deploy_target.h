@@ -78,6 +78,8 @@ struct deploy_target {
     bool record_changes; /* the kept options need a release, even if no service changes */
     bool secrets_change; /* two hosts must store the release before it starts */
     bool installs;       /* each replica installs packages, and needs more time to start */
+    uint64_t *restores;  /* as in AppRollout */
+    size_t restore_count;
     /* Completes the files of a new release, and returns the exit code. May be NULL. */
     int (*build)(void *user);
     void *user;

@@ -8,7 +8,7 @@
 #define CHANGE(name) FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_##name
 #define KIND(name) FLY__V1__TRASH_KIND__TRASH_KIND_##name
 
-enum { APP_WAIT_MS = 5000 }; /* for the hosts to act on the record */
+enum { APP_WAIT_MS = 5000 /* for the hosts to act on the record */, ACTION_SIZE = 64 };
 
 /* `slice` 0: any node counts. */
 static void note_outdated(struct deletion *d, const Fly__V1__TrashReply *told, uint32_t slice)
@@ -62,41 +62,48 @@ static void say_unknown(const struct command *command, const char *what, enum fl
 
 /* --- volumes --- */
 
+enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
+                               uint32_t slice)
+{
+    struct rpc_reply reply = {0};
+    enum fly_status status = FLY_OK;
+    const Fly__V1__TrashReply *told =
+        d->purge ? NULL : trash_look(command, d->owner, &reply, &status);
+    const Fly__V1__TrashEntry *earlier = trash_newest(told, d->kind, name);
+
+    (void)fly_copy_string(d->earlier_id, sizeof d->earlier_id, earlier != NULL ? earlier->id : "");
+    note_outdated(d, told, slice);
+    rpc_reply_fini(&reply);
+    return status;
+}
+
 bool deletion_confirm_volume(struct command *command, struct deletion *d,
                              const Fly__V1__HostVolume *volume,
                              const Fly__V1__ChangeVolumeRequest *change)
 {
-    struct rpc_reply reply = {0};
-    enum fly_status status = FLY_OK;
+    const bool restores = change->change == CHANGE(RESTORE);
+    const bool whole = !restores && change->snapshot == 0;
+    char action[ACTION_SIZE] = "Remove volume";
 
-    if (change->change == CHANGE(RESTORE)) {
-        return d->yes || command_confirm(command,
-                                         "Restore volume %s? What was written after the snapshot "
-                                         "is lost.",
-                                         volume->name);
-    }
-    if (change->change != CHANGE(REMOVE)) {
+    if (!restores && change->change != CHANGE(REMOVE)) {
         return true;
     }
-    if (change->snapshot != 0) {
-        return d->yes || command_confirm(command, "Remove snapshot %u of volume %s permanently?",
-                                         change->snapshot, volume->name);
+    if (restores) {
+        (void)snprintf(action, sizeof action, "Replace the present data of volume");
+    } else if (!whole) {
+        (void)snprintf(action, sizeof action, "Remove snapshot %u of volume", change->snapshot);
     }
     d->has_data = volume->size_bytes != 0;
+    d->kind = whole ? KIND(VOLUME) : KIND(SNAPSHOT);
+    d->what = whole ? "volume" : restores ? DELETION_REPLACED : "snapshot";
     (void)fly_copy_string(d->owner, sizeof d->owner, volume->subject);
-    const Fly__V1__TrashReply *told =
-        d->purge ? NULL : trash_look(command, d->owner, &reply, &status);
-    const Fly__V1__TrashEntry *earlier = trash_newest(told, KIND(VOLUME), volume->name);
-    (void)fly_copy_string(d->earlier_id, sizeof d->earlier_id, earlier != NULL ? earlier->id : "");
-    note_outdated(d, told, volume->slice);
-    rpc_reply_fini(&reply);
-    if (status == FLY_UNIMPLEMENTED) {
+    if (deletion_begin(command, d, volume->name, volume->slice) == FLY_UNIMPLEMENTED) {
         return d->yes || command_confirm(command,
-                                         "Remove volume %s? This may be permanent: the edge is "
-                                         "older than 0.14.0.",
-                                         volume->name);
+                                         "%s %s? This may be permanent: the edge is older than "
+                                         "0.14.0.",
+                                         action, volume->name);
     }
-    return confirm(command, d, "Remove volume", volume->name);
+    return confirm(command, d, action, volume->name);
 }
 
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name)
@@ -108,18 +115,19 @@ void deletion_report_volume(struct command *command, struct deletion *d, const c
         return;
     }
     const Fly__V1__TrashReply *told = trash_look(command, d->owner, &reply, &status);
-    const Fly__V1__TrashEntry *entry = trash_newest(told, KIND(VOLUME), name);
+    const Fly__V1__TrashEntry *entry = trash_newest(told, d->kind, name);
     if (d->outdated[0] != '\0') {
-        command_say(command,
-                    "warning: the volume cannot be restored, because %s is older than 0.14.0",
-                    d->outdated);
+        command_say(command, "warning: the %s cannot be restored, because %s is older than 0.14.0",
+                    d->what, d->outdated);
     } else if (entry != NULL && strcmp(entry->id, d->earlier_id) != 0) {
-        say_entry(command, d, "volume", entry);
+        say_entry(command, d, d->what, entry);
     } else if (told == NULL || told->n_unreachable > 0) {
-        say_unknown(command, "volume", status);
+        say_unknown(command, d->what, status);
     } else {
-        command_say(command, "warning: the volume cannot be restored, because its host could not "
-                             "write to its trash; the disk may be full");
+        command_say(command,
+                    "warning: the %s cannot be restored, because its host could not "
+                    "write to its trash; the disk may be full",
+                    d->what);
     }
     for (size_t i = 0; d->id[0] == '\0' && told != NULL && i < told->n_unreachable; i++) {
         command_say(command, "host %s does not answer", told->unreachable[i]);

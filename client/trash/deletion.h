@@ -1,5 +1,5 @@
 /*
- * deletion - what a command that deletes a volume or an app says: its question beforehand, and
+ * deletion - what a command that deletes data or an app says: its question beforehand, and
  * afterwards whether a host has put the data into its trash.
  */
 #ifndef FLY_CLIENT_TRASH_DELETION_H
@@ -15,11 +15,15 @@
         "purge", key, NULL, 0, "Delete at once, and keep nothing in the trash", 0                  \
     }
 
+#define DELETION_REPLACED "replaced data"
+
 struct deletion {
     bool purge; /* --purge */
     bool yes;   /* --yes */
     /* The functions below set these: */
     bool has_data;
+    Fly__V1__TrashKind kind; /* of a volume's entry */
+    const char *what;        /* that the entry has, for messages */
     char owner[TOKEN_SUBJECT_SIZE];
     char outdated[FLY_NAME_SIZE + 8]; /* "node beta" has no trash; "": none is known to lack it */
     char earlier_id[TRASH_ID_TEXT_SIZE]; /* of the newest entry with this name, beforehand */
@@ -30,6 +34,10 @@ struct deletion {
 bool deletion_confirm_volume(struct command *command, struct deletion *d,
                              const Fly__V1__HostVolume *volume,
                              const Fly__V1__ChangeVolumeRequest *change);
+/* For a command that asks by itself, and has set `has_data`, `kind`, `what` and `owner`. `slice` is
+ * that of the volume's host. Returns the status of its look into the trash. */
+enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
+                               uint32_t slice);
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name);
 
 /* False: the user has declined. */

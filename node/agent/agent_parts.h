@@ -142,6 +142,7 @@ struct volumes {
     struct fly_list changes;
     uint32_t change_count;
     struct fly_list transfers;
+    struct fly_list upgrades;
     struct child_run cleans;
 };
 

@@ -46,6 +46,11 @@ void draft_set_rollout(struct app_draft *d, const Fly__V1__AppRollout *rollout)
         d->command = *rollout->command;
         d->rollout.command = &d->command;
     }
+    for (size_t i = 0; i < rollout->n_snapshots; i++) {
+        d->snapshots[i] = *rollout->snapshots[i];
+        d->snapshot_pointers[i] = &d->snapshots[i];
+    }
+    d->rollout.snapshots = d->snapshot_pointers;
     d->app.rollout = &d->rollout;
 }
 

@@ -8,8 +8,9 @@
 
 #include "node/apps/record.h"
 #include "node/standby/entry.h"
+#include "proto/model/volume/snapshot.h"
 
-enum { DRAFT_EVENTS_MAX = 8 };
+enum { DRAFT_EVENTS_MAX = 8, DRAFT_REPORT_SIZE = 3 * APP_TEXT_SIZE };
 
 struct draft_release {
     Fly__V1__AppRelease pb;
@@ -36,6 +37,12 @@ struct app_draft {
     char *standby_volumes[4 * STANDBY_VOLUMES_MAX]; /* of new and changed entries */
     size_t standby_volume_count;
     Fly__V1__AppProtection protection;
+    Fly__V1__AppSnapshot snapshots[APP_SNAPSHOTS_MAX]; /* of the rollout */
+    Fly__V1__AppSnapshot *snapshot_pointers[APP_SNAPSHOTS_MAX];
+    char *snapshot_volumes[APP_SNAPSHOTS_MAX][SNAPSHOT_VOLUMES_MAX]; /* of new ones */
+    Fly__V1__AppSnapshot *kept_snapshots[APP_SNAPSHOTS_MAX];
+    char data_warning[DRAFT_REPORT_SIZE]; /* these two are for the event that ends the rollout */
+    char data_note[DRAFT_REPORT_SIZE];
     uint64_t changes[APP_CHANGES_MAX];
     uint32_t keepers[APP_KEEPERS];
     uint32_t discarded[APP_DISCARDED_MAX];

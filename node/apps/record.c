@@ -5,6 +5,7 @@
 
 #include "proto/base/id.h"
 #include "proto/model/failover.h"
+#include "proto/model/volume/snapshot.h"
 
 static bool size_valid(const Fly__V1__AppProcess *p)
 {
@@ -25,6 +26,16 @@ static bool release_valid(const Fly__V1__AppRelease *release)
         }
     }
     return count <= APP_REPLICAS_MAX;
+}
+
+static bool snapshots_valid(Fly__V1__AppSnapshot *const *snapshots, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (snapshots[i]->n_volumes == 0 || snapshots[i]->n_volumes > SNAPSHOT_VOLUMES_MAX) {
+            return false;
+        }
+    }
+    return count <= APP_SNAPSHOTS_MAX;
 }
 
 bool app_record_valid(const Fly__V1__App *app)
@@ -50,7 +61,9 @@ bool app_record_valid(const Fly__V1__App *app)
            app->n_discarded <= APP_DISCARDED_MAX && app->n_collaborators <= APP_COLLABORATORS_MAX &&
            app->n_keepers <= APP_KEEPERS && (app->current == NULL || release_valid(app->current)) &&
            (app->ending == NULL || release_valid(app->ending)) &&
-           (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release)));
+           snapshots_valid(app->snapshots, app->n_snapshots) &&
+           (rollout == NULL || (rollout->release != NULL && release_valid(rollout->release) &&
+                                snapshots_valid(rollout->snapshots, rollout->n_snapshots)));
 }
 
 int app_record_compare(const Fly__V1__App *a, const Fly__V1__App *b)

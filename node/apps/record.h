@@ -24,6 +24,7 @@ enum {
     APP_SCHEDULES_MAX = 256,
     APP_KEEPERS = 2,
     APP_STANDBYS_MAX = 64,
+    APP_SNAPSHOTS_MAX = 128, /* of a rollout, and of the list in the record */
     APP_TEXT_SIZE = 320,
     APP_LABELS_SIZE = 64,
     APP_DIGEST_MAX = 24,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/apps/place.h"
+#include "node/apps/snapshots.h"
 
 #define ACTIVE FLY__V1__APP_SLOT_STATE__APP_SLOT_ACTIVE
 #define LEAVING FLY__V1__APP_SLOT_STATE__APP_SLOT_LEAVING
@@ -62,6 +63,10 @@ bool slots_displaced(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
     }
     if (p->completed || app_is_kept(app, p)) {
         return false;
+    }
+    const bool makes_way = snapshots_displace(app, p);
+    if (makes_way || rollout->undoes) {
+        return makes_way;
     }
     for (size_t i = 0; i < rollout->release->n_processes; i++) {
         if (yields_volume(app, p, rollout->release->processes[i])) {
@@ -323,7 +328,7 @@ static void drop_one(const struct work *w)
 /* Whether the process leaves the room of its missing replicas to a rollout. */
 static bool yields(const Fly__V1__App *app, const Fly__V1__AppProcess *p)
 {
-    return app->rollout != NULL && app->rollout->in_place &&
+    return app->rollout != NULL && app->rollout->in_place && !app->rollout->undoes &&
            app->rollout->phase != FLY__V1__APP_PHASE__APP_PHASE_PREPARE &&
            app_release_of(app, p) == app->current && !app_is_kept(app, p);
 }

@@ -19,6 +19,7 @@ struct app_timers {
     int64_t waited_ms;     /* in this phase, without the time in which a host fetched or was away */
     int64_t extended_ms;   /* the part of that time in which the rollout was extended … */
     int64_t failing_ms;    /* … and in which it had already failed */
+    int64_t undoing_ms;    /* for how long the rollout has waited for its snapshots to return */
     int64_t blocked_ms;    /* since when a replica has had no host; 0: all have one */
     int64_t stuck_ms;      /* since when no old replica could make room for a new one; 0: one did */
     int64_t healthy_ms;    /* since when all new replicas have been healthy; 0: they are not */

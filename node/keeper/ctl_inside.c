@@ -287,6 +287,7 @@ static void on_woken(struct gate_wait *wait, bool ready)
 void ctl_exec(struct ctl_client *client, const json_t *request)
 {
     client->wait.done = on_woken;
+    gate_note_use(client->ctl->inside->gate);
     if (gate_enter(client->ctl->inside->gate, &client->wait)) {
         start_command(client, request);
     } else if (client->held == NULL) {

@@ -6,6 +6,7 @@
 #include <sys/fanotify.h>
 #include <unistd.h>
 
+#include "node/keeper/mapped_writes.h"
 #include "node/keeper/private/service_names.h"
 #include "node/keeper/requests.h"
 #include "proto/base/check.h"
@@ -13,11 +14,13 @@
 
 enum {
     LOOK_MS = 250,
+    MAPPED_MS = 750,
     IDLE_MS = 120000,       /* longer than any pause that a rollout allows */
     WATCH_MS = 3 * 3600000, /* the kernel limits the number of fanotify groups */
     READS_MAX = 256,        /* in one look; enough for a full queue */
     BUFFER_SIZE = 4096,
     PATH_SIZE = 64,
+    NS_PER_MS = 1000000,
 };
 
 static void stop(struct start_watch *w)
@@ -64,6 +67,19 @@ static bool take_events(const struct start_watch *w)
     return wrote;
 }
 
+/* A change that fanotify has reported already does not count again. */
+static bool take_mapped_writes(struct start_watch *w, int64_t now_ms)
+{
+    if (now_ms < w->mapped_ms) {
+        return false;
+    }
+    const int64_t changed_ns = mapped_writes_latest_ns(w->cgroup, w->volumes);
+    const bool wrote = changed_ns > w->changed_ns;
+    w->changed_ns = wrote ? changed_ns : w->changed_ns;
+    w->mapped_ms = now_ms + MAPPED_MS;
+    return wrote;
+}
+
 /* The temporary server of a database's first start listens only on localhost or a Unix socket. */
 static bool has_finished(const struct start_watch *w, int64_t now_ms)
 {
@@ -77,8 +93,10 @@ static void look(struct loop_timer *timer)
     struct start_watch *w = FLY_CONTAINER(timer, struct start_watch, timer);
     const struct start_state before = w->state;
     const int64_t now_ms = fly_clock_boot_ms();
+    const bool reported = take_events(w);
 
-    if (take_events(w)) {
+    w->changed_ns = reported ? fly_clock_wall_ms() * NS_PER_MS : w->changed_ns;
+    if (reported || take_mapped_writes(w, now_ms)) {
         w->state.written_ms = now_ms;
         w->state.flags |= START_WROTE;
     }
@@ -113,6 +131,9 @@ void start_watch_begin(struct start_watch *w, const struct volume_mounts *volume
     const int64_t now_ms = fly_clock_boot_ms();
     char path[PATH_SIZE];
 
+    w->volumes = volumes;
+    w->changed_ns = fly_clock_wall_ms() * NS_PER_MS;
+    traffic_begin(&w->traffic, w->vm, volumes);
     if (volumes->count == 0 || (w->state.flags & START_FINISHED) != 0) {
         return;
     }
@@ -133,4 +154,9 @@ void start_watch_begin(struct start_watch *w, const struct volume_mounts *volume
     w->state = (struct start_state){now_ms, now_ms, START_RUNNING | (w->state.flags & START_WROTE)};
     start_state_store(&w->state);
     loop_set(w->loop, &w->timer, LOOK_MS);
+}
+
+void start_watch_rest(struct start_watch *w)
+{
+    traffic_end(&w->traffic, w->vm, w->inside);
 }

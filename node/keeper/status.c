@@ -46,6 +46,9 @@ void status_publish(struct keeper *k)
     const struct life life = sleep_view(&k->sleep, &k->life);
     char line[STATE_SIZE];
 
+    if (!k->life.alive) { /* before the agent learns of the end */
+        start_watch_rest(&k->start);
+    }
     if (k->since_ms == 0 || life.state != k->since_state) {
         k->since_ms = fly_clock_wall_ms();
         k->since_state = life.state;
@@ -149,7 +152,10 @@ void status_init(struct keeper *k)
     k->store.due = on_store;
     k->look.due = on_look;
     k->memory = (struct memory_watch){.run = &k->run, .changed = on_memory};
-    k->start = (struct start_watch){
-        .loop = &k->loop, .vm = &k->vm, .life = &k->life, .inside = &k->run.inside};
+    k->start = (struct start_watch){.loop = &k->loop,
+                                    .vm = &k->vm,
+                                    .life = &k->life,
+                                    .inside = &k->run.inside,
+                                    .cgroup = &k->cgroup};
     start_watch_init(&k->start);
 }

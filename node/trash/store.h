@@ -25,6 +25,10 @@
 #define TRASH_FILES "files"       /* `data` is a tar archive of paths in the volume NAME */
 #define TRASH_DATABASE "database" /* `data` is a tar archive from a replica of the app NAME */
 #define TRASH_APP "app"           /* `data` lists stored workloads, which the agent then keeps */
+/* `data` is a directory with the file TRASH_DISK, an earlier state of the volume NAME. */
+#define TRASH_SNAPSHOT "snapshot"
+#define TRASH_UPGRADE "upgrade" /* the same, but taken automatically */
+#define TRASH_DISK "disk"
 
 #define TRASH_KEPT_MS (INT64_C(7) * 86400000)
 

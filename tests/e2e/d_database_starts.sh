@@ -11,13 +11,6 @@ call_s=$((3 * call_s))
 shop=$tmp/shop
 timeout=$((15 * ${FLY_SLOW:-1}))s
 
-# push ARCHIVE NAME:TAG
-push() { expect_exit 0 skopeo copy -q --dest-tls-verify=false "oci:$1.oci:latest" "docker://$registry/$2"; }
-push_version() {
-    echo "$1" >"$tmp/version"
-    expect_exit 0 umoci insert --image "$tmp/postgres.tar.oci:latest" "$tmp/version" /version
-    push "$tmp/postgres.tar" "postgres:$1"
-}
 # project VERSION APP-COMMAND [DB-KEY]
 project() {
     cat >"$shop/compose.yaml" <<YAML
@@ -57,22 +50,13 @@ step "a host, a registry and the images"
 cluster_init a --region SIN
 start_member a --host
 use_edges regions,launch,run,read,destroy,exec a
-free_port
-registry=127.0.0.1:$port
-unpacked docker-registry docker-registry
-unset LD_LIBRARY_PATH
-printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "%s"}\n' "$tmp" "$registry" \
-    >"$tmp/registry.yml"
-"$program" serve "$tmp/registry.yml" >"$tmp/registry.log" 2>&1 </dev/null &
-export HOME=$tmp/home
-mkdir -p "$HOME/.config/containers" "$shop"
-printf '[[registry]]\nlocation = "%s"\ninsecure = true\n' "$registry" >"$HOME/.config/containers/registries.conf"
+start_registry
+mkdir "$shop"
 postgres_image "$tmp/postgres.tar"
 base_tree "$tmp/tools.tar.root" /usr/bin/sleep "$postgres_bin/psql"
 pack_image "$tmp/tools.tar"
-wait_for 60 "the registry" curl -sf -o /dev/null "http://$registry/v2/"
-push "$tmp/tools.tar" tools:1
-for version in 1 2 broken; do push_version "$version"; done
+push_versions "$tmp/tools.tar" tools 1
+push_versions "$tmp/postgres.tar" postgres 1 2 broken
 
 # Like the public images, it records its version first. It then writes until the test lets it finish.
 cat >"$shop/db.sh" <<'SH'
@@ -119,12 +103,14 @@ finish_migration
 expect_json '.status.app.current.number == 2'
 expect_events "migrated-1 migrated-2"
 
-step "a failed upgrade may have changed the data"
+step "a failed upgrade says what became of the data"
 project broken '[sh, /app.sh]' "$check"
 expect_exit 1 flyrpc deploy "$shop"
-expect_text "$err" "the new image may have changed the data of db (volume shop_data)"
+# A busy host skips the snapshot, which would take too long.
+outcome=$(grep -oE "restored volume shop_data|may have changed the data of db \(volume shop_data\)" "$err") ||
+    fail "the deploy says nothing about the data"
 expect_exit 0 flyrpc apps show shop
-expect_text "$out" "the new image may have changed the data"
+expect_text "$out" "$outcome"
 expect_events "migrated-1 migrated-2"
 
 step "the database stops last"

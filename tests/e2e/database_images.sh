@@ -54,6 +54,43 @@ SH
     pack_image "$1" --config.cmd sh --config.cmd /start --config.exposedports 5432/tcp --config.stopsignal SIGINT
 }
 
+# Sets `registry` to a new registry, from which flyrpc and skopeo pull without TLS. It changes HOME.
+start_registry() {
+    free_port
+    registry=127.0.0.1:$port
+    unpacked docker-registry docker-registry
+    unset LD_LIBRARY_PATH
+    printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: %s/blobs}}\nhttp: {addr: "%s"}\n' "$tmp" "$registry" \
+        >"$tmp/registry.yml"
+    "$program" serve "$tmp/registry.yml" >"$tmp/registry.log" 2>&1 </dev/null &
+    export HOME=$tmp/home
+    mkdir -p "$HOME/.config/containers"
+    printf '[[registry]]\nlocation = "%s"\ninsecure = true\n' "$registry" >"$HOME/.config/containers/registries.conf"
+    wait_for 60 "the registry" curl -sf -o /dev/null "http://$registry/v2/"
+}
+
+# push_versions FILE NAME VERSION... - the image FILE as NAME:VERSION, each with its version in the file /version
+push_versions() {
+    local version
+    for version in "${@:3}"; do
+        echo "$version" >"$tmp/version"
+        expect_exit 0 umoci insert --image "$1.oci:latest" --tag "$version" "$tmp/version" /version
+        expect_exit 0 skopeo copy -q --dest-tls-verify=false "oci:$1.oci:$version" "docker://$registry/$2:$version"
+    done
+}
+
+# busybox_image FILE
+busybox_image() {
+    local applet
+    unpack_once busybox-static
+    mkdir -p "$1.root"/{bin,etc,tmp,data,wal}
+    cp "$unpacked_root/bin/busybox" "$1.root/bin/"
+    for applet in sh cat sleep nc tr; do ln -s busybox "$1.root/bin/$applet"; done
+    printf 'root:x:0:0::/:/bin/sh\nservice:x:999:999::/data:/bin/sh\n' >"$1.root/etc/passwd"
+    chown 999:999 "$1.root"/{data,wal}
+    pack_image "$1"
+}
+
 # The server has Redis's default persistence: recent writes reach the disk only in a graceful shutdown.
 redis_image() {
     base_tree "$1.root" /usr/bin/redis-check-rdb

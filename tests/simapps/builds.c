@@ -36,7 +36,7 @@ struct build *build_create(struct world *w, int app, uint64_t generation, uint32
 
 void build_shape(struct world *w, struct build *b, const struct build *like)
 {
-    const int holder = chance(w, 300) ? pick(w, PROCESSES) : NOBODY;
+    const int holder = chance(w, w->seed % 4 == 1 ? 900 : 300) ? pick(w, PROCESSES) : NOBODY;
 
     b->release.n_processes = like != NULL ? like->release.n_processes : 1U + chance(w, 500);
     b->release.failover = like != NULL ? like->release.failover : (Fly__V1__AppFailover)pick(w, 3);

@@ -89,7 +89,7 @@ static bool defers_cancel(const Fly__V1__App *base, const struct app_view *v)
 }
 
 static void apply_request(struct world *w, const struct user *u, const Fly__V1__App *base,
-                          const struct app_view *v, struct intent *intent)
+                          const Fly__V1__App *made, const struct app_view *v, struct intent *intent)
 {
     const Fly__V1__AppChange change = u->request.change;
 
@@ -98,7 +98,7 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
     if (change == CHANGE(DEPLOY)) {
         intent->next = u->build;
         intent->next->generation = intent->generation;
-        intent->unmanaged = intent->uneven = intent->cancelled = false;
+        intent->unmanaged = intent->uneven = intent->cancelled = intent->undone = false;
         intent->comparable =
             intent->current != NULL && intent->current->flaw == FLAW_NONE && !intent->stopped &&
             intent->counts[0] > 0 &&
@@ -106,6 +106,10 @@ static void apply_request(struct world *w, const struct user *u, const Fly__V1__
     } else if (change == CHANGE(CANCEL) && defers_cancel(base, v)) {
         intent->cancelled = true;
         cover(COVER_CANCEL_DEFERRED);
+    } else if (change == CHANGE(CANCEL) && made->rollout != NULL) {
+        REQUIRE(w, made->rollout->undoes && made->rollout->n_snapshots > 0,
+                "the rollout of %s ignores its cancellation", made->name);
+        intent->undone = true;
     } else if (change == CHANGE(CANCEL) || change == CHANGE(UNMANAGE)) {
         cover_if(intent->next != NULL, COVER_CANCELLED);
         intent->next = NULL;
@@ -186,7 +190,9 @@ static void check_failed(struct world *w, const Fly__V1__App *made, const struct
 
 static void end_rollout(struct world *w, int app, const Fly__V1__App *made, struct intent *intent)
 {
-    if (intent->cancelled) {
+    if (intent->undone) {
+        cover(COVER_CANCELLED);
+    } else if (intent->cancelled) {
         REQUIRE(w, w->faults != 0 || !intent->next->migrates,
                 "the cancellation of %s cuts its migration short", made->name);
     } else if (build_in(w, made->current) == intent->next) {
@@ -330,7 +336,7 @@ const struct version *check_decision(struct world *w, int node, int app, const s
         }
         REQUIRE(w, user->request.any_revision || user->request.revision == old->revision,
                 "a change was applied to another revision than it names");
-        apply_request(w, user, old, v, intent);
+        apply_request(w, user, old, made, v, intent);
     } else if (intent->next != NULL) {
         intent->uneven = intent->uneven || count_absent(v) > 0;
         if (made->rollout == NULL) {
@@ -342,6 +348,10 @@ const struct version *check_decision(struct world *w, int node, int app, const s
     version_trace(w, user != NULL ? "CHANGES" : "PLANS", node, version);
     check_record(w, made, intent);
     check_room(w, old, made, intent);
+    if (old->rollout != NULL && made->rollout == NULL && made->current != NULL &&
+        !made->unmanaged) {
+        check_data(w, app, old, made);
+    }
     if (user == NULL && !unmanaged && made->current != NULL) {
         check_moves(w, old, made, v, intent);
     }

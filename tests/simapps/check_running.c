@@ -41,6 +41,7 @@ void check_deed(struct world *w, int node, int host, int app, const struct deed 
         REQUIRE(w, node == host, "a standby launches or fetches");
         REQUIRE(w, deed->build->generation == record->app->generation,
                 "n%d launches a release of a destroyed app", node);
+        check_snapshot_precedes(w, host, record, deed);
         return;
     }
     REQUIRE(w, !record->app->unmanaged, "n%d changes a replica of an unmanaged app", node);

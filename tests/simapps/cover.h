@@ -35,6 +35,11 @@
     X(CANCELLED, "cancelled rollouts")                                                             \
     X(MIGRATED, "migrations that outlasted the timeout")                                           \
     X(CANCEL_DEFERRED, "cancellations that waited for a migration")                                \
+    X(SNAPSHOT, "snapshots before a new image")                                                    \
+    X(SNAPSHOT_REPEATED, "orders that found their work done")                                      \
+    X(UNDONE, "failed upgrades whose snapshot was restored")                                       \
+    X(NOT_UNDONE, "failed upgrades that kept their data")                                          \
+    X(ROLLED_BACK, "rollbacks with data")                                                          \
     X(ADOPTED, "adoptions")                                                                        \
     X(ADOPTED_UNTOUCHED, "adopted apps that ended with their first replicas")                      \
     X(DESTROYED_STALE, "destructions that a host with a running replica missed")                   \

@@ -90,6 +90,9 @@ static void step(const struct place *at, struct reconciler *r)
     cover_if(s->actions.retires && r->acted->app->rollout != NULL &&
                  r->acted->app->rollout->release->processes[0]->slice == slice_of(at->host),
              COVER_VOLUME_HANDOVER);
+    for (size_t i = 0; i < s->actions.order_count; i++) {
+        r->snapshot = volume_order(at->w, at->host, at->app, &s->actions.orders[i]);
+    }
     for (size_t i = 0; i < s->actions.count; i++) {
         const struct app_action *action = &s->actions.list[i];
         take_action(at, r, action,

@@ -111,6 +111,7 @@ void machine_cut_power(struct world *w, int host)
     struct machine *m = &w->machines[host];
 
     m->powered = false;
+    volume_note_power_cut(w, host);
     for (size_t i = 0; i < m->vm_count; i++) {
         if (vm_is_alive(m->vms[i]) && m->vms[i]->process == COMMAND) {
             vm_crash(w, m->vms[i]);
@@ -218,6 +219,7 @@ static void start_program(struct world *w, struct sim_vm *vm)
         exit_ms = w->now_ms + CRASH_AFTER_MS;
     }
     vm->started_ms = w->now_ms;
+    volume_note_start(w, vm);
     set_program(w, vm, PROGRAM_RUNS, exit_ms);
 }
 

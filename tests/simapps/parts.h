@@ -49,6 +49,18 @@ bool records_are_durable(const struct world *w, int node, int app);
 void records_resync(struct world *w, int node);
 void records_tick(struct world *w, int node);
 
+/* --- volumes.c: the data of volumes, and the agent's part in their snapshots --- */
+
+void volume_note_start(struct world *w, const struct sim_vm *vm);
+void volume_note_power_cut(struct world *w, int host);
+/* The agent's answer to the order. */
+Fly__V1__AppSnapshotReport volume_order(struct world *w, int host, int app,
+                                        const struct app_order *order);
+void check_snapshot_precedes(struct world *w, int host, const struct version *record,
+                             const struct deed *deed);
+/* `made` has ended the rollout of `base`. */
+void check_data(struct world *w, int app, const Fly__V1__App *base, const Fly__V1__App *made);
+
 /* --- machines.c: who leads a slice, and what agents and programs do --- */
 
 struct sim_vm *vm_create(struct world *w, int host, struct build *b, int process,

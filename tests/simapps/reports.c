@@ -64,6 +64,7 @@ const struct step *report_step(struct world *w, int node, int host, int app)
         step.actions = (struct app_actions){.attention = step.seen.replica_count > 0};
         return &step;
     }
+    Fly__V1__AppSnapshotReport snapshot = m->reconcilers[host][app].snapshot;
     const struct app_share share = {
         .app = m->records[app].version->app,
         .slice = slice_of(host),
@@ -76,6 +77,8 @@ const struct step *report_step(struct world *w, int node, int host, int app)
         .millicores_free = machine_free_cores(w, host) * MILLICORES,
         .memory_free_bytes = machine_free_cores(w, host) * VM_MEMORY,
         .stock = stock_state,
+        .snapshots = (Fly__V1__AppSnapshotReport *[]){&snapshot},
+        .snapshot_count = snapshot.id != 0,
         .user = &shelf,
     };
     app_host_step(&share, &step.actions);
@@ -151,6 +154,10 @@ static void report_own_slice(struct world *w, int node, int app, struct answer *
             out->report.busy = report_step(w, node, node, app)->actions.busy ||
                                m->records[app].revives || r->deed_count > 0;
         }
+        out->snapshot = r->snapshot;
+        out->snapshots[0] = &out->snapshot;
+        out->report.snapshots = out->snapshots;
+        out->report.n_snapshots = out->snapshot.id != 0;
         report_stock(w, node, out->version->app, out);
         report_http(w, out->version->app, out);
     }

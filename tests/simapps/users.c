@@ -37,6 +37,24 @@ void users_start_legacy_app(struct world *w, int app)
     }
 }
 
+/* In every second seed, each release has its own image, and some roll back with data. */
+static void add_image(struct world *w, struct build *b, const struct version *read)
+{
+    if (w->seed % 2 == 0) {
+        return;
+    }
+    for (int i = 0; i <= COMMAND; i++) {
+        b->processes[i].image = b->digests[0];
+    }
+    b->serves = chance(w, 400);
+    if (read != NULL && read->app->n_snapshots > 0 && b->rollout.command == NULL &&
+        chance(w, 700)) {
+        b->restores = read->app->snapshots[pick(w, (int)read->app->n_snapshots)]->id;
+        b->rollout.restores = &b->restores;
+        b->rollout.n_restores = 1;
+    }
+}
+
 /* Builds a release and stages it on up to two hosts. False: the edge reaches no host. */
 static bool prepare_deploy(struct world *w, struct user *u, int edge, const struct version *read)
 {
@@ -66,6 +84,7 @@ static bool prepare_deploy(struct world *w, struct user *u, int edge, const stru
             u->staged[u->request.n_staged++] = slice_of(host);
         }
     }
+    add_image(w, b, read);
     u->build = b;
     u->request.rollout = &b->rollout;
     u->request.any_revision = false;

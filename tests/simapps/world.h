@@ -44,9 +44,11 @@ struct build {
     int app;
     uint64_t generation;
     enum flaw flaw;
-    bool migrates;   /* its process with a volume has yet to write for longer than the timeout */
-    bool legacy;     /* a client older than 0.13.0 started it */
-    unsigned stored; /* a bit for each host that has it */
+    bool migrates;     /* its process with a volume has yet to write for longer than the timeout */
+    bool legacy;       /* a client older than 0.13.0 started it */
+    bool serves;       /* its process with a volume acknowledges writes as soon as it runs */
+    uint64_t restores; /* the snapshot that its rollout asks for; 0: none */
+    unsigned stored;   /* a bit for each host that has it */
     unsigned command_runs;
     uint32_t ceiling[PROCESSES]; /* the highest count that a host may still act on */
     Fly__V1__AppRollout rollout;
@@ -68,6 +70,7 @@ struct intent {
     bool unmanaged;
     bool comparable; /* the current release answered GET / well when the rollout began */
     bool cancelled;  /* the rollout was, but waits for a migration */
+    bool undone;     /* the rollout was cancelled, and waits only for its snapshot */
     bool uneven;     /* something may have kept the replicas from spreading */
 };
 
@@ -116,6 +119,34 @@ struct sim_vm {
     int64_t next_ms; /* of its next start, or of its exit */
 };
 
+/* --- volumes --- */
+
+enum { SAVED_MAX = 128 };
+
+struct data {
+    const struct build *writer; /* the last one that ran on it */
+    unsigned acknowledged;      /* writes */
+};
+
+struct saved {
+    uint64_t id;
+    struct data data;
+};
+
+/* One app's volume on one host, with its trash and the marks of upgrades.sh. */
+struct sim_volume {
+    struct data data;
+    struct saved trash[SAVED_MAX];
+    size_t saved_count;
+    uint64_t unserved; /* a snapshot's id */
+    uint32_t unserved_release;
+    bool served;
+    uint64_t restored;
+    uint32_t attempted;             /* the release for which a snapshot was last taken or skipped */
+    Fly__V1__AppSnapshotReport job; /* in the agent's memory */
+    int64_t job_ms;                 /* when its script runs */
+};
+
 /* A host's slice, and the machine that runs its VMs. */
 struct machine {
     bool powered;
@@ -125,6 +156,7 @@ struct machine {
     int64_t proved_ms; /* when its own node last proved that it leads */
     struct sim_vm *vms[HOST_VMS_MAX];
     size_t vm_count;
+    struct sim_volume volumes[APPS];
 };
 
 /* --- nodes --- */
@@ -153,6 +185,8 @@ struct answer {
     Fly__V1__Vm vms[HOST_VMS_MAX];
     Fly__V1__AppStart starts[HOST_VMS_MAX];
     size_t replica_count;
+    Fly__V1__AppSnapshotReport snapshot;
+    Fly__V1__AppSnapshotReport *snapshots[1];
 };
 
 enum stage { STAGE_IDLE, STAGE_GATHER, STAGE_OFFER, STAGE_COMMIT, STAGE_PUSH };
@@ -186,6 +220,7 @@ struct reconciler {
     const struct version *acted; /* the record of its last step */
     struct deed deeds[APP_ACTIONS_MAX];
     size_t deed_count;
+    Fly__V1__AppSnapshotReport snapshot; /* the agent's latest answer; id 0: none */
     bool busy;
     bool revived;
     bool attention;

@@ -167,11 +167,17 @@ static const Fly__V1__TrashEntry *find_entry(const struct command *command,
                                              const Fly__V1__TrashReply *told, const char *word,
                                              const char *owner, int *code)
 {
+    const Fly__V1__TrashKind snapshot = FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT;
     const Fly__V1__TrashEntry *found = NULL;
+    bool has_other_kind = false; /* a volume's name then does not mean its snapshots */
 
     for (size_t i = 0; i < told->n_entries; i++) {
+        has_other_kind = has_other_kind || (told->entries[i]->kind != snapshot &&
+                                            is_meant(told->entries[i], word, owner));
+    }
+    for (size_t i = 0; i < told->n_entries; i++) {
         const Fly__V1__TrashEntry *e = told->entries[i];
-        if (!is_meant(e, word, owner)) {
+        if (!is_meant(e, word, owner) || (has_other_kind && e->kind == snapshot)) {
             continue;
         }
         if (found != NULL && strcmp(found->id, e->id) != 0) {
@@ -203,6 +209,8 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
                          const char *name)
 {
     const char *kind = shape_trash_kind(entry->kind);
+    const bool is_numbered =
+        entry->kind == FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT && name[0] == '\0';
     char generated[CELL_SIZE];
     char line[2 * CELL_SIZE];
 
@@ -226,13 +234,22 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
         return code;
     }
     command_did(command, "the entry %s is restored", entry->id);
+    if (is_numbered) {
+        command_say(command,
+                    "it is now the latest snapshot of the volume: `flyrpc volume restore "
+                    "%s` replaces the data with it",
+                    volume);
+    }
     if (command->json) {
         command_put_json(json_pack("{s:o,s:s,s:o,s:o}", "id", shape_text(entry->id), "kind", kind,
                                    "name", shape_text(volume), "machine",
                                    shape_text(entry->machine)));
     } else {
         (void)snprintf(line, sizeof line, "%svolume %.63s on %.63s",
-                       strcmp(kind, "files") == 0 ? "files of " : "", volume, entry->machine);
+                       strcmp(kind, "files") == 0 ? "files of "
+                       : is_numbered              ? "a snapshot of "
+                                                  : "",
+                       volume, entry->machine);
         command_put_line("restored", line);
     }
     return EXIT_DONE;
@@ -241,8 +258,7 @@ static int restore_entry(struct command *command, const Fly__V1__TrashEntry *ent
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        {"name", KEY_NAME, "VOLUME", 0,
-         "Restore a volume, files or a database as a new volume with this name", 0},
+        {"name", KEY_NAME, "VOLUME", 0, "Restore the data as a new volume with this name", 0},
         SUBJECT_OPTION,
         {0},
     };
@@ -250,7 +266,8 @@ static int restore(int argc, char **argv)
     const struct command_spec spec = {
         .name = "flyrpc trash restore",
         .args_doc = "ID|NAME",
-        .doc = "Restores a volume, an app or files, and takes the entry out of the trash.\v"
+        .doc = "Restores a volume, a snapshot, an app or files, and takes the entry out of the "
+               "trash.\v"
                "A restore replaces nothing that exists. Needs a token with the scopes read and "
                "run.",
         .words_min = 1,

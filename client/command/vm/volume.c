@@ -195,12 +195,12 @@ static const struct {
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_SNAPSHOT},
     {"flyrpc volume restore", "restored", "NAME [SNAPSHOT]",
      "Restores a volume from a snapshot (default: the latest).\v"
-     "Data written after the snapshot is lost. The VM must be stopped or destroyed. Needs a token "
+     "The replaced data goes to the trash. The VM must be stopped or destroyed. Needs a token "
      "with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE},
     {"flyrpc volume remove", "removed", "NAME [SNAPSHOT]",
-     "Moves a volume with its snapshots to the trash, or permanently removes one snapshot.\v"
-     "For 7 days, 'flyrpc trash restore' brings the volume back. A volume that is attached to a VM "
+     "Moves a volume with its snapshots, or one snapshot, to the trash.\v"
+     "For 7 days, 'flyrpc trash restore' brings it back. A volume that is attached to a VM "
      "cannot be removed. Needs "
      "a token with scope run.",
      FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE},
@@ -358,7 +358,7 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
             q->name);
         return EXIT_ERROR;
     }
-    if (code == EXIT_DONE && goes && *v == NULL) {
+    if (code == EXIT_DONE && (!goes || *v == NULL)) {
         deletion_report_volume(command, deletion, q->name);
     }
     return code;
@@ -480,7 +480,7 @@ COMMAND_MAIN(command_volume)
         {"move", standby_move_command, "Move a volume and its app to another host", "pg host2"},
         {"standby", standby_command, "Keep a copy of a volume on a second host", "pg"},
         {"promote", standby_promote_command, "Start an app on the standby of its volume", "pg"},
-        {"remove", remove_it, "Remove a snapshot, or move a volume to the trash", "pg 1"},
+        {"remove", remove_it, "Move a volume or a snapshot to the trash", "pg 1"},
         {"grow", grow, "Enlarge a volume", "pg 20GB"},
         {"extend", grow, NULL, NULL},
         {"export", command_volume_export, "Write a volume's files as a tar archive", "pg pg.tar"},

@@ -15,6 +15,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/volume/transfer.h"
+#include "client/trash/deletion.h"
 #include "proto/base/time.h"
 #include "proto/model/volume/mounts.h"
 #include "proto/model/workload.h"
@@ -239,8 +240,16 @@ static int import_from(struct job *job)
         job->transfer.replace = confirm_replace(job);
         code = job->transfer.replace ? EXIT_DONE : EXIT_ERROR;
     }
+    struct deletion replaced = {.has_data = code == EXIT_DONE && job->host.exists,
+                                .kind = FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT,
+                                .what = DELETION_REPLACED};
+    if (replaced.has_data) {
+        (void)fly_copy_string(replaced.owner, sizeof replaced.owner, job->wish.subject);
+        (void)deletion_begin(&job->command, &replaced, job->name, job->host.slice);
+    }
     code = code == EXIT_DONE ? run(job) : code;
     if (code == EXIT_DONE) {
+        deletion_report_volume(&job->command, &replaced, job->name);
         put_result(job, "imported");
     }
     return code;
@@ -264,7 +273,8 @@ int command_volume_import(int argc, char **argv)
               .name = "flyrpc volume import",
               .doc = "Creates or replaces a volume from a tar archive, in FILE or on stdin.\v"
                      "The archive may be compressed. An import that fails or is interrupted "
-                     "changes nothing. No VM of the volume may be running. Needs a token with "
+                     "changes nothing, and replaced data goes to the trash. No VM of the volume "
+                     "may be running. Needs a token with "
                      "scope run.",
               .options = options},
           argc, argv);

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "client/cli/arguments.h"
+#include "client/cli/confirm.h"
 #include "client/cli/dispatch.h"
 #include "client/cli/print.h"
 #include "client/deploy/deploy_rollout.h"
 #include "client/deploy/deploy_spec.h"
 #include "client/deploy/deploy_watch.h"
+#include "client/deploy/manage/rollback_data.h"
 #include "client/deploy/manage/rollback_keeps.h"
 #include "client/lib/output/text.h"
 #include "client/redeploy/attached.h"
@@ -207,6 +209,7 @@ static void keep_size(struct deploy_process *p, const struct deploy_release *sto
 }
 
 static bool restores_env; /* --restore-env */
+static struct rollback_data data;
 
 static int add_process(struct deploy_target *t, const struct deploy_release *stored)
 {
@@ -320,7 +323,7 @@ static int restore_service(struct deploy_target *t, const char *word)
             deploy_release_mix(&t->of, p->digest, sizeof p->digest);
             (void)snprintf(t->what, sizeof t->what, "rollback of %.28s to release %u", p->name,
                            release->number);
-            return EXIT_DONE;
+            return rollback_data_choose(t, &data, release->number);
         }
     }
     if (code == EXIT_DONE) {
@@ -340,14 +343,18 @@ static int restore(struct deploy_target *t, void *user)
                              "host %s is unreachable, and no other host stores a release of %s",
                              t->releases.missing, t->name);
     }
-    const char *word = command->word_count > 1 ? command->words[1] : NULL;
+    const char *word =
+        command->word_count > 1 ? command->words[1] : rollback_data_default(t, &data);
+    if (word == NULL && data.after_cancel) {
+        return EXIT_DONE; /* the cancellation has left no snapshot to restore */
+    }
     if (t->service != NULL) {
         return restore_service(t, word);
     }
     const struct deploy_release *to = choose(t, word);
     const struct deploy_release now = t->of;
 
-    if (to == t->current && t->live != NULL) {
+    if (to == t->current && t->live != NULL && !data.wanted) {
         return EXIT_DONE; /* only its missing replicas start */
     }
     int code = deploy_target_read_previous(t);
@@ -358,7 +365,8 @@ static int restore(struct deploy_target *t, void *user)
                     t->live->number);
     }
     code = code == EXIT_DONE ? restore_processes(t, to) : code;
-    code = code == EXIT_DONE ? rollback_keep_in_release(t, to->number, restores_env, true) : code;
+    code = code == EXIT_DONE ? rollback_keep_in_release(t, to->number, restores_env, !data.wanted)
+                             : code;
     if (code != EXIT_DONE) {
         return code;
     }
@@ -370,7 +378,7 @@ static int restore(struct deploy_target *t, void *user)
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
     }
     (void)snprintf(t->what, sizeof t->what, "rollback to release %u", to->number);
-    return EXIT_DONE;
+    return rollback_data_choose(t, &data, to->number);
 }
 
 /* Sets `done` if cancelling a rollout was all that the command had to do. */
@@ -391,21 +399,24 @@ static int cancel_rollout(struct deploy_target *t, bool *done)
             command_usage("release %u is still being rolled out", to->number);
         }
     }
-    code = deploy_watch_cancel(t, to_previous, &cancelled);
-    *done = cancelled && to_previous;
+    code = deploy_watch_cancel(t, to_previous && !data.wanted, &cancelled);
+    *done = cancelled && to_previous && !data.wanted;
+    data.after_cancel = cancelled;
     return code;
 }
 
-enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV };
+enum { KEY_DETACH = 1, KEY_DOWNTIME, KEY_RESTORE_ENV, KEY_WITH_DATA, KEY_YES };
 
 static void take_rollback_option(int key, const char *value, void *user)
 {
     struct deploy_target *t = user;
 
     (void)value;
-    *(key == KEY_DETACH     ? &t->detaches
-      : key == KEY_DOWNTIME ? &t->allow_downtime
-                            : &restores_env) = true;
+    *(key == KEY_DETACH      ? &t->detaches
+      : key == KEY_DOWNTIME  ? &t->allow_downtime
+      : key == KEY_WITH_DATA ? &data.wanted
+      : key == KEY_YES       ? &data.yes
+                             : &restores_env) = true;
 }
 
 COMMAND_MAIN(command_rollback)
@@ -414,6 +425,9 @@ COMMAND_MAIN(command_rollback)
     static const struct argp_option options[] = {
         {"restore-env", KEY_RESTORE_ENV, NULL, 0,
          "Also restore the release's variables and schedules; secrets stay", 0},
+        {"with-data", KEY_WITH_DATA, NULL, 0,
+         "Also restore the volumes as they were before the image changed", 0},
+        CONFIRM_OPTION(KEY_YES),
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
         {0}};
@@ -425,7 +439,8 @@ COMMAND_MAIN(command_rollback)
                "the old files and settings. Secrets, variables from 'flyrpc env', sizes and "
                "replica counts keep their current values. Volumes and links that were added later "
                "stay, but each path gets back the volume that it had. One-shot services, such as "
-               "migrations, keep their current version.",
+               "migrations, keep their current version. With --with-data they return too, and the "
+               "newer data goes to the trash.",
         .options = options,
         .take = take_rollback_option,
         .user = &target,

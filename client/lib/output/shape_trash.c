@@ -11,6 +11,9 @@ const char *shape_trash_kind(Fly__V1__TrashKind kind)
 {
     static const char *const names[] = {"unknown", "volume", "app", "files", "database"};
 
+    if (kind == FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT) {
+        return "snapshot";
+    }
     return names[(size_t)kind < FLY_ARRAY_COUNT(names) ? kind : 0];
 }
 

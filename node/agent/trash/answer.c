@@ -25,6 +25,9 @@ static Fly__V1__TrashKind kind_of(const struct trash_entry *entry)
     if (strcmp(entry->kind, TRASH_APP) == 0) {
         return FLY__V1__TRASH_KIND__TRASH_KIND_APP;
     }
+    if (trash_is_snapshot(entry)) {
+        return FLY__V1__TRASH_KIND__TRASH_KIND_SNAPSHOT;
+    }
     return strcmp(entry->kind, TRASH_FILES) == 0 ? FLY__V1__TRASH_KIND__TRASH_KIND_FILES
                                                  : FLY__V1__TRASH_KIND__TRASH_KIND_UNKNOWN;
 }
@@ -166,6 +169,8 @@ void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ti
         answer_page(a, q, about->offset, ticket);
     } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_PREDICT) {
         databases_predict(a, q->subject, q->name, ticket);
+    } else if (q != NULL && q->action == FLY__V1__TRASH_ACTION__TRASH_ACTION_SNAPSHOT) {
+        volume_upgrade_answer(a, q, ticket);
     } else {
         answer_once(a, q, ticket);
     }

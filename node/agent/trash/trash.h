@@ -41,6 +41,18 @@ void trash_check(struct agent *a);
 /* Deletes an entry. A child frees its space. */
 void trash_delete(struct agent *a, const char *id);
 
+/* --- snapshots.c --- */
+
+bool trash_is_snapshot(const struct trash_entry *entry);
+/* Refuses a snapshot whose file is in use. */
+enum fly_status trash_check_snapshot(struct agent *a, const struct trash_entry *entry,
+                                     struct fly_error *error);
+/* Makes the entry the next numbered snapshot of its volume. */
+enum fly_status trash_restore_snapshot(struct agent *a, const struct trash_entry *entry,
+                                       struct fly_error *error);
+/* A snapshot has become this volume. Reserves its blocks, if it has a fixed size and they fit. */
+void trash_reserve_volume(struct agent *a, const char *owner, const char *name);
+
 /* --- volumes.c --- */
 
 /* Restores a volume, or begins to restore files. `name` is as in fly.v1.RestoreTrashRequest. */

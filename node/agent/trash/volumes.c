@@ -87,6 +87,22 @@ static enum fly_status restore_volume(struct agent *a, const struct trash_entry 
     return FLY_OK;
 }
 
+static enum fly_status restore_snapshot(struct agent *a, const struct trash_entry *entry,
+                                        const char *name, struct fly_error *error)
+{
+    if (trash_check_snapshot(a, entry, error) != FLY_OK) {
+        return error->status;
+    }
+    if (name[0] == '\0') {
+        return trash_restore_snapshot(a, entry, error);
+    }
+    if (restore_volume(a, entry, name, error) != FLY_OK) {
+        return error->status;
+    }
+    trash_reserve_volume(a, entry->owner, name);
+    return FLY_OK;
+}
+
 static void on_files_restored(struct child_run *child, int status)
 {
     struct trash_restore *r = FLY_CONTAINER(child, struct trash_restore, child);
@@ -177,6 +193,9 @@ enum fly_status trash_restore(struct agent *a, const struct trash_entry *entry, 
     }
     if (strcmp(entry->kind, TRASH_VOLUME) == 0) {
         return restore_volume(a, entry, name, error);
+    }
+    if (trash_is_snapshot(entry)) {
+        return restore_snapshot(a, entry, name, error);
     }
     if (strcmp(entry->kind, TRASH_DATABASE) == 0 && name[0] == '\0') {
         return fly_error_set(error, FLY_INVALID_ARGUMENT,

@@ -1,5 +1,6 @@
 /* attachments - which VMs have a volume, and whether another VM may have it. */
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,6 +93,12 @@ void volume_each_user(struct agent *a, const char *owner, const char *name, volu
                       void *user)
 {
     each_attachment(a, owner, name, false, see, user);
+}
+
+void volume_each_leaver(struct agent *a, const char *owner, const char *name, volume_see_user *see,
+                        void *user)
+{
+    each_attachment(a, owner, name, true, see, user);
 }
 
 static bool see_first(void *user, const struct volume_holder *holder)
@@ -246,6 +253,37 @@ static const char *label_for(const Fly__V1__Volume *v)
     return v->concurrent || v->fill || v->seed[0] != '\0' ? VOLUME_LABEL_NESTED : "-";
 }
 
+/* An undo may drop only what the failed release has written (upgrades.sh). */
+static enum fly_status end_unserved(struct agent *a, const Fly__V1__Workload *w,
+                                    const Fly__V1__Volume *v, struct fly_error *error)
+{
+    char path[VOLUME_PATH_SIZE];
+    char text[LINE_SIZE] = "";
+    char own[LINE_SIZE] = "";
+
+    (void)snprintf(path, sizeof path, "%s/%s", w->owner, v->name);
+    DIR *directory = store_list(a->volumes.dir.fd, path);
+    if (directory == NULL) {
+        return FLY_OK;
+    }
+    const int fd = openat(dirfd(directory), VOLUME_UNSERVED, O_RDONLY | O_CLOEXEC);
+    bool ok = fd < 0 && errno == ENOENT;
+    if (fd >= 0 && read(fd, text, sizeof text - 1) > 0 && w->release != NULL && !v->shared) {
+        (void)snprintf(own, sizeof own, " %s %u\n", w->release->app, w->release->number);
+        ok = strcmp(text + strcspn(text, " "), own) == 0;
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    ok =
+        ok || (unlinkat(dirfd(directory), VOLUME_UNSERVED, 0) == 0 && fsync(dirfd(directory)) == 0);
+    const int failure = errno;
+    (void)closedir(directory);
+    return ok ? FLY_OK
+              : fly_error_set(error, FLY_UNAVAILABLE, "cannot attach volume '%s': %s", v->name,
+                              strerror(failure));
+}
+
 static enum fly_status take(struct agent *a, const struct agent_vm *vm, const Fly__V1__Workload *w,
                             size_t place, struct fly_error *error)
 {
@@ -292,6 +330,7 @@ enum fly_status volumes_take(struct agent *a, const struct agent_vm *vm, const F
 
     for (size_t i = 0; i < w->n_volumes && status == FLY_OK; i++) {
         status = take(a, vm, w, i, error);
+        status = status == FLY_OK ? end_unserved(a, w, w->volumes[i], error) : status;
     }
     return status;
 }

@@ -15,6 +15,7 @@ struct order {
     const char *verb;
     uint64_t number; /* of a snapshot, or a size; 0: none */
     bool trashes;    /* the volume goes to the trash */
+    bool purges;     /* the whole volume is deleted at once */
 };
 
 /* --- checks. False: v->failed says why not. --- */
@@ -119,8 +120,9 @@ static bool may_change(struct agent *a, struct volume *v, const Fly__V1__ChangeV
     if (q->change != FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE) {
         return refuse(v, "its host does not support this operation: upgrade the host");
     }
-    *out = (struct order){.verb = "remove",
+    *out = (struct order){.verb = q->snapshot != 0 && !q->purge ? "trash-snapshot" : "remove",
                           .number = q->snapshot,
+                          .purges = q->snapshot == 0 && q->purge,
                           .trashes = q->snapshot == 0 && !q->purge && v->pb.size_bytes != 0};
     if (q->snapshot != 0) {
         return has_snapshot(v, q->snapshot);
@@ -140,6 +142,9 @@ static void on_changed(struct child_run *child, int status)
     }
     if (c->trash_id[0] != '\0') {
         trash_end_volume(c->agent, c->trash_id);
+    }
+    if (c->purges && status == 0) {
+        trash_limit_upgrades(c->agent, c->owner, c->name, 0);
     }
     fly_list_drop(&c->link);
     c->agent->volumes.change_count--;
@@ -162,6 +167,7 @@ static void begin(struct agent *a, struct volume *v, struct order order)
         volume_witness_drop(a, v->owner, v->name);
     }
     c->agent = a;
+    c->purges = order.purges;
     c->child = (struct child_run){.loop = &a->loop, .watch.fd = -1, .ended = on_changed};
     memcpy(c->owner, v->owner, sizeof c->owner);
     memcpy(c->name, v->name, sizeof c->name);
@@ -223,6 +229,7 @@ void volumes_init(struct agent *a)
     a->volumes.cleans = (struct child_run){.loop = &a->loop, .watch.fd = -1};
     fly_list_init(&a->volumes.changes);
     fly_list_init(&a->volumes.transfers);
+    fly_list_init(&a->volumes.upgrades);
 }
 
 void volumes_close(struct agent *a)
@@ -235,6 +242,7 @@ void volumes_close(struct agent *a)
         free(c);
     }
     volume_transfers_close(a);
+    volume_upgrades_close(a);
     loop_close(&a->loop, &a->volumes.cleans.watch);
     folder_close(&a->volumes.dir);
 }

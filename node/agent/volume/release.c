@@ -62,3 +62,37 @@ enum fly_status volume_release(struct agent *a, const char *owner, const char *n
     }
     return error->status;
 }
+
+struct census {
+    struct agent *agent;
+    bool leavers;
+    struct volume_keepers keepers;
+};
+
+static bool see_keeper(void *user, const struct volume_holder *holder)
+{
+    struct census *census = user;
+    const struct agent *a = census->agent;
+
+    for (const struct fly_list *at = a->locals.next; at != &a->locals; at = at->next) {
+        const struct local *l = FLY_CONTAINER(at, struct local, link);
+        if (l->id != holder->vm || !l->found.held) {
+            continue;
+        }
+        const bool idle = l->found.state == VM_STOPPED || l->found.state == VM_FAILED;
+        census->keepers.leaving += census->leavers;
+        census->keepers.idle += !census->leavers && idle;
+        census->keepers.running += !census->leavers && !idle;
+    }
+    return true;
+}
+
+struct volume_keepers volume_count_keepers(struct agent *a, const char *owner, const char *name)
+{
+    struct census census = {.agent = a};
+
+    volume_each_user(a, owner, name, see_keeper, &census);
+    census.leavers = true;
+    volume_each_leaver(a, owner, name, see_keeper, &census);
+    return census.keepers;
+}

@@ -1,4 +1,4 @@
-/* script - runs volumes.sh, which is part of this program. */
+/* script - runs volumes.sh, which with upgrades.sh is part of this program. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,8 +7,8 @@
 
 enum { FIXED_ARGUMENTS = 6, MORE_MAX = 4, PATH_SIZE = PATH_MAX + VOLUME_PATH_SIZE };
 
-__asm__(".section .rodata\nfly_volumes_script:\n.incbin \"" FLY_VOLUMES_SCRIPT
-        "\"\n.byte 0\n.previous");
+__asm__(".section .rodata\nfly_volumes_script:\n.incbin \"" FLY_UPGRADES_SCRIPT
+        "\"\n.incbin \"" FLY_VOLUMES_SCRIPT "\"\n.byte 0\n.previous");
 extern const char fly_volumes_script[] __asm__("fly_volumes_script");
 
 const char *volumes_script(void)

@@ -18,6 +18,11 @@
  *   OWNER/NAME/lock         held by whoever changes it
  *   OWNER/NAME/words        the error of the last change; empty: there was none
  *   OWNER/NAME/merge        a packed fly.v1.VolumeMerge (node/images/volume/report.h)
+ *   OWNER/NAME/unserved     "SNAPSHOT APP RELEASE": since that snapshot was taken, only replicas of
+ *                           that release have mounted it (upgrades.sh)
+ *   OWNER/NAME/served-ID    that VM runs, or may have taken traffic (node/keeper/traffic.h)
+ *   OWNER/NAME/restoring/   a restore that is decided but not finished; no VM mounts the volume
+ *   OWNER/NAME/restored     the id of the last such restore
  *   .trash/                 removed volumes, and other deleted data (node/trash/store.h)
  *
  * The lock on `disk` is that of its loop device: it ends with the last process of its VMs.
@@ -27,6 +32,7 @@
 #define FLY_AGENT_VOLUME_H
 
 #include "fly/v1/edge.pb-c.h"
+#include "fly/v1/trash.pb-c.h"
 #include "node/agent/agent_parts.h"
 #include "node/trash/store.h"
 #include "proto/model/volume/mounts.h"
@@ -54,6 +60,9 @@ void volume_script_error(char *words, char out[static VOLUME_FAILED_SIZE]);
 typedef bool volume_see_user(void *user, const struct volume_holder *holder);
 void volume_each_user(struct agent *a, const char *owner, const char *name, volume_see_user *see,
                       void *user);
+/* The same for the VMs that were destroyed, and may still have it mounted. */
+void volume_each_leaver(struct agent *a, const char *owner, const char *name, volume_see_user *see,
+                        void *user);
 /* Opens the volume's directory, and creates it within the user's limit. */
 enum fly_status volume_open(struct agent *a, const char *owner, const char *name,
                             struct folder *out, struct fly_error *error);
@@ -69,6 +78,14 @@ void volume_witness_drop(const struct agent *a, const char *owner, const char *n
  * was done. */
 enum fly_status volume_release(struct agent *a, const char *owner, const char *name,
                                struct fly_error *error);
+
+/* The keepers that may have a volume mounted. */
+struct volume_keepers {
+    uint32_t running;
+    uint32_t idle;    /* their VM has stopped */
+    uint32_t leaving; /* their VM was destroyed */
+};
+struct volume_keepers volume_count_keepers(struct agent *a, const char *owner, const char *name);
 
 /* --- inventory.c --- */
 
@@ -94,6 +111,7 @@ struct volume_change {
     char owner[FLY_SUBJECT_SIZE];
     char name[VOLUME_NAME_SIZE];
     char trash_id[TRASH_ID_SIZE]; /* of the entry that a removal fills; "": none */
+    bool purges;
 };
 
 /* False: it does not exist, or a name is invalid. */
@@ -111,6 +129,16 @@ void volume_tell_page(struct agent *a, const char *owner, uint64_t cursor, uint6
 void trash_begin_volume(struct agent *a, const struct volume *v, char id[static TRASH_ID_SIZE]);
 /* The script has ended, and may not have moved the volume. */
 void trash_end_volume(struct agent *a, const char *id);
+
+/* Deletes all but the newest `count` automatic snapshots of a volume. */
+void trash_limit_upgrades(struct agent *a, const char *owner, const char *name, size_t count);
+
+/* --- upgrades.c --- */
+
+/* TRASH_ACTION_SNAPSHOT. */
+void volume_upgrade_answer(struct agent *a, const Fly__V1__TrashQuestion *q, uint64_t ticket);
+/* Their scripts continue. */
+void volume_upgrades_close(struct agent *a);
 
 /* --- transfers.c --- */
 

@@ -2,6 +2,7 @@
 #
 # A change makes the file `new`, and renames it when it is on the disk, so a crash loses nothing.
 # The lock ends with the last process that works there. $0 is the path of flylayer.
+# The agent puts the functions of upgrades.sh before this text.
 # shellcheck shell=sh
 
 tool=$0
@@ -18,6 +19,8 @@ enter() {
     flock -w "${2:-20}" 9 || fail "another operation is in progress: try again"
     [ -e lock ] || fail "the volume has been removed"
     rm -f new sums
+    [ ! -e restoring.new ] || rm -rf restoring.new
+    [ ! -e restoring ] || finish_restore || exit 3
 }
 
 # alone PATIENCE - no VM has it mounted, nor will while this shell lives
@@ -35,6 +38,14 @@ no_standby() {
 keep() {
     [ "$1" != disk ] || rm -f merge # it describes the previous data
     sync new && mv new "$1" && sync . || fail "cannot write to the host's disk"
+}
+
+# replace_disk DETAIL - with `new`. The trash gets the replaced data, if it can.
+replace_disk() {
+    sync new && rm -f unserved || fail "cannot write to the host's disk"
+    [ ! -e disk ] || "$tool" volume trash disk snapshot "$1" "" 2>/dev/null
+    keep disk
+    rm -f grow
 }
 
 # remove_directory FOLDER
@@ -228,6 +239,17 @@ enlarge_new() {
     allocate new "$1" "$kind" # resize2fs trims the file to whole blocks
 }
 
+# copy_snapshot FILE - into `new`, which gets at least the size of the volume
+copy_snapshot() {
+    copy "$1"
+    read_sizes
+    if [ "$(stat -c %s new)" -lt "$size" ] && [ "$(label new)" = "$(label disk)" ]; then
+        enlarge_new "$size"
+    else
+        allocate new "$(stat -c %s new)" "$(label new)"
+    fi
+}
+
 # grow_offline - on a copy, because an interrupted resize2fs destroys a file system
 grow_offline() {
     trap 'rm -f new' EXIT
@@ -250,6 +272,10 @@ prepare() {
         return
     fi
     cd "$1" || exit 1
+    if [ -e restoring ]; then # the keeper waits for it
+        (enter "$1") </dev/null >/dev/null 2>&1 &
+        return 0
+    fi
     read_sizes
     target=$(($2 > wanted ? $2 : wanted))
     if [ "$3" = fly-thin ] && [ $((size * 11 / 10)) -lt "$(host_size)" ] && can_grow_online &&
@@ -350,15 +376,8 @@ restore) # FOLDER NUMBER - the volume keeps its size
     no_standby
     alone 20
     trap 'rm -f new' EXIT
-    copy "snapshot-$2"
-    read_sizes
-    if [ "$(stat -c %s new)" -lt "$size" ] && [ "$(label new)" = "$(label disk)" ]; then
-        enlarge_new "$size"
-    else
-        allocate new "$(stat -c %s new)" "$(label new)"
-    fi
-    keep disk
-    rm -f grow
+    copy_snapshot "snapshot-$2"
+    replace_disk "before the restore of snapshot $2"
     ;;
 grow) # FOLDER SIZE
     enter "$1"
@@ -393,9 +412,15 @@ import) # FOLDER tar|image SIZE REPLACE ID - the agent creates commit-ID when th
     fi
     if [ "$2" = image ]; then import_image; else import_tar "$3"; fi
     [ -e "commit-$5" ] || fail "the import was interrupted"
-    keep disk
-    rm -f grow words
+    replace_disk "before an import"
+    rm -f words
     ;;
+trash-snapshot) # FOLDER NUMBER
+    enter "$1"
+    "$tool" volume trash "snapshot-$2" snapshot "snapshot $2" "" 2>/dev/null
+    rm -f "snapshot-$2"
+    ;;
+upgrade | roll-back | undo) change_data "$what" "$@" ;;
 remove) # FOLDER [NUMBER [ID]] - without a number all of it, into the pending entry ID of the trash
     enter "$1"
     if [ -n "$2" ]; then
@@ -408,6 +433,7 @@ remove) # FOLDER [NUMBER [ID]] - without a number all of it, into the pending en
     ;;
 recover) # FOLDER - stdin is an archive from the trash, whose files return to the volume
     enter "$1"
+    rm -f unserved
     recover_files
     ;;
 unpack) # FOLDER - the same archive becomes a new volume
@@ -424,5 +450,8 @@ clean) # ALL - what was killed in between; what still works is left alone
         done
     done
     rm -rf "$1"/.gone-*
+    for folder in "$1"/*/*/restoring "$1"/*/*/restoring.new; do
+        [ ! -e "$folder" ] || (enter "${folder%/*}" 0)
+    done
     ;;
 esac

@@ -45,7 +45,7 @@ static bool destroy(const struct change *c)
     app->last_number = 0;
     app->stopped = app->unmanaged = false;
     app->follow = NULL;
-    app->n_restarts = 0;
+    app->n_restarts = app->n_snapshots = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
     (void)note(c, FLY__V1__APP_EVENT_KIND__APP_EVENT_DESTROYED, "destroyed the app");
     return true;

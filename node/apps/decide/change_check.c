@@ -71,6 +71,7 @@ static bool check_process(const Fly__V1__ChangeAppRequest *q, const Fly__V1__App
     }
     if (!is_short_line(p->arch) || !is_short_line(p->probe_host) ||
         !are_short_lines(p->volumes, p->n_volumes, WORKLOAD_VOLUMES_MAX) ||
+        !are_short_lines(p->read_only_volumes, p->n_read_only_volumes, WORKLOAD_VOLUMES_MAX) ||
         !are_short_lines(p->links, p->n_links, WORKLOAD_LINKS_MAX) ||
         (p->slice != 0 && !app_is_pinned(p))) {
         return INVALID(refusal, "process %s has an invalid architecture, host, volume or link",
@@ -150,6 +151,13 @@ static bool check_deploy(const Fly__V1__ChangeAppRequest *q, struct app_refusal 
         release->n_processes > APP_PROCESSES_MAX) {
         return INVALID(refusal, "a deploy needs a release with a number and 1 to %d processes",
                        APP_PROCESSES_MAX);
+    }
+    if (q->rollout->n_snapshots > 0 || q->rollout->n_restores > APP_SNAPSHOTS_MAX ||
+        (q->rollout->n_restores > 0 && (q->rollout->command != NULL || q->restore != NULL))) {
+        return INVALID(refusal,
+                       "a deploy restores at most %d snapshots, none of them beside a release "
+                       "command or a backup, and only the cluster sets `snapshots`",
+                       APP_SNAPSHOTS_MAX);
     }
     if (q->any_revision && !q->dry_run) {
         return INVALID(refusal, "a deploy needs the revision that it is based on");

@@ -191,7 +191,8 @@ static void take_rollout(const struct change *c)
     draft_set_rollout(d, c->q->rollout);
     d->rollout.stops_first = d->rollout.in_place = d->rollout.compares = d->next.pb.adopted = false;
     d->rollout.baseline = 0;
-    d->rollout.extended = false;
+    d->rollout.extended = d->rollout.undoes = false;
+    d->rollout.warning = (char *)(uintptr_t) "";
     d->rollout.failure = FLY__V1__APP_FAILURE__APP_FAILURE_NONE;
     d->rollout.writer = d->rollout.failed_vm = d->rollout.failure_cause = (char *)(uintptr_t) "";
     d->rollout.by = (char *)(uintptr_t)c->caller->subject;
@@ -226,7 +227,7 @@ bool change_deploy(const struct change *c)
         return false;
     }
     services_keep(d, c->v, selected, c->q->recreate);
-    if (!try_placement(c)) {
+    if (!change_plan_snapshots(c) || !try_placement(c)) {
         return false;
     }
     services_hold_rollout(d, c->v);

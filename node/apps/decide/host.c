@@ -2,6 +2,7 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/services/stop_order.h"
+#include "node/apps/snapshots.h"
 #include "node/apps/standby/groups.h"
 #include "proto/model/failover.h"
 
@@ -167,6 +168,64 @@ static void keep(const struct app_share *s, const Fly__V1__AppProcess *p,
     }
 }
 
+static Fly__V1__AppSnapshotResult result_of(const struct app_share *s,
+                                            const Fly__V1__AppSnapshot *snapshot)
+{
+    const Fly__V1__AppSnapshotReport *report =
+        snapshots_find_report(s->snapshots, s->snapshot_count, snapshot);
+
+    return report != NULL ? report->result : SNAPSHOT_RESULT(WORKING);
+}
+
+/* The host acts on its agent's answer, so that the downtime does not depend on the coordinator. */
+static bool awaits_snapshot(const struct app_share *s, const Fly__V1__AppProcess *p)
+{
+    if (app_release_of(s->app, p) == s->app->current) {
+        return false;
+    }
+    for (size_t i = 0; i < s->app->rollout->n_snapshots; i++) {
+        const Fly__V1__AppSnapshot *snapshot = s->app->rollout->snapshots[i];
+        const Fly__V1__AppSnapshotResult result = result_of(s, snapshot);
+        if (snapshot->slice == s->slice && snapshot_is_mounted_by(snapshot, p) &&
+            snapshot_is_due(s->app, snapshot) &&
+            (snapshot->source != 0 ? result != SNAPSHOT_RESULT(DONE)
+                                   : result == SNAPSHOT_RESULT(WORKING))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_late(const struct app_share *s, const Fly__V1__AppSnapshot *snapshot)
+{
+    for (size_t i = 0; i < s->replica_count; i++) {
+        const Fly__V1__AppReplica *r = s->replicas[i];
+        const Fly__V1__AppProcess *p = app_process_of(s->app, r->release, r->digest);
+        if (p != NULL && snapshot_precedes(s->app, snapshot, p)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The replicas that retire may still be writing. */
+static void order_snapshots(const struct app_share *s, struct app_actions *out)
+{
+    const Fly__V1__AppRollout *rollout = s->app->rollout;
+
+    for (size_t i = 0; rollout != NULL && i < rollout->n_snapshots; i++) {
+        const Fly__V1__AppSnapshot *snapshot = rollout->snapshots[i];
+        if (snapshot->slice != s->slice || !snapshot_is_due(s->app, snapshot) ||
+            result_of(s, snapshot) > SNAPSHOT_RESULT(COPIED)) {
+            continue;
+        }
+        out->busy = true;
+        if (!out->retires && out->order_count < APP_ORDERS_MAX) {
+            out->orders[out->order_count++] = (struct app_order){snapshot, is_late(s, snapshot)};
+        }
+    }
+}
+
 struct room {
     uint32_t millicores;
     uint64_t memory_bytes;
@@ -194,6 +253,9 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     }
     out->attention = out->attention || stock == APP_STOCK_REFUSED;
     out->busy = out->busy || stock != APP_STOCK_REFUSED;
+    if (awaits_snapshot(s, p)) {
+        return;
+    }
     for (; stock == APP_STOCK_STORED && present < slots && room->launches > 0; present++) {
         const struct reservation needs = RESERVED_PB(p);
         const bool fits =
@@ -215,7 +277,7 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
     const size_t count = app_all_processes(s->app, all);
     struct room room = {s->millicores_free, s->memory_free_bytes, APP_LAUNCHES_MAX};
 
-    out->count = 0;
+    out->count = out->order_count = 0;
     out->busy = out->retires = out->attention = false;
     out->revived = !s->standby;
     if (app_is_unmanaged(s->app)) {
@@ -236,5 +298,8 @@ void app_host_step(const struct app_share *s, struct app_actions *out)
     out->busy = out->busy || out->retires || out->count > 0;
     for (size_t i = 0; i < count && !s->standby; i++) {
         fill(s, all[i], present[i], &room, out);
+    }
+    if (!s->standby) {
+        order_snapshots(s, out);
     }
 }

@@ -27,6 +27,9 @@ struct app_share {
     uint32_t millicores_free;
     uint64_t memory_free_bytes;
     enum app_stock (*stock)(void *user, const Fly__V1__AppProcess *p);
+    /* The latest answers of the host's agent about the rollout's snapshots. */
+    Fly__V1__AppSnapshotReport *const *snapshots;
+    size_t snapshot_count;
     void *user;
 };
 
@@ -44,12 +47,21 @@ struct app_action {
     const Fly__V1__AppReplica *replica;
 };
 
-enum { APP_ACTIONS_MAX = 64, APP_LAUNCHES_MAX = 8 };
+/* A snapshot of the rollout that the agent should take or restore. Repeating an order is harmless,
+ * and is the way to learn its result. */
+struct app_order {
+    const Fly__V1__AppSnapshot *snapshot;
+    bool late; /* as in fly.v1.TrashQuestion */
+};
+
+enum { APP_ACTIONS_MAX = 64, APP_LAUNCHES_MAX = 8, APP_ORDERS_MAX = 8 };
 
 /* The caller must have every answer, except those of fetches, before it asks for more actions. */
 struct app_actions {
     struct app_action list[APP_ACTIONS_MAX];
     size_t count;
+    struct app_order orders[APP_ORDERS_MAX];
+    size_t order_count;
     bool busy;      /* the share does not match the record yet, and the host is working on it */
     bool retires;   /* a surplus replica remains */
     bool revived;   /* `revives` is done once these actions have succeeded */

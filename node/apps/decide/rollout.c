@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/decide/undo.h"
+#include "node/apps/decide/undo_report.h"
 #include "node/apps/decide/verdict.h"
 #include "node/apps/decide/writers.h"
 #include "node/apps/in_place.h"
@@ -37,8 +39,7 @@ void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFa
     event->release = number;
     event->failure = failure;
     event->vm = (char *)(uintptr_t)vm;
-    writers_warn(&d->app, v, d->warning);
-    event->warning = d->warning;
+    undo_report_failure(d, v, event);
     draft_set_rollout(d, NULL);
     draft_drop_orphans(d);
     if (app->current == NULL && number == 1) { /* the next attempt is release 1 again */
@@ -62,8 +63,13 @@ void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFai
                   const char *vm, const char *cause)
 {
     if (app_rollout_has_failed(&d->app)) {
-        rollout_abort(d, v, d->rollout.failure, d->rollout.failed_vm, d->rollout.failure_cause);
-    } else if (!writers_defer_failure(d, v, failure, vm, cause)) {
+        failure = d->rollout.failure;
+        vm = d->rollout.failed_vm;
+        cause = d->rollout.failure_cause;
+    } else if (writers_defer_failure(d, v, failure, vm, cause)) {
+        return;
+    }
+    if (!undo_defer_failure(d, v, failure, vm, cause)) {
         rollout_abort(d, v, failure, vm, cause);
     }
 }
@@ -95,8 +101,8 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
                     what, what[0] != '\0' ? ")" : "");
 
     event->release = d->next.pb.number;
-    event->warning = d->warning;
     event->summary = d->rollout.summary;
+    undo_report_success(d, v, event);
     services_hand_over(d);
     remember_absent_hosts(d, v);
     draft_set_current(d, &d->next.pb);
@@ -416,6 +422,10 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
     struct app_refusal refusal;
     struct verdict verdict;
 
+    if (undo_explain_refusal(&d->app, v, verdict.cause, sizeof verdict.cause)) {
+        rollout_fail(d, v, FLY__V1__APP_FAILURE__APP_FAILURE_HOST, "", verdict.cause);
+        return (struct delay){.failed = true};
+    }
     drop_displaced(d);
     const Fly__V1__AppProcess *unplaced = place_replicas(d, v);
     if (unplaced != NULL && !place_explain(&d->app, v, unplaced, &refusal)) {
@@ -426,6 +436,7 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
         return delay;
     }
     verdict_judge(d, v, writers_overdue_ms(d, v, timers, start_limit_ms(d, v)), timers, &verdict);
+    verdict.waits = verdict.waits || undo_is_unfinished(&d->app);
     if (verdict.failure != FLY__V1__APP_FAILURE__APP_FAILURE_NONE) {
         rollout_fail(d, v, verdict.failure, verdict.vm, verdict.cause);
     } else if (verdict.deployed && d->rollout.in_place && in_place_next(d) != NULL) {
@@ -441,8 +452,10 @@ static struct delay step_start(struct app_draft *d, const struct app_view *v,
 static struct delay step_failed(struct app_draft *d, const struct app_view *v,
                                 const struct app_timers *timers)
 {
-    if (!writers_are_awaited(d, v, timers, start_limit_ms(d, v))) {
+    if (d->rollout.undoes && !undo_is_awaited(&d->app, v, timers)) {
         rollout_abort(d, v, d->rollout.failure, d->rollout.failed_vm, d->rollout.failure_cause);
+    } else if (!d->rollout.undoes && !writers_are_awaited(d, v, timers, start_limit_ms(d, v))) {
+        rollout_fail(d, v, d->rollout.failure, d->rollout.failed_vm, d->rollout.failure_cause);
     }
     return (struct delay){.failed = true};
 }
@@ -461,12 +474,14 @@ void rollout_step(struct app_draft *d, const struct app_view *v, struct app_time
     }
     const int64_t gap_ms = v->boot_ms - timers->looked_ms;
     const int64_t passed_ms = gap_ms < LOOK_GAP_MAX_MS ? gap_ms : LOOK_GAP_MAX_MS;
+    const bool copies = undo_take_reports(d, v);
     const struct delay delay = app_rollout_has_failed(&d->app) ? step_failed(d, v, timers)
                                : fresh.phase == PREPARE        ? step_prepare(d, v, timers)
                                : fresh.phase == COMMAND        ? step_command(d, v, timers)
                                                                : step_start(d, v, timers);
     timers->looked_ms = v->boot_ms;
-    if (!delay.paused) {
+    timers->undoing_ms += d->rollout.undoes ? passed_ms : 0;
+    if (!delay.paused && !copies) {
         timers->waited_ms += passed_ms;
         timers->extended_ms += d->rollout.extended ? passed_ms : 0;
         timers->failing_ms += app_rollout_has_failed(&d->app) ? passed_ms : 0;

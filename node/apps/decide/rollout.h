@@ -17,7 +17,8 @@ void rollout_step(struct app_draft *d, const struct app_view *v, struct app_time
 /* Ends the rollout at once, and returns to the previous release. `vm` may be empty. */
 void rollout_abort(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
                    const char *vm, const char *cause);
-/* The same, but the rollout first waits for the starts that write to volumes (writers.h). */
+/* The same, but the rollout first waits for the starts that write to volumes (writers.h), and then
+ * for the hosts that restore snapshots (undo.h). */
 void rollout_fail(struct app_draft *d, const struct app_view *v, Fly__V1__AppFailure failure,
                   const char *vm, const char *cause);
 /* Makes the rollout's release the current one. */

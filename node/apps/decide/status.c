@@ -126,6 +126,12 @@ static void explain_rollout(const Fly__V1__App *app, const struct app_view *v, c
     const bool starts = rollout->phase == FLY__V1__APP_PHASE__APP_PHASE_START;
     char why[CAUSE_SIZE] = "";
 
+    if (rollout->undoes) {
+        (void)snprintf(cause, CAUSE_SIZE,
+                       "release %u failed, and the cluster is undoing its writes if it can: %.400s",
+                       rollout->release->number, rollout->failure_cause);
+        return;
+    }
     if (app_rollout_has_failed(app)) {
         (void)snprintf(
             cause, CAUSE_SIZE,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/services/depends.h"
+#include "node/apps/snapshots.h"
 #include "proto/base/text.h"
 
 #define CANCELLED FLY__V1__APP_FAILURE__APP_FAILURE_CANCELLED
@@ -270,7 +271,8 @@ bool writers_are_awaited(struct app_draft *d, const struct app_view *v,
 
 /* --- the warning --- */
 
-static bool has_run(const Fly__V1__App *app, const struct app_view *v, const Fly__V1__AppProcess *p)
+bool writers_has_run(const Fly__V1__App *app, const struct app_view *v,
+                     const Fly__V1__AppProcess *p)
 {
     const Fly__V1__AppProcess *command = app->rollout->command;
 
@@ -319,12 +321,13 @@ void writers_warn(const Fly__V1__App *app, const struct app_view *v, char out[st
 
     for (size_t i = 0; i < app->rollout->release->n_processes; i++) {
         const Fly__V1__AppProcess *p = app->rollout->release->processes[i];
-        if (!is_new_with_volume(app, p)) {
+        if (!is_new_with_volume(app, p) || snapshots_undo_all_of(app, p)) {
             continue;
         }
         const Fly__V1__AppProcess *old = find_predecessor(app, p);
         const bool compares = old != NULL && old->image[0] != '\0' && p->image[0] != '\0';
-        if (old != NULL && has_run(app, v, p) && (!compares || strcmp(old->image, p->image) != 0)) {
+        if (old != NULL && writers_has_run(app, v, p) &&
+            (!compares || strcmp(old->image, p->image) != 0)) {
             add_to_list(changed, p);
             images = images && compares;
         }

@@ -35,8 +35,8 @@ static const struct action {
 } actions[] = {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_DEPLOY] = {"deploy", NULL, SETTINGS "follow "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN] = {"deploy", "--plan", SETTINGS},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] = {"rollback", NULL,
-                                                        " release restore_env allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_ROLLBACK] =
+        {"rollback", NULL, " release restore_env with_data allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SCALE] =
         {"scale", NULL, " count cores millicores memory_bytes region process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_SET_ENV] = {"env", "set",
@@ -362,6 +362,9 @@ static void add_change(struct deploy_arguments *a, const Fly__V1__StartDeployReq
     }
     if (q->restore_env) {
         deploy_arguments_add(a, "--restore-env");
+    }
+    if (q->with_data) {
+        deploy_arguments_add(a, "--with-data");
     }
     if (s != NULL) {
         add_texts(a, "publish", s->publish, s->n_publish);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fly/v1/slice.pb-c.h"
+#include "fly/v1/trash.pb-c.h"
 #include "node/agent/usage/usage.h"
 #include "node/front/apps/destroyed.h"
 #include "node/front/apps/release_fetch.h"
@@ -21,6 +22,7 @@ enum {
     KEEPER_FETCHES_MAX = 4, /* fetches for a slot do not wait for these */
     RETRY_MS = 500,
     STARTS_MS = 250, /* between two questions about the starts of a rollout */
+    ORDERS_MS = 25,  /* and about its snapshots, for which a replica waits */
 };
 
 struct flight {
@@ -317,6 +319,58 @@ int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
         }
     }
     return progress->starts_due_ms;
+}
+
+/* --- snapshots --- */
+
+static void on_ordered(void *user, uint64_t id, const struct agent_told *told)
+{
+    const struct front *f = user;
+    struct flight *flight = f->reconciler != NULL ? find(f->reconciler, id) : NULL;
+
+    if (flight == NULL) {
+        return;
+    }
+    Fly__V1__AppSnapshotReport *report =
+        told->error.status == FLY_OK
+            ? fly__v1__app_snapshot_report__unpack(NULL, told->bytes.size, told->bytes.data)
+            : NULL;
+    if (report != NULL) {
+        progress_put_snapshot(flight->entry, report);
+    }
+    progress_of(flight->entry)->snapshot_calls--;
+    end(f->reconciler, flight);
+}
+
+int64_t actions_order(struct reconciler *r, struct app_entry *entry,
+                      const struct app_actions *actions, int64_t now_ms)
+{
+    struct app_progress *progress = progress_of(entry);
+    Fly__V1__TrashQuestion q = FLY__V1__TRASH_QUESTION__INIT;
+
+    if (progress->snapshot_calls > 0 || now_ms < progress->snapshots_due_ms) {
+        return progress->snapshot_calls > 0 ? INT64_MAX : progress->snapshots_due_ms;
+    }
+    q.action = FLY__V1__TRASH_ACTION__TRASH_ACTION_SNAPSHOT;
+    q.subject = entry->app->owner;
+    q.name = entry->app->name;
+    for (size_t i = 0; i < actions->order_count; i++) {
+        q.snapshot = (Fly__V1__AppSnapshot *)(uintptr_t)actions->orders[i].snapshot;
+        q.late = actions->orders[i].late;
+        uint8_t *packed = malloc(fly__v1__trash_question__get_packed_size(&q));
+        FLY_CHECK(packed != NULL);
+        const struct agent_upload about = {
+            .bytes = {packed, fly__v1__trash_question__pack(&q, packed)}};
+        struct flight *flight = begin(r, entry, &(struct app_action){.kind = APP_FETCH});
+        if (fetch_ask(r->f->config.fetch, AGENT_TRASH, &about, on_ordered, r->f, flight->id)) {
+            progress->snapshot_calls++;
+        } else {
+            end(r, flight);
+        }
+        free(packed);
+    }
+    progress->snapshots_due_ms = now_ms + ORDERS_MS;
+    return progress->snapshots_due_ms;
 }
 
 /* --- obsolete releases --- */

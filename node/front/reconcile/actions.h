@@ -17,6 +17,10 @@ void actions_answer(struct reconciler *r, uint64_t ticket, const struct owner_an
 /* Keeps `starts` of the app's progress up to date during a rollout. Returns when to call again. */
 int64_t actions_watch_starts(struct reconciler *r, struct app_entry *entry,
                              const struct app_share *share, int64_t now_ms);
+/* Gives the agent the orders, and keeps its answers in the app's progress. Returns when to call
+ * again. */
+int64_t actions_order(struct reconciler *r, struct app_entry *entry,
+                      const struct app_actions *actions, int64_t now_ms);
 void actions_close(struct reconciler *r);
 
 #endif

@@ -18,11 +18,21 @@ struct app_progress *progress_of(struct app_entry *entry)
     return entry->progress;
 }
 
+static void drop_snapshot(struct app_progress *progress, size_t index)
+{
+    fly__v1__app_snapshot_report__free_unpacked(progress->snapshots[index], NULL);
+    progress->snapshots[index] = progress->snapshots[--progress->snapshot_count];
+}
+
 void progress_free(struct app_entry *entry)
 {
     if (entry->progress != NULL) {
         probe_reset(&entry->progress->probes[0]);
         probe_reset(&entry->progress->probes[1]);
+        while (entry->progress->snapshot_count > 0) {
+            drop_snapshot(entry->progress, 0);
+        }
+        free((void *)entry->progress->snapshots);
         free(entry->progress->stocks);
         free(entry->progress->starts);
         observations_fini(&entry->progress->observations);
@@ -57,6 +67,21 @@ struct stock *progress_stock(struct app_entry *entry, const Fly__V1__AppProcess 
     return stock;
 }
 
+void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *report)
+{
+    struct app_progress *progress = progress_of(entry);
+
+    for (size_t i = progress->snapshot_count; i-- > 0;) {
+        if (progress->snapshots[i]->id == report->id) {
+            drop_snapshot(progress, i);
+        }
+    }
+    progress->snapshots = (Fly__V1__AppSnapshotReport **)reallocarray(
+        (void *)progress->snapshots, progress->snapshot_count + 1, sizeof(void *));
+    FLY_CHECK(progress->snapshots != NULL);
+    progress->snapshots[progress->snapshot_count++] = report;
+}
+
 int64_t progress_tidy(struct app_entry *entry, int64_t now_ms)
 {
     struct app_progress *progress = entry->progress;
@@ -64,6 +89,9 @@ int64_t progress_tidy(struct app_entry *entry, int64_t now_ms)
 
     if (progress == NULL) {
         return due_ms;
+    }
+    while (entry->app->rollout == NULL && progress->snapshot_count > 0) {
+        drop_snapshot(progress, 0);
     }
     const bool afresh = entry->revives && progress->revived != entry->version;
     progress->revived = entry->revives ? entry->version : progress->revived;
@@ -119,6 +147,10 @@ struct app_share progress_share(struct reconciler *r, struct app_entry *entry,
                               .stock = stock_of,
                               .user = entry};
 
+    if (entry->progress != NULL) {
+        share.snapshots = entry->progress->snapshots;
+        share.snapshot_count = entry->progress->snapshot_count;
+    }
     share.replicas = local_replicas(r, slice, app->name, app->owner, pool, &share.replica_count);
     share.away_ms = share.standby ? members_away_ms(r, slice->tag, now_ms) : 0;
     return share;

@@ -43,6 +43,10 @@ struct app_progress {
     int64_t starts_due_ms;
     bool asks_starts;
     struct observations observations;
+    Fly__V1__AppSnapshotReport **snapshots; /* the agent's latest answers */
+    size_t snapshot_count;
+    uint32_t snapshot_calls;
+    int64_t snapshots_due_ms;
 };
 
 /* Creates it on first use. */
@@ -54,6 +58,8 @@ struct stock *progress_find(const struct app_entry *entry, uint32_t release, con
 struct stock *progress_stock(struct app_entry *entry, const Fly__V1__AppProcess *p);
 /* Forgets the processes that the record no longer has, and ends pauses. Returns the next end. */
 int64_t progress_tidy(struct app_entry *entry, int64_t now_ms);
+/* Takes the report, which replaces an earlier one about its snapshot. */
+void progress_put_snapshot(struct app_entry *entry, Fly__V1__AppSnapshotReport *report);
 /* `cause` completes "machine M …". The pause before the next attempt grows with each failure. */
 void progress_refuse(struct stock *stock, bool transient, const char *cause, int64_t now_ms);
 /* Whether the coordinator should still hear of the last failure. */

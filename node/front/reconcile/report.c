@@ -99,6 +99,19 @@ static void add_start(const struct builder *b, const struct app_progress *progre
     }
 }
 
+static void add_snapshots(const struct builder *b, const struct app_progress *progress,
+                          Fly__V1__AppReport *report)
+{
+    report->snapshots = pool_take(b->pool, progress->snapshot_count, sizeof(void *));
+    for (size_t i = 0; i < progress->snapshot_count; i++) {
+        Fly__V1__AppSnapshotReport *copy =
+            pool_message(b->pool, &fly__v1__app_snapshot_report__descriptor);
+        *copy = *progress->snapshots[i];
+        copy->cause = pool_text(b->pool, copy->cause);
+        report->snapshots[report->n_snapshots++] = copy;
+    }
+}
+
 static void add_progress(const struct builder *b, struct app_entry *entry,
                          Fly__V1__AppReport *report)
 {
@@ -123,6 +136,9 @@ static void add_progress(const struct builder *b, struct app_entry *entry,
                 report->replicas[i]->http_status = progress->probes[k].status;
             }
         }
+    }
+    if (progress != NULL && progress->snapshot_count > 0) {
+        add_snapshots(b, progress, report);
     }
     add_stocks(b, entry, report);
 }

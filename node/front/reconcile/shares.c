@@ -124,6 +124,10 @@ static bool step(struct pass *pass, struct app_entry *entry, const struct led_sl
         pass->due_ms =
             earlier_ms(pass->due_ms, actions_watch_starts(r, entry, &share, pass->now.boot_ms));
     }
+    if (may_call && pass->host != NULL && actions.order_count > 0) {
+        pass->due_ms =
+            earlier_ms(pass->due_ms, actions_order(r, entry, &actions, pass->now.boot_ms));
+    }
     for (size_t i = 0; i < actions.count; i++) {
         const enum app_action_kind kind = actions.list[i].kind;
         const bool needs_agent = kind == APP_FETCH || kind == APP_LAUNCH;

@@ -8,14 +8,11 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "node/images/volume/tool.h"
-#include "node/trash/policy.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
-#include "proto/base/disk_space.h"
 
 #define ARCHIVE "archive"
 #define REPORT "merge"
@@ -57,21 +54,6 @@ static void abandon(struct desk *d)
     }
 }
 
-/* An entry that leaves the disk short of space would be evicted at once. */
-static bool has_room(int trash, uint64_t bytes)
-{
-    struct statvfs fs;
-
-    if (fstatvfs(trash, &fs) != 0) {
-        return false;
-    }
-    const uint64_t total = (uint64_t)fs.f_blocks * fs.f_frsize;
-    const int64_t missing = trash_shortfall(total, 0) +
-                            (int64_t)(disk_space_reserve(total) + bytes) -
-                            (int64_t)((uint64_t)fs.f_bavail * fs.f_frsize);
-    return missing <= 0 || trash_make_room(trash, (uint64_t)missing);
-}
-
 static void begin(struct desk *d, const uint8_t *packet)
 {
     char path[TRASH_PATH_SIZE];
@@ -93,7 +75,7 @@ static void begin(struct desk *d, const uint8_t *packet)
         trash_discard(d->trash, d->entry.id);
         trash_delete_gone(d->trash);
     }
-    const bool fits = has_room(d->trash, asked.bytes);
+    const bool fits = tool_make_room(d->trash, asked.bytes);
     if ((fits || d->is_sole_copy) && trash_begin(d->trash, &d->entry) && fits) {
         d->archive = openat(d->trash, trash_path(d->entry.id, ARCHIVE, path),
                             O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

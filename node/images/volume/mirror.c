@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -66,7 +67,7 @@ static bool claim_chunk(struct mirror *m, uint64_t *at)
 static void store_chunk(const struct mirror *m, const uint8_t *bytes, size_t size, uint64_t at,
                         bool was_empty)
 {
-    tool_need_space(m->copy, size);
+    tool_need_space(m->sums, size); /* the copy may be on a FUSE mount */
     if (!was_empty) {
         tool_write_at(m->copy, bytes, size, at);
         return;
@@ -103,6 +104,15 @@ static void *copy_chunks(void *user)
     return NULL;
 }
 
+void volume_data_bytes(char **arguments)
+{
+    const int image = open(arguments[0], O_RDONLY | O_CLOEXEC);
+    struct stat info = {0};
+
+    tool_check(image >= 0 && fstat(image, &info) == 0, "cannot read the volume");
+    (void)printf("%llu\n", (unsigned long long)tool_count_data(image, (uint64_t)info.st_size));
+}
+
 void volume_mirror(char **arguments)
 {
     struct mirror m = {.image = open(arguments[0], O_RDONLY | O_CLOEXEC),
@@ -111,9 +121,11 @@ void volume_mirror(char **arguments)
                        .lock = PTHREAD_MUTEX_INITIALIZER};
     pthread_t threads[THREADS];
     struct stat info = {0};
+    struct stat copy = {0};
 
     tool_check(m.image >= 0 && m.copy >= 0 && m.sums >= 0 && fstat(m.image, &info) == 0 &&
-                   ftruncate(m.copy, info.st_size) == 0,
+                   fstat(m.copy, &copy) == 0 &&
+                   (copy.st_size >= info.st_size || ftruncate(m.copy, info.st_size) == 0),
                "cannot copy the volume");
     m.size = (uint64_t)info.st_size;
     /* readahead would cache unwritten blocks, which then no longer count as holes */

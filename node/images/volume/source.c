@@ -65,6 +65,9 @@ void source_open(struct source *s, const char *name)
     if (faccessat(s->directory, "lock", F_OK, 0) != 0) {
         tool_fail("volume %s has been removed", name);
     }
+    if (faccessat(s->directory, "restoring", F_OK, 0) == 0) {
+        tool_fail("volume %s is being restored", name);
+    }
     if (faccessat(s->directory, "standby", F_OK, 0) == 0 &&
         !read_text(s->directory, "standby", s->group, sizeof s->group)) {
         tool_fail("the standby group of volume %s is unknown", name);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "node/images/volume/tool.h"
+#include "node/trash/policy.h"
 #include "node/trash/store.h"
 #include "proto/base/disk_space.h"
 
@@ -48,6 +49,20 @@ void tool_need_space(int fd, uint64_t bytes)
         tool_fail("not enough disk space on the host: %llu MB are free, and the reserve is %llu MB",
                   (unsigned long long)available / 1000000, (unsigned long long)reserve / 1000000);
     }
+}
+
+bool tool_make_room(int trash, uint64_t bytes)
+{
+    struct statvfs fs;
+
+    if (fstatvfs(trash, &fs) != 0) {
+        return false;
+    }
+    const uint64_t total = (uint64_t)fs.f_blocks * fs.f_frsize;
+    const int64_t missing = trash_shortfall(total, 0) +
+                            (int64_t)(disk_space_reserve(total) + bytes) -
+                            (int64_t)((uint64_t)fs.f_bavail * fs.f_frsize);
+    return missing <= 0 || trash_make_room(trash, (uint64_t)missing);
 }
 
 bool tool_is_zero(const uint8_t *bytes, size_t size)

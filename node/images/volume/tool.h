@@ -30,6 +30,9 @@ void tool_check(bool ok, const char *what);
 /* Fails unless the file system of `fd` has this much space above the host's reserve. In a
  * volume's directory, a large request first takes the space of the trash. */
 void tool_need_space(int fd, uint64_t bytes);
+/* Whether the disk has so much space above the mark at which the agent evicts entries of `trash`.
+ * Older entries give way if that suffices. */
+bool tool_make_room(int trash, uint64_t bytes);
 bool tool_is_zero(const uint8_t *bytes, size_t size);
 /* Moves *start to the next block that is not zero, and returns the length of the run of such
  * blocks. 0: there is none. */
@@ -43,10 +46,19 @@ size_t tool_read(int fd, void *out, size_t size);
 void tool_write(int fd, const void *bytes, size_t size);
 void tool_write_at(int fd, const void *bytes, size_t size, uint64_t at);
 
-/* --- mirror.c: mirror IMAGE COPY SUMS --- */
+/* --- mirror.c: mirror IMAGE COPY SUMS, data-bytes IMAGE --- */
 
-/* Makes COPY equal to IMAGE. A second run writes only the chunks whose checksum has changed. */
+/* Makes COPY begin with IMAGE. A second run writes only the chunks whose checksum has changed. */
 void volume_mirror(char **arguments);
+/* Prints how many bytes that reads. */
+void volume_data_bytes(char **arguments);
+
+/* --- snapshot.c: make-room BYTES, trash FILE KIND DETAIL ID --- */
+
+/* Both run in a volume's directory. */
+void volume_make_room(char **arguments);
+/* Links FILE into a new entry of the trash. The id is random if ID is empty or already in use. */
+void volume_trash(char **arguments);
 
 /* --- image.c: send-image IMAGE, receive-image IMAGE --- */
 

@@ -73,6 +73,13 @@ bool gate_enter(struct gate *gate, struct gate_wait *wait)
     return enters;
 }
 
+void gate_note_use(struct gate *gate)
+{
+    if (gate != NULL) {
+        gate->used = true;
+    }
+}
+
 void gate_leave(struct gate_wait *wait)
 {
     if (wait->until_ms != 0) {

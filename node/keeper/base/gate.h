@@ -27,6 +27,7 @@ struct gate {
     uint16_t port; /* on which the program serves; it may differ after the program wakes */
 
     bool closed;
+    bool used;            /* see gate_note_use */
     struct fly_list held; /* the oldest first */
     struct loop_timer timer;
 };
@@ -38,6 +39,9 @@ void gate_prepare(struct gate *gate);
  * False: `wait->done` follows. A `wait` that is held already keeps its place. `gate` may be NULL.
  */
 bool gate_enter(struct gate *gate, struct gate_wait *wait);
+/* Something other than a health check has reached the program, or has answered it. `gate` may be
+ * NULL. */
+void gate_note_use(struct gate *gate);
 /* The caller has gone, and `done` is not called. A `wait` that is not held is fine. */
 void gate_leave(struct gate_wait *wait);
 

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <linux/loop.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -98,10 +99,23 @@ static bool mount_locked(int users, const char *image, const char *target, bool 
     return shared && mount_attached(image, target, kind.thin);
 }
 
+const char *volume_beside(const char *image, const char *name, char out[static PATH_MAX])
+{
+    const char *slash = strrchr(image, '/');
+
+    (void)snprintf(out, PATH_MAX, "%.*s%s", slash != NULL ? (int)(slash + 1 - image) : 0, image,
+                   name);
+    return out;
+}
+
 int volume_mount(const char *image, const char *target, bool shared)
 {
     char path[PATH_MAX];
 
+    if (access(volume_beside(image, VOLUME_RESTORING, path), F_OK) == 0) {
+        errno = EAGAIN;
+        return -1;
+    }
     (void)snprintf(path, sizeof path, "%s.users", image);
     const int users = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (users < 0) {

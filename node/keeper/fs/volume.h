@@ -8,6 +8,7 @@
 #ifndef FLY_KEEPER_VOLUME_H
 #define FLY_KEEPER_VOLUME_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -17,10 +18,16 @@
  * on this host. Whoever removes the volume, or moves it away, deletes the file first. */
 #define VOLUME_WITNESSES "used-volumes"
 #define VOLUME_WITNESS VOLUME_WITNESSES "/%s %s"
+/* Beside an image (node/agent/volume/volume.h). */
+#define VOLUME_UNSERVED "unserved"
+#define VOLUME_SERVED "served-"
+#define VOLUME_RESTORING "restoring"
 
 /* Returns a descriptor to keep open until the volume is unmounted, or -1 with errno. EAGAIN, EBUSY:
- * the previous holder has not ended yet, or the image is being copied. */
+ * the previous holder has not ended yet, or the image is being copied or restored. */
 int volume_mount(const char *image, const char *target, bool shared);
+/* The path of a file in the directory of an image. Returns `out`. */
+const char *volume_beside(const char *image, const char *name, char out[static PATH_MAX]);
 /* `users` is that descriptor. The superblock of a mounted file system has no current figure. */
 void volume_write_usage(int users, uint64_t used_bytes);
 /* `image` is relative to the directory `at`. False: no keeper has it mounted. */

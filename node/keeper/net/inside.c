@@ -135,6 +135,9 @@ static void end(struct dial *dial, int error)
     if (error != 0 && fd >= 0) {
         (void)close(fd);
     }
+    if (error == 0 && dial->outside) {
+        gate_note_use(dial->inside->gate);
+    }
     dial->done(dial, error == 0 ? fd : -1, error);
 }
 

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -23,6 +25,7 @@ enum { BACKOFF_MIN_MS = 100, BACKOFF_MAX_MS = 10000 };
 /* Releases the pipes and, unless the VM has ended, schedules a restart. */
 static void handle_exit(struct slirp *slirp, const char *why)
 {
+    const bool was_ready = !slirp->starting && !slirp->down;
     char text[160];
 
     slirp->starting = false;
@@ -33,6 +36,9 @@ static void handle_exit(struct slirp *slirp, const char *why)
     }
     if (slirp->vm == 0) {
         return;
+    }
+    if (was_ready) { /* what the device has received is no longer known */
+        gate_note_use(slirp->inside->gate);
     }
     if (!slirp->down) {
         slirp->down = true;
@@ -155,8 +161,44 @@ void slirp_start(struct slirp *slirp, pid_t vm)
     spawn(&slirp->restart);
 }
 
+/* The number after `key` in a table of the kernel, and after `skip` other numbers. 0: none. */
+static uint64_t read_counter(FILE *table, const char *key, int skip)
+{
+    char line[512];
+    uint64_t value = 0;
+
+    while (table != NULL && fgets(line, sizeof line, table) != NULL) {
+        char *at = strstr(line, key);
+        at = at != NULL ? at + strlen(key) : NULL;
+        for (int i = 0; at != NULL && i <= skip; i++) {
+            value = strtoull(at, &at, 10);
+        }
+    }
+    if (table != NULL) {
+        (void)fclose(table);
+    }
+    return value;
+}
+
+/* Whether anything but router and neighbour advertisements has come from the outside. */
+static bool has_received(const struct inside *inside)
+{
+    if (inside->vm < 0 || setns(inside->vm, CLONE_NEWNET) != 0) {
+        return inside->vm >= 0;
+    }
+    FILE *devices = fopen("/proc/thread-self/net/dev", "re");
+    FILE *ipv6 = fopen("/proc/thread-self/net/dev_snmp6/" DEVICE, "re");
+    const bool known = devices != NULL;
+    FLY_CHECK(setns(inside->home, CLONE_NEWNET) == 0);
+    const uint64_t packets = read_counter(devices, DEVICE ":", 1);
+    return packets > read_counter(ipv6, "Icmp6InMsgs", 0) || !known;
+}
+
 void slirp_stop(struct slirp *slirp)
 {
+    if (slirp->vm != 0 && has_received(slirp->inside)) { /* the device ends with the process */
+        gate_note_use(slirp->inside->gate);
+    }
     slirp->vm = 0;
     loop_unset(&slirp->restart);
     if (slirp->process.pid != 0) {

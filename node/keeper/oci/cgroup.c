@@ -284,6 +284,11 @@ uint64_t cgroup_forks_refused(const struct cgroup *c)
     return number_of(text, "max");
 }
 
+void cgroup_processes(const struct cgroup *c, char *out, size_t size)
+{
+    get(out, size, c->v2 ? TOP "%s/cgroup.procs" : TOP "/pids%s/cgroup.procs", c->path);
+}
+
 void cgroup_use(const struct cgroup *c, struct cgroup_use *out)
 {
     char text[8192];

@@ -10,6 +10,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum { CGROUP_MISSING_SIZE = 320 };
@@ -49,6 +50,8 @@ struct cgroup_use {
 };
 /* All 0 while it does not run, or where the kernel does not count. */
 void cgroup_use(const struct cgroup *c, struct cgroup_use *out);
+/* The ids of the VM's processes, one on each line, as far as they fit. */
+void cgroup_processes(const struct cgroup *c, char *out, size_t size);
 /* How often the kernel has ended a process of the VM for its memory. */
 uint64_t cgroup_oom_kills(const struct cgroup *c);
 /* Whether the VM has reached its own memory limit. */

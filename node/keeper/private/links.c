@@ -31,12 +31,14 @@ static void dial_out(struct relay *relay, struct dial *dial, int caller)
     const int target = handshakes_take(&links->handshakes, caller);
 
     if (target >= 0) {
+        gate_note_use(links->inside->gate);
         dial->done(dial, target, 0);
         return;
     }
     (void)getsockname(caller, (struct sockaddr *)&to, &size);
     const int index = link_names_at(&links->asker.names, ntohl(to.sin_addr.s_addr));
     if (index >= 0) {
+        gate_note_use(links->inside->gate);
         link_ask_tcp(&links->asker, dial, index, ntohs(to.sin_port));
         return;
     }
@@ -56,6 +58,7 @@ static void on_datagrams(struct loop_watch *watch, uint32_t events)
         if (is_name_server(&to)) {
             dns_take_datagram(&links->dns, &datagram);
         } else {
+            gate_note_use(links->inside->gate);
             udp_out_send(&links->udp, &to, &datagram);
         }
     }

@@ -299,6 +299,7 @@ static void on_stream(struct loop_watch *watch, uint32_t events)
         if (result != DATAGRAM_RECEIVED) {
             return;
         }
+        gate_note_use(s->in->inside->gate);
         if (!gate_enter(s->in->inside->gate, &s->wait)) {
             s->paused = true;
             watch_stream(s);

@@ -179,7 +179,7 @@ static void add_volumes(struct cut *c, const struct group *g, bool tracked)
     round->percent = all > 0 ? (uint32_t)((double)done * 100 / (double)all) : 100;
 }
 
-/* A volume must not grow during a snapshot. */
+/* A volume must not grow during a snapshot, and must not be restored in part. */
 static void exclude_growth(const struct group *g)
 {
     char path[PATH_MAX];
@@ -188,7 +188,10 @@ static void exclude_growth(const struct group *g)
         const int fd =
             open(group_path(g, i, group_place(g, i), "standby", path), O_RDONLY | O_CLOEXEC);
         if (fd >= 0 && !lock_within(fd, GROWTH_LOCK_MS)) {
-            fail("volume '%s' is growing", g->copy->volumes[i]);
+            fail("volume '%s' is growing or being restored", g->copy->volumes[i]);
+        }
+        if (access(group_path(g, i, group_place(g, i), "restoring", path), F_OK) == 0) {
+            fail("volume '%s' is being restored", g->copy->volumes[i]);
         }
     }
 }

@@ -52,6 +52,10 @@ static void begin(const struct story *s, const char *old_image, const char *imag
     x.rollout.guesses_port = s->guesses_port;
     x.view.has_old_nodes = s->has_old_nodes;
     assert_true(submit());
+    begin_draft();
+    x.draft.rollout.n_snapshots = 0; /* test_app_undo.c has the stories with snapshots */
+    commit();
+    run_slots();
     for (size_t i = 0; i < HOSTS; i++) {
         x.reports[i].stored = x.release.number;
     }

@@ -170,7 +170,7 @@
     {/if}
   </Question>
   <Question bind:this={restoring} title="Restore snapshot {snapshot}?" verb="Restore the snapshot" danger submit={() => send('volumes', { action: 'restore', snapshot })}>
-    <p>Everything that was written to {name} after this snapshot is lost.</p>
+    <p>The present data of {name} goes to the trash for up to 7 days.</p>
   </Question>
   <Question bind:this={deleting} title="Delete snapshot {snapshot}?" verb="Delete the snapshot" danger submit={() => send('volumes', { action: 'delete_snapshot', snapshot })}>
     <p>The volume {name} itself does not change.</p>
