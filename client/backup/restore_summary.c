@@ -31,6 +31,7 @@ static json_t *compare(struct restoring *r, const Fly__V1__SavedApp *saved,
     struct summary_app *after = backup_alloc(r->job, sizeof *after);
     Fly__V1__App settings = restore_settings(r, saved->record, live);
 
+    settings.protection = live->current != NULL ? live->protection : settings.protection;
     settings.standbys = live->standbys;
     settings.n_standbys = live->n_standbys;
     summary_describe(after, &settings, saved->record->current);

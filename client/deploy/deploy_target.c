@@ -346,6 +346,7 @@ static struct summary_app *describe_wanted(const struct deploy_target *t,
     app->region = t->of.region;
     app->failover = t->failover;
     app->failover_s = t->failover_s;
+    app->wants_protection = t->protection != NULL;
     for (; app->count < t->process_count; app->count++) {
         const struct deploy_process *p = &t->processes[app->count];
         app->processes[app->count] = (struct summary_process){

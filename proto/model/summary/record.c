@@ -125,6 +125,28 @@ static void compare_standbys(const struct comparison *c, const Fly__V1__App *was
     }
 }
 
+static void compare_protection(const struct comparison *c, const Fly__V1__AppProtection *was,
+                               const Fly__V1__AppProtection *is)
+{
+    const struct summary_entry removed = SUMMARY_ENTRY(SUMMARY_REMOVED, "protection", "protect");
+    const struct summary_entry added = SUMMARY_ENTRY(SUMMARY_ADDED, "protection", "protect");
+
+    if (was == NULL) {
+        if (is != NULL || c->after->wants_protection) {
+            summary_report(c, added, "the app is protected against the loss of a host");
+        }
+    } else if (is == NULL) {
+        summary_report(c, removed, "the app is no longer protected against the loss of a host");
+    } else if (was->paused != is->paused) {
+        summary_report(c, is->paused ? removed : added, "the app's protection %s",
+                       is->paused ? "pauses until its next start, deploy or restore" : "resumes");
+    } else if (was->interval_ms != is->interval_ms || was->failover_s != is->failover_s) {
+        summary_report(c, SUMMARY_ENTRY(SUMMARY_CHANGED, "protection", "protect"),
+                       "the app's volumes are copied every %u ms, and fail over after %u s",
+                       is->interval_ms, is->failover_s);
+    }
+}
+
 static const char *failover_of(const struct summary_app *app, char out[static WORDS_SIZE])
 {
     (void)snprintf(out, WORDS_SIZE, "after %u s", app->failover_s);
@@ -231,6 +253,7 @@ void summary_compare_records(const struct comparison *c)
 
     compare_schedules(c);
     compare_collaborators(c, was, is);
+    compare_protection(c, was->protection, is->protection);
     compare_standbys(c, was, is);
     compare_failover(c);
     report_domains(c);

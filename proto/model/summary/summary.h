@@ -40,6 +40,7 @@ struct summary_app {
     Fly__V1__AppFailover failover;
     uint32_t failover_s;
     bool stopped;
+    bool wants_protection; /* its files ask for it, whatever the record says */
     struct summary_process processes[SUMMARY_PROCESSES_MAX]; /* the first is the main process */
     size_t count;
 };

@@ -177,6 +177,26 @@ static void test_lost_protection_is_a_removal(void **state)
     expect("removed protection /failover;");
 }
 
+static void test_the_protection_of_the_whole_app_is_compared(void **state)
+{
+    Fly__V1__AppProtection on = FLY__V1__APP_PROTECTION__INIT;
+    Fly__V1__AppProtection later = on;
+
+    (void)state;
+    after.app.wants_protection = true;
+    expect("added protection /protect;");
+    before.record.protection = &on;
+    expect("removed protection /protect;");
+    before.record.protection = &on;
+    after.record.protection = &later;
+    after.app.wants_protection = true;
+    expect("");
+    before.record.protection = &on;
+    after.record.protection = &later;
+    later.paused = true;
+    expect("removed protection /protect;");
+}
+
 static void test_a_smaller_volume_has_no_effect(void **state)
 {
     (void)state;
@@ -211,6 +231,7 @@ int main(void)
         cmocka_unit_test(test_removals_come_first),
         cmocka_unit_test(test_whatever_widens_access_is_named),
         cmocka_unit_test(test_lost_protection_is_a_removal),
+        cmocka_unit_test(test_the_protection_of_the_whole_app_is_compared),
         cmocka_unit_test(test_a_smaller_volume_has_no_effect),
         cmocka_unit_test(test_the_history_counts_what_does_not_fit),
     };
