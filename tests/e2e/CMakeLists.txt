@@ -64,15 +64,16 @@ if(TARGET flynode AND TARGET flyrpc)
     e2e_set(LABELS "e2e;slow"
         a_manifests a_options b_app_cron_hangs b_container_runc b_demo b_down b_image b_image_same b_install b_keeper
         b_keeper_network b_keeper_sleep b_lasting b_stored c_chaos c_eio c_faults c_garbage c_halfclosed c_image_full
-        c_sessions c_thin_disks d_alerts d_app d_app_builds d_app_changes d_app_cron d_app_cron_outage d_app_full_host
-        d_app_heals d_app_keeps d_app_kills d_app_logs d_app_lost d_app_metrics d_app_moves d_app_neighbours
-        d_app_processes d_app_refused d_app_shares d_app_shutdown d_app_sleep d_app_undo d_app_watch d_backup_restore
-        d_chaos d_chaos_etcd d_chaos_members d_chaos_members_60 d_clocks d_compose_secrets d_compose_shop
-        d_compose_volumes d_database_rescue d_database_starts d_deploys d_dockerfile d_domain_renewal d_etcd d_etcd_size d_floating
-        d_folder d_follow d_forget d_founder_lost d_garbage d_getting_started d_health d_history_files d_host_access
-        d_hosts d_image_volumes d_image_wire d_keys d_kills d_limits d_links d_lone_host d_lone_host_agent d_mdns
-        d_members d_names d_names_held d_netns d_ports d_private_network d_quarantine d_queue_homes d_quota
-        d_real_software d_replicas d_rescue d_revoke d_rolling d_services d_silent d_sleep_links d_standby d_traffic
+        c_sessions c_thin_disks d_access_ends d_alerts d_app d_app_builds d_app_changes d_app_cron d_app_cron_outage
+        d_app_full_host d_app_heals d_app_health d_app_keeps d_app_kills d_app_logs d_app_lost d_app_metrics
+        d_app_moves d_app_neighbours d_app_processes d_app_refused d_app_shares d_app_shutdown d_app_sleep d_app_undo
+        d_app_watch d_backup_moment d_backup_restore d_chaos d_chaos_etcd d_chaos_members d_chaos_members_60 d_clocks
+        d_compose_secrets d_compose_shop d_compose_volumes d_database_rescue d_database_starts d_deploys d_dockerfile
+        d_domain_renewal d_etcd d_etcd_size d_floating d_folder d_follow d_forget d_founder_lost d_garbage
+        d_getting_started d_health d_history_files d_host_access d_hosts d_image_volumes d_image_wire d_keys d_kills
+        d_large_variables d_limits d_links d_lone_host d_lone_host_agent d_mdns d_members d_names d_names_held d_netns
+        d_ports d_private_network d_protect d_quarantine d_queue_homes d_quota d_real_software d_replicas d_rescue
+        d_revoke d_rolling d_services d_silent d_sleep_links d_standby d_summary d_traffic d_upgrade_undo
         d_volume_guards d_volume_standby d_volume_transfer d_watch d_wire d_work d_work_kills e_clients e_web
         e_web_apps e_web_compose e_web_live e_web_run e_web_story e_web_work)
 
