@@ -120,7 +120,8 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
         fail_exchange(p, context,
                       reply->status == FLY_UNIMPLEMENTED ? "too old for standby volumes: upgrade it"
                                                          : reply->text,
-                      reply->status == FLY_UNAVAILABLE || reply->status == FLY_DEADLINE_EXCEEDED);
+                      reply->status == FLY_UNAVAILABLE || reply->status == FLY_DEADLINE_EXCEEDED ||
+                          reply->status == FLY_CANCELLED);
     }
     rpc_reply_fini(reply);
     end(p);
