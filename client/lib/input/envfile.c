@@ -79,8 +79,13 @@ static enum fly_status put_reference(struct reader *r, const char **at)
     const struct interpolation with = {find, r, compose != NULL ? report_unset : NULL,
                                        compose != NULL && compose->is_secret != NULL ? is_secret
                                                                                      : NULL};
+    const bool braces = (*at)[1] == '{';
     const enum fly_status status = interpolate(&with, at, &r->values, &cause);
 
+    if (status == FLY_NOT_FOUND && !braces) { /* the name is probably the rest of a password */
+        return refuse(r, "the name after a $ is not set: set it on an earlier line, or use single "
+                         "quotes for a literal $");
+    }
     return status == FLY_OK
                ? FLY_OK
                : fly_error_set(
