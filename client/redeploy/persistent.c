@@ -78,6 +78,7 @@ void persistent_set(struct variables *v, const Fly__V1__Variable *variable)
 {
     const char *names = names_of(v);
 
+    variables_refuse_erasure(variables_get(v, variable->name), variable);
     variables_replace(v, variable);
     if (variable->secret) {
         remove_name(v, variable->name);
@@ -102,6 +103,7 @@ void persistent_keep(struct variables *now, const struct variables *before)
             (old->secret || persistent_has(before, old->name))) {
             variables_replace(now, old);
         } else if (given && variables_get(now, old->name)->secret) {
+            variables_refuse_erasure(old, variables_get(now, old->name));
             remove_name(now, old->name);
         }
     }

@@ -17,6 +17,8 @@
 
 enum { FILE_SIZE_MAX = 1 << 20 };
 
+static char empty_in_shell[1]; /* the value of each secret that an empty shell variable supplied */
+
 static size_t find(const struct variables *v, const char *name)
 {
     size_t at = 0;
@@ -149,6 +151,17 @@ void variables_take_secret(struct variables *v, const char *text)
     if (from_stdin) {
         variable->value = read_secret(variable->name);
         say_if_large(variable->name, variable->value);
+    } else if (strchr(text, '=') == NULL && variable->value[0] == '\0') {
+        variable->value = empty_in_shell;
+    }
+}
+
+void variables_refuse_erasure(const Fly__V1__Variable *old, const Fly__V1__Variable *given)
+{
+    if (old != NULL && old->secret && old->value[0] != '\0' && given->value == empty_in_shell) {
+        command_usage("secret %.64s: the environment variable is empty, and would erase the app's "
+                      "value; %.64s= sets an empty value",
+                      given->name, given->name);
     }
 }
 

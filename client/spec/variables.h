@@ -27,6 +27,9 @@ void variables_take_file(struct variables *v, const char *path);
 bool variables_take_image(struct variables *v, const char *text, struct fly_error *error);
 /* NAME=VALUE or NAME, as variables_take, of an app's secret. NAME=- reads stdin. */
 void variables_take_secret(struct variables *v, const char *text);
+/* Calls command_usage if an empty shell variable would replace a secret's value. CI systems pass a
+ * missing secret in that way, and no rollback restores a secret. `old` may be NULL. */
+void variables_refuse_erasure(const Fly__V1__Variable *old, const Fly__V1__Variable *given);
 bool variables_reads_stdin(const char *text);
 /* NULL: there is none of this name. */
 const Fly__V1__Variable *variables_get(const struct variables *v, const char *name);

@@ -264,8 +264,20 @@ static const char *identify_image(const struct stack_service *service)
                         value_member(build, "dockerfile"), value_member(build, "target"));
 }
 
-static void take_given(struct stack *stack, json_t *given)
+static void refuse_erasure(const json_t *kept, const Fly__V1__Variable *given)
 {
+    Fly__V1__Variable old = FLY__V1__VARIABLE__INIT;
+
+    if (kept != NULL && given != NULL) {
+        old.value = (char *)(uintptr_t)value_text(json_array_get(kept, 0));
+        old.secret = json_is_true(json_array_get(kept, 1));
+        variables_refuse_erasure(&old, given);
+    }
+}
+
+static void take_given(struct stack *stack, const struct deploy *d)
+{
+    json_t *given = given_secrets(d);
     struct stack_secrets *s = stack->secrets;
     const char *name = NULL;
     json_t *variable = NULL;
@@ -280,6 +292,8 @@ static void take_given(struct stack *stack, json_t *given)
                                            name));
         }
         for (size_t i = 0; i < stack->count; i++) {
+            refuse_erasure(json_object_get(s->processes[i].variables, name),
+                           variables_get(&d->plan.input.program.variables, name));
             (void)json_object_set(s->processes[i].variables, name, variable);
         }
     }
@@ -350,7 +364,7 @@ void secrets_choose(struct stack *stack, const struct deploy *d)
     }
     s->after = service_secrets_copy(&s->before);
     service_secrets_assign(&s->after, &change);
-    take_given(stack, given_secrets(d));
+    take_given(stack, d);
     for (size_t i = 0; i < stack->count; i++) {
         s->records[i] = make_record(&stack->services[i], &s->processes[i]);
     }

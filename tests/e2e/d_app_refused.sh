@@ -54,6 +54,10 @@ refused 2 deploy "$app" --arch riscv64
 refused 64 deploy "$app" --volume v:/v:10MB
 expect_text "$err" "cannot shrink"
 refused 64 secrets set db KEY=-
+KEY='' refused 64 secrets set db KEY
+expect_text "$err" "would erase"
+KEY='' refused 64 deploy "$app" --secret KEY
+expect_text "$err" "would erase"
 refused 64 secrets set db "KEY=$(printf '%070000d' 0)"
 expect_exit 0 flyrpc cordon a
 refused 2 secrets set db KEY=other

@@ -97,6 +97,8 @@ expect_json '.compose.services.app.environment.URL == "db://<secret PW>@db"'
 fly 0 env list shop/app
 expect_text "$out" API=key-plain
 fly 64 secrets unset shop URL
+PW='' fly 64 deploy "$shop" --secret PW
+expect_text "$err" "would erase"
 
 step "a new secret reaches what it fills, and the command names what it cannot reach"
 http POST "secrets?wait=2m" '{"set":{"PW":"hunter2-b","TOKEN":"hunter2-t"}}'
