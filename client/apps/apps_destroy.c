@@ -7,6 +7,7 @@
 #include "client/cli/summary_print.h"
 #include "client/lib/app_snapshot.h"
 #include "client/spec/cluster_version.h"
+#include "client/trash/databases.h"
 #include "client/trash/deletion.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/model/software.h"
@@ -50,10 +51,12 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
 {
     Fly__V1__ChangeAppRequest request = FLY__V1__CHANGE_APP_REQUEST__INIT;
     struct rpc_reply reply = {0};
+    struct rpc_reply databases = {0};
 
     if (!deletion_confirm_app(command, deletion, status->app)) {
         return EXIT_ERROR;
     }
+    databases_find(command, deletion->purge ? NULL : status, &databases);
     struct app_snapshot *before = app_snapshot_create(status->app);
     app_snapshot_read(before, &command->session);
     request.name = status->app->name;
@@ -67,12 +70,14 @@ static int destroy_record(struct command *command, const Fly__V1__AppStatus *sta
         command_did(command, "the app %s is destroyed", status->app->name);
         *summary = app_snapshot_compare_destroyed(before, destroyed);
         summary_say(command, *summary);
+        databases_warn(command, &databases, status->app->current, NULL, *summary);
         code = wait_for_replicas(command, status);
         if (code == EXIT_DONE && destroyed != NULL) {
             deletion_report_app(command, deletion, destroyed);
         }
     }
     app_snapshot_destroy(before);
+    rpc_reply_fini(&databases);
     rpc_reply_fini(&reply);
     return code;
 }

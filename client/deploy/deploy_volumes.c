@@ -6,6 +6,7 @@
 
 #include "client/deploy/deploy_spec.h"
 #include "client/spec/cluster_version.h"
+#include "client/trash/deletion.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/backups.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -206,6 +207,7 @@ static int locate(struct deploy_target *t, struct deploy_process *p, const Fly__
         } else if (t->current != NULL) {
             command_say(t->command, "volume '%s' does not exist yet, and %s", wanted->name,
                         wanted->concurrent || wanted->fill ? "is created" : "starts empty");
+            deletion_recall_volume(t->command, t->owner, wanted->name);
         }
     }
     rpc_reply_fini(&reply);

@@ -75,6 +75,7 @@ void databases_warn(const struct command *command, const struct rpc_reply *found
         command_say(command,
                     "to keep a database: the restore creates a volume with its files; mount "
                     "that (--volume NAME:/data, or `volumes` in a Compose file), and have "
-                    "the app open the database there");
+                    "the app open the database there. Other files outside a volume, such as "
+                    "uploads, are not kept");
     }
 }

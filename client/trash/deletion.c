@@ -135,6 +135,21 @@ void deletion_report_volume(struct command *command, struct deletion *d, const c
     rpc_reply_fini(&reply);
 }
 
+void deletion_recall_volume(struct command *command, const char *owner, const char *name)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__TrashEntry *entry =
+        trash_newest(trash_look(command, owner, &reply, NULL), KIND(VOLUME), name);
+
+    if (entry != NULL && entry->evicted_ms == 0) {
+        command_say(command,
+                    "warning: the new volume lacks the data of the removed volume '%s', which is "
+                    "in the trash: flyrpc trash restore %s --name NAME",
+                    name, entry->id);
+    }
+    rpc_reply_fini(&reply);
+}
+
 /* --- apps --- */
 
 bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly__V1__App *app)

@@ -39,6 +39,8 @@ bool deletion_confirm_volume(struct command *command, struct deletion *d,
 enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
                                uint32_t slice);
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name);
+/* Before a deploy creates a volume: warns if the trash has a volume of that name. */
+void deletion_recall_volume(struct command *command, const char *owner, const char *name);
 
 /* False: the user has declined. */
 bool deletion_confirm_app(struct command *command, struct deletion *d, const Fly__V1__App *app);

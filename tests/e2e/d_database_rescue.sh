@@ -54,6 +54,7 @@ expect_exit 0 flyrpc env set shop A=3
 refuse_text "$err" "outside any volume"
 sql /data/other.sqlite "insert into orders values ('milk')"
 expect_exit 0 flyrpc apps destroy shop --purge
+refuse_text "$err" "outside any volume"
 wait_for 60 "the replica's removal" has_vm_directories 0
 wait_for 60 "an empty trash" trash_is 'length == 0'
 
@@ -76,3 +77,20 @@ expect_json ".name == \"store-$id\""
 flyrpc volume export "store-$id" </dev/null 2>"$err" >"$tmp/export.tar" || fail "cannot export: $(cat "$err")"
 expect_equal "$(tar --numeric-owner -tvf "$tmp/export.tar" | awk '{print $2, $6}' | LC_ALL=C sort | xargs)" \
     "999/999 ./ 999/999 ./PG_VERSION 999/999 ./base/ 999/999 ./base/1" "the files"
+
+step "destroying and restoring an app name its database"
+expect_exit 0 flyrpc scale store 1
+expect_exit 0 flyrpc exec store -- sh -c 'mkdir -p pg/base; echo 15 >pg/PG_VERSION; echo rows >pg/base/1'
+expect_exit 0 flyrpc apps destroy store --json
+expect_text "$err" "the database /data/pg/ outside any volume"
+id=$(announced_id)
+app=$(json_get .trash_id)
+wait_for 60 "the entry" trash_is "any(.id == \"$id\")"
+expect_exit 0 flyrpc trash restore "$app"
+expect_text "$err" "To get it as a volume, run: flyrpc trash restore $id"
+
+step "a new volume with the name of a removed one names the entry"
+expect_exit 0 flyrpc volume remove orders --json
+id=$(json_get .trash_id)
+expect_exit 0 flyrpc apps set store --volume orders:/store
+expect_text "$err" "the removed volume 'orders', which is in the trash: flyrpc trash restore $id"

@@ -247,6 +247,25 @@ static int share_again(const struct revival *r)
     return code;
 }
 
+static void say_databases(const struct revival *r)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__TrashReply *told =
+        trash_look(r->target.command, r->entry->subject, &reply, NULL);
+
+    for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
+        const Fly__V1__TrashEntry *e = told->entries[i];
+        if (e->kind == FLY__V1__TRASH_KIND__TRASH_KIND_DATABASE && e->evicted_ms == 0 &&
+            strcmp(e->name, r->entry->name) == 0) {
+            command_say(r->target.command,
+                        "warning: the app has started without the database %s, which was in no "
+                        "volume. To get it as a volume, run: flyrpc trash restore %s",
+                        e->detail, e->id);
+        }
+    }
+    rpc_reply_fini(&reply);
+}
+
 static void say_what_is_left_out(const struct revival *r)
 {
     const struct command *command = r->target.command;
@@ -295,6 +314,7 @@ int trash_restore_app(struct command *command, const Fly__V1__TrashEntry *entry)
     code = code == EXIT_DONE ? stop_again(&r) : code;
     code = code == EXIT_DONE ? share_again(&r) : code;
     if (code == EXIT_DONE) {
+        say_databases(&r);
         say_what_is_left_out(&r);
         delete_entry(&r);
     }
