@@ -58,7 +58,8 @@ KEY='' refused 64 secrets set db KEY
 expect_text "$err" "would erase"
 KEY='' refused 64 deploy "$app" --secret KEY
 expect_text "$err" "would erase"
-refused 64 secrets set db "KEY=$(printf '%070000d' 0)"
+big=$(printf '%0100000d' 0)
+refused 64 secrets set db {A,B,C,D}="$big"
 expect_exit 0 flyrpc cordon a
 refused 2 secrets set db KEY=other
 expect_exit 0 flyrpc uncordon a
