@@ -5,6 +5,7 @@
 
 #include "client/cli/confirm.h"
 #include "client/deploy/deploy_spec.h"
+#include "client/lib/output/shape_summary.h"
 #include "client/trash/calls.h"
 #include "proto/base/time.h"
 #include "proto/model/volume/snapshot.h"
@@ -199,6 +200,22 @@ static void say_other_volumes(const struct deploy_target *t, const struct select
     }
 }
 
+static void summarise(const struct deploy_target *t, const struct selection *choice)
+{
+    for (size_t i = 0; i < choice->count; i++) {
+        for (size_t k = 0; k < choice->snapshots[i]->n_volumes; k++) {
+            const struct summary_entry entry = {.action = SUMMARY_REMOVED,
+                                                .kind = "volume",
+                                                .service = "",
+                                                .name = choice->snapshots[i]->volumes[k]};
+            (void)shape_summary_add(
+                t->ignored, entry,
+                "volume '%s' gets the data of its snapshot, and the trash keeps the newer data",
+                entry.name);
+        }
+    }
+}
+
 static int take(struct deploy_target *t, const struct rollback_data *data,
                 const struct selection *choice, const char *list)
 {
@@ -210,6 +227,7 @@ static int take(struct deploy_target *t, const struct rollback_data *data,
                                 list)) {
         return EXIT_ERROR;
     }
+    summarise(t, choice);
     t->restores = deploy_allocate(choice->count * sizeof t->restores[0]);
     for (t->restore_count = 0; t->restore_count < choice->count; t->restore_count++) {
         t->restores[t->restore_count] = choice->snapshots[t->restore_count]->id;
