@@ -62,6 +62,7 @@ class App:
     number: int = 0  # of the release; the cluster chooses it
     releases: dict = empty()  # by number
     previous_deploy: int = 0  # what a rollback without a number restores; 0: the model does not know
+    upgrade: tuple = ()  # if the last deploy was an upgrade: the previous release, the step, and the saved volumes
     # Secrets and `flyrpc env` variables, for the live and the removed services. New services get those of WHOLE_APP.
     variables: dict = empty(lambda: {WHOLE_APP: {}})
     removed: dict = empty()  # services by name
@@ -80,6 +81,9 @@ class App:
     @property
     def is_project(self):
         return self.name == "shop"
+
+    def forget_releases(self):
+        self.releases, self.number, self.previous_deploy, self.upgrade = {}, 0, 0, ()
 
     def runs(self, name):
         return name not in self.stopped and self.counts[name] > 0
@@ -143,7 +147,7 @@ class App:
             self.pass_on_variables(new, inactive, rolls_back)
         self.counts = {name: self.counts.get(name, 1) for name in new}
         self.memory = {name: (self if name in self.services else release).memory.get(name) for name in new}
-        self.stopped = set()
+        self.stopped, self.upgrade = set(), ()
         self.release = deepcopy(release)
         for name, service in self.services.items():
             for variable in self.variables[name if self.is_project else WHOLE_APP]:
@@ -181,6 +185,7 @@ class Entry:
     content: object
     step: int = 0
     id: str = ""  # the cluster chooses it
+    automatic: bool = False  # the snapshot of an upgrade, which a busy host may skip
 
 
 @dataclass
@@ -211,6 +216,13 @@ class Model:
                     removed = volume.merge(service.uploads) if path == UPLOADS and service.uploads else {}
                     if removed:
                         self.trash.append(Entry("files", volume_name, app.owner, removed))
+
+    def replace_data(self, name, saved, automatic=False):
+        """The trash gets the present data, and no volume shrinks."""
+        present, self.volumes[name] = self.volumes.get(name), deepcopy(saved)
+        if present:
+            self.volumes[name].size = present.size and max(present.size, saved.size)
+            self.trash.append(Entry("snapshot", name, present.owner, present, automatic=automatic))
 
     def facts(self):
         """The state in the observer's terms: values by (kind, app or volume, service, name)."""

@@ -23,6 +23,14 @@ from summary import check_summaries
 from turn import OPERATIONS, Skip, Turn
 
 APPS = (("shop",), ("cache", "site"), ("shop", "cache"), ("shop", "site"))
+# Each seed favours one group of operations, so that rare ones meet. A new operation need not be in any.
+THEMES = (
+    {"set_secret", "rename_service", "remove_service", "add_service", "edit_profile", "rollback"},
+    {"back_up", "set_up_backups", "restore_app", "share_or_unshare", "stop"},
+    {"edit_files", "remove_files", "write_file", "restore_from_trash", "rollback"},
+    {"scale", "remove_volume", "edit_mounts", "set_ports_or_mounts", "destroy", "restore_from_trash"},
+    {"edit_image", "deploy_image", "write_file", "rollback_with_data", "edit_ports"},
+)
 
 
 class Player:
@@ -86,10 +94,9 @@ class Player:
         self.model, self.trash_ids, self.histories = state, set(seen.trash), self.histories | histories
 
     def play_random(self, length):
-        """Each seed favours some operations, so that rare ones meet. The operations draw their own lots, so a new
-        operation changes only the steps that it wins."""
-        weights = {name: weight * Random(f"{self.seed} {name}").choice([0.3, 1, 1, 4])
-                   for name, (_, weight) in OPERATIONS.items()}
+        """The operations draw their own lots, so a new operation changes only the steps that it wins."""
+        theme = THEMES[self.seed % len(THEMES)]
+        weights = {name: weight * (5 if name in theme else 1) for name, (_, weight) in OPERATIONS.items()}
         for number in itertools.count(1):
             if len(self.operations) >= length:
                 return

@@ -1,5 +1,6 @@
 """Compares an observation with the states that the model allows after a step."""
 import itertools
+import re
 from copy import deepcopy
 
 from failure import NotYet, Violation
@@ -14,6 +15,10 @@ def differences(expected, observed):
     keys = sorted({*expected, *observed}, key=str)
     pairs = [(key, expected.get(key, ABSENT), observed.get(key, ABSENT)) for key in keys]
     return [(key, a, b) for key, a, b in pairs if a != b and not (b == UNSEEN and a != ABSENT)]
+
+
+def plural(kind):
+    return {"access": "permissions", "config": "read-only files"}.get(kind, kind + "s")
 
 
 def describe(key):
@@ -35,8 +40,8 @@ def undone(before, after):
         # The files that the old release's return removes were never live. Those that stay removed need their entry.
         state.trash = deepcopy(before.trash) + [
             entry for entry in after.trash[len(before.trash):]
-            if entry.name in state.volumes and entry.content.keys() - state.volumes[entry.name].files.keys() and
-            entry.name in before.volumes]
+            if entry.kind == "files" and entry.name in before.volumes and
+            entry.content.keys() - state.volumes[entry.name].files.keys()]
         yield state
 
 
@@ -68,18 +73,28 @@ def match(t, seen):
     kinds = sorted({key[0] for key, _, _ in closest})
     # Edges open and close ports after a command has returned.
     raise (NotYet if kinds == ["port"] else Violation)(
-        f"the cluster differs from the model in a {kinds[0]}",
+        f"the cluster differs from the model in the {plural(kinds[0])}",
         *(f"{describe(key)}: expected {expected}, found {observed}" for key, expected, observed in closest))
+
+
+def may_lack_snapshot(t, entry, is_new, seen):
+    """A deploy says if it skips an automatic snapshot, and a host keeps only five of a volume."""
+    if is_new:
+        return t.unfinished or re.search("warning: [^\"\n]*snapshot", t.result.text)
+    return sum((each["kind"], each["name"]) == ("snapshot", entry.name) for each in seen.trash.values()) >= 5
 
 
 def check_trash(t, state, seen, known_ids):
     """All that the model has deleted must be in its owner's trash. Gives new entries their IDs."""
-    for entry in state.trash:
-        if not entry.id:
+    for entry in list(state.trash):
+        is_new = not entry.id
+        if is_new:
             entry.step = t.step["id"]
             entry.id = next((each["id"] for each in seen.trash.values() if each["id"] not in known_ids and
                              (each["kind"], each["name"], each["user"]) == (entry.kind, entry.name, entry.owner)), "")
-        if entry.id not in seen.trash:
+        if entry.id not in seen.trash and entry.automatic and may_lack_snapshot(t, entry, is_new, seen):
+            state.trash.remove(entry)
+        elif entry.id not in seen.trash:
             raise Violation("deleted data is not in the trash", f"{entry.kind} {entry.name}: {entry.content}")
     if not t.refused and seen.trash.keys() & t.emptied:
         raise Violation("an entry stays in the trash", *t.emptied)

@@ -34,6 +34,14 @@ def make_layer():
     return layer.getvalue()
 
 
+def make_marker(text):
+    """Images differ by their layers."""
+    layer = io.BytesIO()
+    with tarfile.open(fileobj=layer, mode="w") as archive:
+        archive.addfile(tarfile.TarInfo(text))
+    return layer.getvalue()
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -77,14 +85,16 @@ class Registry(http.server.ThreadingHTTPServer):
         return {"mediaType": MEDIA + kind, "digest": digest, "size": len(data)}
 
     def add_images(self):
-        layer = self.add("layer.v1.tar", make_layer())
-        base = {"architecture": output_of("dpkg", "--print-architecture").strip(), "os": "linux",
-                "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]}}
+        base = self.add("layer.v1.tar", make_layer())
+        platform = {"architecture": output_of("dpkg", "--print-architecture").strip(), "os": "linux"}
         for repository, volumes in ("plain", {}), ("store", {IMAGE_VOLUME: {}}):
             for tag in TAGS:
+                layers = [base, self.add("layer.v1.tar", make_marker(f"{repository}-{tag}"))]
                 settings = {"Cmd": ["/usr/bin/perl", "/service.pl", "serve"], "ExposedPorts": {"8080/tcp": {}},
                             "Env": ["PATH=/usr/bin", f"IMAGE={repository}:{tag}"], "Volumes": volumes}
-                config = self.add("config.v1+json", json.dumps({**base, "config": settings}).encode())
-                manifest = json.dumps({"schemaVersion": 2, "config": config, "layers": [layer]}).encode()
+                image = {**platform, "config": settings,
+                         "rootfs": {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}}
+                config = self.add("config.v1+json", json.dumps(image).encode())
+                manifest = json.dumps({"schemaVersion": 2, "config": config, "layers": layers}).encode()
                 self.add("manifest.v1+json", manifest)
                 self.contents[f"/v2/{repository}/manifests/{tag}"] = manifest

@@ -3,7 +3,7 @@ import json
 
 from failure import Violation
 from model import CONFLICT, SECRETS, UPLOADS
-from prediction import ABSENT, describe, differences
+from prediction import ABSENT, describe, differences, plural
 from registry import IMAGE_VOLUME
 
 ACTIONS = ["removed", "ignored", "changed", "added"]
@@ -72,7 +72,7 @@ class Summary:
     def check_complete(self, is_excused=lambda key, new: False):
         for key, old, new in self.changes:
             if not is_excused(key, new) and not self.names(key, old, new):
-                self.fail(f"omits a {key[0]}", f"{describe(key)} has changed from {old} to {new}")
+                self.fail(f"omits one of the {plural(key[0])}", f"{describe(key)} has changed from {old} to {new}")
 
     def check_true(self):
         """For the entries whose subjects the model has."""
@@ -86,7 +86,7 @@ class Summary:
                     (kind, service, name.removesuffix("/tcp")) if kind == "port" and name != "address" else
                     (kind, service, name) if kind in ("access", "schedule") or is_live and name in SECRETS else None)
             if fact and entry["action"] != "ignored" and fact not in changed:
-                self.fail(f"names a {kind} that has not changed", entry["text"])
+                self.fail(f"names {plural(kind)} that have not changed", entry["text"])
 
 
 def entries_of(where, value):

@@ -97,9 +97,13 @@ def start(t):
     app.stopped -= stop_or_start(t, "start")
 
 
+def stored_releases(t, app):
+    return [each["release"] for each in t.driver.get(app.owner, f"apps/{app.name}/releases")]
+
+
 def earlier_release(t, app):
     """Chooses a release that the hosts still store, by the step that made it."""
-    stored = [each["release"] for each in t.driver.get(app.owner, f"apps/{app.name}/releases")]
+    stored = stored_releases(t, app)
     numbers = {app.releases[each].step: each for each in stored if each in app.releases and each != app.number}
     return numbers[t.pick("release_of_step", numbers)]
 
@@ -123,6 +127,23 @@ def rollback(t):
     t.start_app()
     t.roll_out(["rollback", app.name, *[number] * named],
                Request("POST", f"apps/{app.name}/rollback", {"release": number} if named else {}), fits_replicas(app))
+
+
+@operation(weight=10)
+def rollback_with_data(t):
+    app = t.pick_app()
+    t.require(app.upgrade and app.upgrade[0] in stored_releases(t, app))
+    number, step, volumes = app.upgrade
+    saved = {entry.name: entry.content for entry in t.model.trash if entry.automatic and entry.step == step}
+    t.require(saved.keys() == set(volumes) and saved.keys() <= app.volumes() and not app.stopped)
+    t.require(all(app.counts.values()))
+    restore_release(app, number)
+    for name in volumes:
+        t.model.replace_data(name, saved[name], automatic=True)
+    t.model.trash = [entry for entry in t.model.trash if not (entry.automatic and entry.step == step)]
+    t.send(["rollback", app.name, number, "--with-data"],
+           Request("POST", f"apps/{app.name}/rollback", {"release": number, "with_data": True}),
+           t.user == app.owner and fits_replicas(app))
 
 
 @operation(weight=4)

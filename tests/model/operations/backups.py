@@ -48,19 +48,11 @@ def pick_backup(t):
     return deepcopy(backups[t.pick("backup_of_step", backups)])
 
 
-def restore_volume_from(t, backup, name):
-    """No volume shrinks."""
-    present, saved = t.model.volumes.get(name), backup.volumes[name]
-    if present:
-        saved.size = present.size and max(present.size, saved.size)
-    t.model.volumes[name] = saved
-
-
 @operation(weight=1)
 def restore_volume(t):
     backup = pick_backup(t)
     name = t.pick("volume", backup.volumes)
-    restore_volume_from(t, backup, name)
+    t.model.replace_data(name, backup.volumes[name])
     t.app = App("", backup.volumes[name].owner)
     t.send(["backup", "restore", "--volume", name, "--from", backup.id, "--yes"])
 
@@ -88,9 +80,9 @@ def restore_app(t):
     app = t.app = backup.apps[t.pick("app", backup.apps)]
     live, volumes = t.model.apps.get(app.name), sorted(app.volumes() & backup.volumes.keys())
     t.model.apps[app.name] = app
-    app.releases, app.number, app.previous_deploy = {}, 0, 0
+    app.forget_releases()
     for name in volumes:
-        restore_volume_from(t, backup, name)
+        t.model.replace_data(name, backup.volumes[name])
     if live:  # access and stops are today's decisions
         app.collaborators, app.releases = live.collaborators, live.releases
         app.stopped = live.stopped & app.services.keys()

@@ -27,6 +27,7 @@ def remove_volume(t):
     name = t.pick("volume", [name for name in t.model.volumes for _ in range(1 if name in mounted else 4)])
     volume, purges = t.model.volumes.pop(name), t.chance("purge", 6)
     t.pick_user(volume.owner)
+    t.model.trash = [entry for entry in t.model.trash if not (purges and entry.automatic and entry.name == name)]
     if not purges:
         t.model.trash.append(Entry("volume", name, volume.owner, volume))
     t.explicit = True
@@ -46,7 +47,7 @@ def take_entry(t):
 def restore_app(t, entry):
     """The volumes that were removed after the app return with it. Earlier releases do not."""
     app = t.app = t.model.apps[entry.name] = entry.content
-    app.releases, app.number, app.previous_deploy = {}, 0, 0
+    app.forget_releases()
     for name in app.volumes() - t.model.volumes.keys():
         later = [each for each in t.model.trash
                  if (each.kind, each.name) == ("volume", name) and each.step > entry.step]
@@ -64,11 +65,12 @@ def restore_from_trash(t):
     is_free, name = entry.name not in (t.model.apps if entry.kind == "app" else volumes), None
     if entry.kind == "files":
         is_free = not is_free and not entry.content.keys() & volumes[entry.name].files.keys()
-    if entry.kind != "app" and (t.chance("new_name", 4) or not is_free and entry.kind == "files"):
+    needs_name = entry.kind == "snapshot" or (entry.kind == "files" and not is_free)
+    if entry.kind != "app" and (t.chance("new_name", 4) or needs_name):
         name, is_free = t.fresh("copy"), True
     if entry.kind == "app":
         restore_app(t, entry)
-    elif entry.kind == "volume":
+    elif entry.kind in ("volume", "snapshot"):
         volumes[name or entry.name] = entry.content
     else:
         volumes.setdefault(name or entry.name, Volume(entry.owner)).files.update(entry.content)

@@ -1,8 +1,9 @@
 """Edits and deploys the Compose project."""
 import functools
+from copy import deepcopy
 
 from driver import Request
-from model import SECRETS, UPLOADS, WHOLE_APP, App, Service, derived_volume
+from model import SECRETS, UPLOADS, WHOLE_APP, App, Entry, Service, derived_volume
 from sources import CONFIG, PORTS, PROFILE, check_out, pack
 from turn import operation
 
@@ -42,7 +43,23 @@ def finish_deploy(t, words, body, files, crashes, allowed=True):
         t.plan = t.command([*words, "--plan"])
         t.expect(True)
     t.app.previous_deploy = number if differs_in_code(t.before.apps.get(t.app.name), t.app) else 0
+    expect_snapshots(t, t.before.apps.get(t.app.name), t.app)
     t.roll_out(words, request, allowed, crashes)
+
+
+def expect_snapshots(t, old, new):
+    """Predicts the snapshots of the plain case: one running service changes its image, and shares no volume."""
+    upgraded = [name for name in new.services.keys() & (old.services if old else ())
+                if new.services[name].image != old.services[name].image]
+    if len(upgraded) != 1 or not old.runs(upgraded[0]) or old.mounts(upgraded[0]) != new.mounts(upgraded[0]):
+        return
+    volumes = sorted(old.mounts(upgraded[0]).values())
+    others = {volume for app in (old, new) for name in app.services.keys() - upgraded
+              for volume in app.mounts(name).values()}
+    if volumes and others.isdisjoint(volumes):
+        new.upgrade = old.number, t.step["id"], volumes
+        t.model.trash += [Entry("snapshot", name, new.owner, deepcopy(t.model.volumes[name]), automatic=True)
+                          for name in volumes]
 
 
 def differs_in_code(old, new):
