@@ -1,6 +1,7 @@
 """Plays one sequence on a new cluster, inside tests/runner/isolate.
 
 Its argument is {"seed", "length"} or {"seed", "steps"}, and it prints a report. Both are JSON.
+A given step must apply, unless it is "optional", such as one that needs a snapshot which a busy host may skip.
 """
 import importlib
 import itertools
@@ -134,7 +135,7 @@ def main():
     try:
         player.wait_for_cluster()
         if "steps" in order:
-            report["skipped"] = [step for step in order["steps"] if not player.play(step)]
+            report["skipped"] = [step for step in order["steps"] if not player.play(step) and not step.get("optional")]
         else:
             player.play_random(order["length"])
             player.recover_all()

@@ -83,6 +83,13 @@ class Turn:
         return self.user == self.app.owner or (self.user in self.app.collaborators and
                                                self.app.volumes() <= before.volumes())
 
+    def may_release(self):
+        """Only the owner can grow a volume."""
+        volumes = self.before.volumes
+        grows = any(size > volumes[name].size > 0 for service in self.app.services.values()
+                    for name, size in service.sizes.items() if name in volumes and name in service.mounts.values())
+        return self.may_change() and (self.user == self.app.owner or not grows)
+
     def start_app(self, untouched=()):
         """A change starts a stopped app. A Compose service that was stopped by itself starts only if it changes."""
         app, was = self.app, self.before.apps[self.app.name]
@@ -122,7 +129,7 @@ class Turn:
 
     def roll_out(self, words, request=None, allowed=True, crashes=False):
         """Like `send`, for a command that makes a release. The step may interrupt it."""
-        allowed = allowed and self.may_change()
+        allowed = allowed and self.may_release()
         how = self.pick("interrupt", [None] * 20 + ["SIGINT", "SIGINT", "SIGKILL", *self.cluster.names] * allowed)
         if not allowed or not (how or crashes):
             self.send(words, request, allowed)

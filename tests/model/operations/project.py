@@ -39,7 +39,7 @@ def finish_deploy(t, words, body, files, crashes, allowed=True):
                                                             **({"archive_size": len(archive)} if files else {})},
                                            archive)
     words = ["deploy", *words, "--name", t.app.name]
-    if allowed and t.may_change() and t.chance("plan", 4):
+    if allowed and t.may_release() and t.chance("plan", 4):
         t.plan = t.command([*words, "--plan"])
         t.expect(True)
     t.app.previous_deploy = number if differs_in_code(t.before.apps.get(t.app.name), t.app) else 0
