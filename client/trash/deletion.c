@@ -106,6 +106,19 @@ bool deletion_confirm_volume(struct command *command, struct deletion *d,
     return confirm(command, d, action, volume->name);
 }
 
+bool deletion_volume_is_gone(const Fly__V1__VolumesReply *before, const Fly__V1__VolumesReply *now)
+{
+    bool gone = now->n_volumes == 0;
+
+    for (size_t i = 0; gone && i < now->n_unreachable; i++) {
+        gone = false;
+        for (size_t k = 0; !gone && k < before->n_unreachable; k++) {
+            gone = strcmp(now->unreachable[i], before->unreachable[k]) == 0;
+        }
+    }
+    return gone;
+}
+
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name)
 {
     struct rpc_reply reply = {0};

@@ -38,6 +38,8 @@ bool deletion_confirm_volume(struct command *command, struct deletion *d,
  * that of the volume's host. Returns the status of its look into the trash. */
 enum fly_status deletion_begin(struct command *command, struct deletion *d, const char *name,
                                uint32_t slice);
+/* `before` listed the volume, so a host that was already unreachable then is not the volume's. */
+bool deletion_volume_is_gone(const Fly__V1__VolumesReply *before, const Fly__V1__VolumesReply *now);
 void deletion_report_volume(struct command *command, struct deletion *d, const char *name);
 /* Before a deploy creates a volume: warns if the trash has a volume of that name. */
 void deletion_recall_volume(struct command *command, const char *owner, const char *name);

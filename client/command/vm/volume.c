@@ -296,14 +296,15 @@ static const Fly__V1__VolumesReply *ask(struct command *command,
     return status == FLY_OK ? (const Fly__V1__VolumesReply *)reply->message : NULL;
 }
 
-/* Until its host has done it; NULL: it is gone, or *code is set. */
+/* Until its host has done it; NULL: it is gone, or *code is set. A removal passes `before`. */
 static const Fly__V1__HostVolume *wait_for(struct command *command,
-                                           const Fly__V1__ChangeVolumeRequest *q, bool goes,
+                                           const Fly__V1__ChangeVolumeRequest *q,
+                                           const Fly__V1__VolumesReply *before,
                                            struct rpc_reply *reply, int *code)
 {
     for (;;) {
         const Fly__V1__VolumesReply *told = ask(command, q, reply, code);
-        if (told == NULL || (goes && told->n_volumes == 0 && told->n_unreachable == 0)) {
+        if (told == NULL || (before != NULL && deletion_volume_is_gone(before, told))) {
             return NULL;
         }
         const Fly__V1__HostVolume *v = only_one(command, q->name, told, code);
@@ -321,7 +322,8 @@ static const Fly__V1__HostVolume *wait_for(struct command *command,
 
 /* The exit code. *v: the volume afterwards; NULL: it is gone. */
 static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
-                  struct deletion *deletion, struct rpc_reply *reply, const Fly__V1__HostVolume **v)
+                  struct deletion *deletion, struct rpc_reply replies[static 2],
+                  const Fly__V1__HostVolume **v)
 {
     const Fly__V1__VolumeChange wanted = q->change;
     const bool goes = wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_REMOVE && q->snapshot == 0;
@@ -329,8 +331,8 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
     int code = EXIT_DONE;
 
     q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
-    const Fly__V1__VolumesReply *told = ask(command, q, reply, &code);
-    *v = told != NULL ? only_one(command, q->name, told, &code) : NULL;
+    const Fly__V1__VolumesReply *before = ask(command, q, &replies[0], &code);
+    *v = before != NULL ? only_one(command, q->name, before, &code) : NULL;
     if (*v == NULL) {
         return code;
     }
@@ -340,11 +342,11 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
     if (!deletion_confirm_volume(command, deletion, *v, q)) {
         return EXIT_ERROR;
     }
-    told = ask(command, q, reply, &code);
+    const Fly__V1__VolumesReply *told = ask(command, q, &replies[1], &code);
     *v = told != NULL ? only_one(command, q->name, told, &code) : NULL;
     if (*v != NULL && (*v)->busy != 0 && (*v)->failed[0] == '\0') {
         q->change = FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_NONE;
-        *v = wait_for(command, q, goes, reply, &code);
+        *v = wait_for(command, q, goes ? before : NULL, &replies[1], &code);
         progress_end();
     }
     if (*v != NULL && (*v)->failed[0] != '\0') {
@@ -372,7 +374,10 @@ static int remove_old_copies(struct command *command, const struct target *targe
         command_usage("--old takes no snapshot number");
     }
     return target->deletion.yes ||
-                   command_confirm(command, "Remove the old copies of %s permanently?", name)
+                   command_confirm(
+                       command,
+                       "Remove the old copies of %s, with any snapshots in them, permanently?",
+                       name)
                ? standby_remove_old(command, name, target->user, target->machine)
                : EXIT_ERROR;
 }
@@ -381,7 +386,7 @@ static int remove_old_copies(struct command *command, const struct target *targe
 static const struct argp_option *options_of(Fly__V1__VolumeChange change)
 {
     static const struct argp_option options[] = {
-        {"old", KEY_OLD, NULL, 0, "Remove only the old copies that promotions left", 0},
+        {"old", KEY_OLD, NULL, 0, "Remove only old copies, and their snapshots", 0},
         DELETION_PURGE_OPTION(KEY_PURGE),
         CONFIRM_OPTION(KEY_YES),
         {"machine", KEY_MACHINE, "NAME", 0,
@@ -414,7 +419,7 @@ static int run(int argc, char **argv, size_t which)
     };
     Fly__V1__ChangeVolumeRequest q = FLY__V1__CHANGE_VOLUME_REQUEST__INIT;
     const Fly__V1__HostVolume *v = NULL;
-    struct rpc_reply reply = {0};
+    struct rpc_reply replies[2] = {0};
     struct command command;
 
     command_begin(&command, &spec, argc, argv);
@@ -428,7 +433,7 @@ static int run(int argc, char **argv, size_t which)
     q.size_bytes = grows ? read_size(command.words[1]) : 0;
     q.change = changes[which].change;
     q.purge = target.deletion.purge;
-    int code = change(&command, &q, &target.deletion, &reply, &v);
+    int code = change(&command, &q, &target.deletion, replies, &v);
     if (code == EXIT_DONE && command.json) {
         command_put_json(v != NULL ? shape_volume(v)
                                    : deletion_shape(&target.deletion, json_object()));
@@ -446,7 +451,8 @@ static int run(int argc, char **argv, size_t which)
         }
         (void)printf("%-9s  volume %s%s\n", changes[which].did, command.words[0], text);
     }
-    rpc_reply_fini(&reply);
+    rpc_reply_fini(&replies[0]);
+    rpc_reply_fini(&replies[1]);
     return command_end(&command, code);
 }
 
