@@ -234,6 +234,9 @@ int standby_move_command(int argc, char **argv)
     in.change.action = in.ends ? ACTION(CANCEL) : ACTION(MOVE);
     struct group_view view = view_of(&command, &in);
     int code = group_read(&view);
+    if (code == EXIT_DONE && !in.ends) {
+        group_say_snapshots(&view);
+    }
     code = code == EXIT_DONE ? group_change(&view, &in.change) : code;
     if (code == EXIT_DONE) {
         code = in.ends || in.no_wait ? group_read(&view)
@@ -313,6 +316,7 @@ static int prepare_promotion(struct group_view *view, struct input *in)
             command_say(view->command,
                         "host %.63s is reachable, so the volume moves and nothing is lost",
                         view->group->machine);
+            group_say_snapshots(view);
         }
         return EXIT_DONE;
     }

@@ -6,6 +6,7 @@
 #include "client/apps/app_calls.h"
 #include "client/apps/app_outage.h"
 #include "client/lib/output/progress.h"
+#include "fly/v1/edge.rpc.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/base/clock.h"
 
@@ -105,6 +106,33 @@ static void note_remaining(struct group_view *view, const Fly__V1__App *app)
             }
         }
     }
+}
+
+void group_say_snapshots(const struct group_view *view)
+{
+    const Fly__V1__VolumeGroup *g = view->group;
+    struct command *command = view->command;
+    Fly__V1__VolumesRequest request = FLY__V1__VOLUMES_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    struct failure failure = {0};
+
+    request.subject = g->owner;
+    const enum fly_status status = session_call_again(
+        &command->session, &rpc_edge_volumes, &request.base, command->timeout_ms, &reply, &failure);
+    const Fly__V1__VolumesReply *list = (const Fly__V1__VolumesReply *)reply.message;
+    for (size_t i = 0; status == FLY_OK && i < list->n_volumes; i++) {
+        const Fly__V1__HostVolume *v = list->volumes[i];
+        for (size_t k = 0; v->slice == g->slice && v->n_snapshots > 0 && k < g->n_volumes; k++) {
+            if (strcmp(v->name, g->volumes[k]) == 0) {
+                command_say(command,
+                            "the snapshots of volume '%.63s' stay on %.63s, and cannot be restored "
+                            "on another host",
+                            v->name, g->machine);
+            }
+        }
+    }
+    failure_fini(&failure);
+    rpc_reply_fini(&reply);
 }
 
 int group_change(struct group_view *view, Fly__V1__StandbyChange *change)

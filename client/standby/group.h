@@ -30,6 +30,9 @@ struct group_view {
 int group_read(struct group_view *view);
 void group_view_fini(struct group_view *view);
 
+/* Before a move: names the group's volumes that leave snapshots behind. */
+void group_say_snapshots(const struct group_view *view);
+
 /* Sends the change, and waits while a rollout or a lease is in its way. */
 int group_change(struct group_view *view, Fly__V1__StandbyChange *change);
 /* These wait for what a change has begun, and then for the app to be healthy. */

@@ -165,7 +165,8 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
             if (copy->old) {
                 command_say(command,
                             "%.63s keeps an old copy of volume '%.63s' (%s, set aside %s ago): "
-                            "%sremove it with `flyrpc volume remove %.63s --old`",
+                            "%sremove it with `flyrpc volume remove %.63s --old`, which also "
+                            "deletes any snapshots in it",
                             copy->machine, g->volumes[0], size, age,
                             copy->expires_ms != 0 ? "it expires after a week, or " : "",
                             g->volumes[0]);

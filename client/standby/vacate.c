@@ -60,6 +60,7 @@ int vacate_volume(struct command *command, const char *owner, const char *volume
     change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_MOVE;
     if (code == EXIT_DONE && view.group->slice == slice) {
         command_say(command, "moving volume '%.63s' of %.63s", volume, view.group->app);
+        group_say_snapshots(&view);
         view.accepted_epoch = view.group->epoch;
         code = strcmp(view.group->state, "moving") == 0 ? EXIT_DONE : group_change(&view, &change);
         code = code == EXIT_DONE ? group_await_primary(&view, view.accepted_epoch) : code;

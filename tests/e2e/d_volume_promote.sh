@@ -71,10 +71,15 @@ expect_equal "$standby" "$((6 - primary - drained))" "the standby"
 expect_exit 0 at 1 flyrpc uncordon "host$drained"
 
 step "a dead standby blocks nothing"
+tar -c -T /dev/null -f "$tmp/empty.tar"
+expect_exit 0 fly volume list --json
+expect_exit 0 fly volume import loose "$tmp/empty.tar" --size 20MB --machine "$(json_get '.[0].machine')"
 away=$standby
 power_off "$away"
 put two
 await_group '.state == "unknown"'
+expect_exit 0 fly volume remove loose
+expect_text "$err" "flyrpc trash restore"
 power_on "$away"
 await_current
 wait_for 120 "equal images" images_are_equal
@@ -101,3 +106,12 @@ await_group '.state == "current" and (.other_copies | map(select(.old)) | length
 expect_equal "$(modified "$(group_get '.other_copies[] | select(.old).directory')/box_own/disk")" "$before" \
     "the time of the last write to the old copy"
 expect_word three
+expect_exit 0 fly volume list
+expect_text "$err" "also deletes any snapshots"
+
+step "a move names the volumes whose snapshots stay behind"
+await_current
+expect_exit 0 fly volume snapshot box_own
+expect_exit 0 fly volume move box_shared
+expect_text "$err" "the snapshots of volume 'box_own' stay on host$primary"
+refuse_text "$err" "the snapshots of volume 'box_shared'"
