@@ -142,6 +142,20 @@ static int64_t spare_for(const Fly__V1__AppProcess *p, struct room room)
     return reservation_shares_cpu(RESERVATION_OF(p)) ? room.memory_bytes : room.millicores;
 }
 
+/* Whether volumes are about to move or fail over to the host. */
+static bool awaits_volumes(const Fly__V1__App *app, const struct app_view *v, uint32_t slice)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        const Fly__V1__AppStandby *entry = app->standbys[i];
+        const Fly__V1__AppHostReport *primary = view_host(v, entry->primary)->up;
+        if (entry->standby == slice &&
+            (entry->move != 0 || primary == NULL || primary->evacuating || primary->cordoned)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The services of a project stay together, where their connections need no node. They leave room
  * for those that must run on the host and have no slots yet. Lower is better. */
 static int64_t distance(const Fly__V1__App *app, const struct app_view *v,
@@ -149,7 +163,7 @@ static int64_t distance(const Fly__V1__App *app, const struct app_view *v,
 {
     const Fly__V1__AppRelease *release = app_target(app);
     struct room room = room_of(app, v, host);
-    bool has_volume = false;
+    bool has_volume = awaits_volumes(app, v, host->slice);
 
     for (size_t i = 0; i < release->n_processes; i++) {
         const Fly__V1__AppProcess *other = release->processes[i];

@@ -165,6 +165,23 @@ static void test_workers_are_replaced(void **state)
     assert_int_equal(app_slots(x.app, NULL, 0, SLOTS_ACTIVE), 2);
 }
 
+static void test_services_follow_the_volumes(void **state)
+{
+    static Fly__V1__Service service = FLY__V1__SERVICE__INIT;
+
+    (void)state;
+    begin(false);
+    protect();
+    Fly__V1__AppProcess cache = *x.app->current->processes[1];
+    cache.service = &service;
+    const uint32_t standby = entry()->standby;
+    x.up[standby - 1].millicores_free /= 2; /* the third host has more room */
+    x.up[standby - 1].memory_free_bytes /= 2;
+    x.app->keepers[0] = x.app->keepers[1] = 1;
+    lose_host(1, APP_HEAL_MS);
+    assert_int_equal(place_choose(x.app, &x.view, &cache, 1), standby);
+}
+
 /* Deploys a second volume, for a process of its own or for `web`. */
 static void grow(bool for_web)
 {
@@ -284,6 +301,7 @@ int main(void)
         cmocka_unit_test(test_one_group),
         cmocka_unit_test(test_failover_follows_the_quorum),
         cmocka_unit_test(test_workers_are_replaced),
+        cmocka_unit_test(test_services_follow_the_volumes),
         cmocka_unit_test(test_a_volume_without_a_copy_stays),
         cmocka_unit_test(test_standbys_join_and_leave),
         cmocka_unit_test(test_repair),
