@@ -316,8 +316,24 @@ static void find_declared(const struct deploy_target *t, const struct deploy_pro
         image_path_clean(path, clean);
         image_paths_add(p->image_paths, clean);
     }
-    for (size_t i = 0; config == NULL && live != NULL && i < live->n_image_paths; i++) {
-        image_paths_add(p->image_paths, live->image_paths[i]);
+    if (config != NULL || live == NULL) {
+        return;
+    }
+    /* After a rollback to another image, only the paths with a volume are known to be declared. */
+    const Fly__V1__Workload *w = &p->program->workload;
+    const bool same =
+        live->image[0] == '\0' || strcmp(live->image, deploy_spec_image(w->image)) == 0;
+    for (size_t i = 0; i < live->n_image_paths; i++) {
+        char *declared = live->image_paths[i];
+        if (same || image_volume_covering(w, declared) != NULL ||
+            deploy_has_name(live->detached_paths, live->n_detached_paths, declared)) {
+            image_paths_add(p->image_paths, declared);
+        }
+    }
+    for (size_t i = 0; !same && i < w->n_volumes; i++) {
+        if (image_volume_is(w, w->volumes[i])) {
+            image_paths_add(p->image_paths, w->volumes[i]->path);
+        }
     }
 }
 

@@ -397,6 +397,12 @@ void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ti
 bool pins_read_all(const struct agent *a, struct workload_pins *out);
 bool pins_include(const struct workload_pins *pins, const struct fly_workload *digest);
 
+/* Calls `see` for the release to which each automatic snapshot in the trash belongs. */
+typedef void trash_see_release(void *user, const char *owner, const char *app, uint32_t number);
+void trash_each_held_release(struct agent *a, trash_see_release *see, void *user);
+/* The automatic snapshot `id` keeps this release stored, because a rollback needs both. */
+void trash_hold_release(struct agent *a, const char *id, const char *app, uint32_t number);
+
 /* trash/databases.c */
 enum { DATABASES_ARGUMENTS = 7 };
 struct databases_command {

@@ -141,6 +141,17 @@ static void retain(struct retention *retention, struct release *first, const str
     }
 }
 
+static void keep_held(void *user, const char *owner, const char *app, uint32_t number)
+{
+    const struct releases *of = user;
+
+    for (size_t i = 0; i < of->count; i++) {
+        struct release *r = &of->list[i];
+        r->kept = r->kept || (!r->dropped && r->number == number && strcmp(r->app, app) == 0 &&
+                              strcmp(r->owner, owner) == 0);
+    }
+}
+
 bool releases_find(struct agent *a, const char *app, struct releases *out)
 {
     struct retention retention = {0};
@@ -162,6 +173,9 @@ bool releases_find(struct agent *a, const char *app, struct releases *out)
             retention = (struct retention){0};
         }
         retain(&retention, &out->list[i], &out->list[end]);
+    }
+    if (out->count > RETENTION_COUNT) {
+        trash_each_held_release(a, keep_held, out);
     }
     return all;
 }

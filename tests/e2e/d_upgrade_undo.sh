@@ -57,6 +57,15 @@ http_is 202
 wait_for 120 "the rollback" app_is '.app.current.number == 7'
 expect_logs "1 first 1 1 1" "1 1 1 1"
 
+step "a snapshot keeps its release through later deploys"
+for edit in 1 2 3; do
+    project 1
+    echo "# edit $edit" >>"$shop/db.sh"
+    expect_exit 0 flyrpc deploy "$shop"
+done
+expect_exit 0 flyrpc releases shop --json
+expect_json 'map(.release) | index(4) != null and index(5) == null'
+
 step "a removed snapshot, and what a restore or an import replaces, go to the trash"
 expect_exit 0 flyrpc volume snapshot copy1
 expect_exit 0 flyrpc volume remove copy1 1

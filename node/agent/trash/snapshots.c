@@ -9,6 +9,8 @@
 
 #include "node/agent/trash/trash.h"
 
+#define RELEASE "release" /* in an automatic snapshot's entry: "NUMBER APP" */
+
 bool trash_is_snapshot(const struct trash_entry *entry)
 {
     return strcmp(entry->kind, TRASH_SNAPSHOT) == 0 || strcmp(entry->kind, TRASH_UPGRADE) == 0;
@@ -117,6 +119,40 @@ void trash_limit_upgrades(struct agent *a, const char *owner, const char *name, 
         if (strcmp(e->kind, TRASH_UPGRADE) == 0 && strcmp(e->owner, owner) == 0 &&
             strcmp(e->name, name) == 0 && ++found > count) {
             trash_delete(a, e->id);
+        }
+    }
+    free(all.entries);
+}
+
+void trash_hold_release(struct agent *a, const char *id, const char *app, uint32_t number)
+{
+    char text[FLY_NAME_SIZE + VOLUME_NUMBER_SIZE];
+
+    (void)snprintf(text, sizeof text, "%u %.63s", number, app);
+    (void)trash_write(trash_dir(a), id, RELEASE, text, strlen(text));
+}
+
+void trash_each_held_release(struct agent *a, trash_see_release *see, void *user)
+{
+    const struct trash_listing all = trash_list(trash_dir(a));
+    char path[TRASH_PATH_SIZE];
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct trash_entry *e = &all.entries[i];
+        char text[FLY_NAME_SIZE + VOLUME_NUMBER_SIZE] = "";
+        char *app = NULL;
+        const int fd =
+            e->state == TRASH_KEPT && strcmp(e->kind, TRASH_UPGRADE) == 0
+                ? openat(trash_dir(a), trash_path(e->id, RELEASE, path), O_RDONLY | O_CLOEXEC)
+                : -1;
+        if (fd < 0) {
+            continue;
+        }
+        const unsigned long number =
+            read(fd, text, sizeof text - 1) > 0 ? strtoul(text, &app, 10) : 0;
+        (void)close(fd);
+        if (number != 0 && app[0] == ' ') {
+            see(user, e->owner, app + 1, (uint32_t)number);
         }
     }
     free(all.entries);

@@ -162,6 +162,9 @@ static void advance(struct upgrade *u, const Fly__V1__TrashQuestion *q)
         u->report.result = read_words(u, words) ? RESULT(COPIED) : RESULT(WORKING);
     } else if (u->report.result == RESULT(DONE) && !u->restores && !u->tidied) {
         for (size_t i = 0; i < q->snapshot->n_volumes; i++) {
+            char entry[TRASH_ID_SIZE];
+            snapshot_entry(q->snapshot->id, i, entry);
+            trash_hold_release(u->agent, entry, q->name, q->snapshot->release);
             trash_limit_upgrades(u->agent, q->subject, q->snapshot->volumes[i], KEPT_MAX);
         }
         u->tidied = true;
