@@ -22,10 +22,10 @@
     OPTION("password-file", PASSWORD_FILE, "FILE", "Read the repository's password from FILE"),    \
         OPTION("ssh-key", SSH_KEY, "FILE", "SFTP: a private key without a passphrase"),            \
         OPTION("known-hosts", KNOWN_HOSTS, "FILE",                                                 \
-               "SFTP: the server's host key (default: trust the first key)"),                      \
+               "SFTP: the host key (default: trust the first)"),                                   \
         OPTION("cacert", CACERT, "FILE", "Trust this CA for the repository's server")
 #define REPOSITORY_OPTIONS                                                                         \
-    OPTION("node", NODE, "NAME", "The only node that can reach the repository, or 'any'"),         \
+    OPTION("node", NODE, "NAME", "The only node that reaches the repository, or any"),             \
         ACCESS_OPTIONS
 #define REPOSITORY_DOC                                                                             \
     "Without REPOSITORY or RESTIC_REPOSITORY, uses the cluster's repository. Needs a token with "  \
@@ -227,16 +227,15 @@ static int abandon(void)
 static int restore(int argc, char **argv)
 {
     static const struct argp_option options[] = {
-        OPTION("app", APP, "NAME", "Restore only this app, with its volumes and domains"),
-        OPTION("as", AS, "NAME", "Start a copy of --app under this name, and leave the app alone"),
+        OPTION("app", APP, "NAME", "Only this app, with its volumes and domains"),
+        OPTION("as", AS, "NAME", "Start a copy of --app beside it, with this name"),
         OPTION("volume", VOLUME, "NAME", "Restore only this volume"),
-        OPTION("owner", OWNER, "USER", "Whose app or volume, if several users have the name"),
+        OPTION("owner", OWNER, "USER", "Whose app or volume, if the name is ambiguous"),
         OPTION("from", FROM, "ID", "Restore from this backup (default: the newest)"),
-        OPTION("yes", YES, NULL, "Overwrite apps and volumes that exist, without asking"),
+        OPTION("yes", YES, NULL, "Overwrite apps and volumes without asking"),
         OPTION("skip-existing", SKIP_EXISTING, NULL, "Restore only what the cluster lacks"),
         OPTION("dry-run", DRY_RUN, NULL, "Only show what would be restored"),
-        OPTION("abandon", ABANDON, NULL,
-               "End the unfinished restore of --app, and keep its volumes as they are"),
+        OPTION("abandon", ABANDON, NULL, "End --app's unfinished restore; keep its volumes"),
         REPOSITORY_OPTIONS,
         {0}};
     json_t *result = NULL;
