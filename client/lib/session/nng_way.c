@@ -33,16 +33,34 @@ struct nng_way {
     nng_socket socket;
     struct rpc_server *server;
     char url[URL_SIZE];
+    pthread_rwlock_t lock; /* for `closing` */
+    bool closing;
 };
 
 /* A question on its way: HELLO's, or a call's. */
 struct question {
+    struct nng_way *way;
     nng_ctx context;
     nng_aio *aio;
     bool asked;
     struct rpc_hello *hello;
     struct rpc_call *call;
 };
+
+/* Begins to send or to receive. False: the way is closing. nng aborts the process if such an
+ * operation begins while another thread closes the socket. */
+static bool begin_transfer(const struct question *q, void (*transfer)(nng_ctx, nng_aio *))
+{
+    struct nng_way *way = q->way; /* the transfer's end may free the question */
+
+    FLY_CHECK(pthread_rwlock_rdlock(&way->lock) == 0);
+    const bool open = !way->closing;
+    if (open) {
+        transfer(q->context, q->aio);
+    }
+    FLY_CHECK(pthread_rwlock_unlock(&way->lock) == 0);
+    return open;
+}
 
 /* --- answers --- */
 
@@ -131,8 +149,10 @@ static void on_event(void *user)
 
     if (error == 0 && !q->asked) {
         q->asked = true;
-        nng_ctx_recv(q->context, q->aio);
-        return;
+        if (begin_transfer(q, nng_ctx_recv)) {
+            return;
+        }
+        error = NNG_ECLOSED;
     }
     if (error != 0) {
         nng_msg *left = q->asked ? NULL : nng_aio_get_msg(q->aio);
@@ -201,6 +221,15 @@ static bool pass_events(struct watch *w, struct fly_bytes body)
     return passed;
 }
 
+static bool transfer_and_wait(const struct question *q, void (*transfer)(nng_ctx, nng_aio *))
+{
+    if (!begin_transfer(q, transfer)) {
+        return false;
+    }
+    nng_aio_wait(q->aio);
+    return nng_aio_result(q->aio) == 0;
+}
+
 /* False: the watch has ended. */
 static bool poll_events(struct watch *w)
 {
@@ -209,15 +238,11 @@ static bool poll_events(struct watch *w)
     void *memory = NULL;
 
     nng_aio_set_msg(q->aio, message);
-    nng_ctx_send(q->context, q->aio);
-    nng_aio_wait(q->aio);
-    if (nng_aio_result(q->aio) == 0) {
-        nng_ctx_recv(q->context, q->aio);
-        nng_aio_wait(q->aio);
-    } else {
+    const bool sent = transfer_and_wait(q, nng_ctx_send);
+    if (!sent) {
         nng_msg_free(message);
     }
-    message = nng_aio_result(q->aio) == 0 ? nng_aio_get_msg(q->aio) : NULL;
+    message = sent && transfer_and_wait(q, nng_ctx_recv) ? nng_aio_get_msg(q->aio) : NULL;
     const Fly__V1__NngReply *reply =
         message == NULL
             ? NULL
@@ -257,16 +282,20 @@ static void *run_watch(void *user)
 /* --- questions --- */
 
 /* False: refused here. */
-static bool open_context(const struct nng_way *way, struct question *q)
+static bool open_context(struct nng_way *way, struct question *q)
 {
-    if (nng_ctx_open(&q->context, way->socket) != 0) {
+    q->way = way;
+    FLY_CHECK(pthread_rwlock_rdlock(&way->lock) == 0);
+    const bool opened = !way->closing && nng_ctx_open(&q->context, way->socket) == 0;
+    /* never again by itself: whether a call may be made twice, its caller knows */
+    FLY_CHECK(!opened ||
+              nng_ctx_set_ms(q->context, NNG_OPT_REQ_RESENDTIME, NNG_DURATION_INFINITE) == 0);
+    FLY_CHECK(pthread_rwlock_unlock(&way->lock) == 0);
+    if (!opened) {
         refuse(q, FLY_UNAVAILABLE, "the connection to the edge was lost",
                (struct fly_bytes){.size = 0}, true);
-        return false;
     }
-    /* never again by itself: whether a call may be made twice, its caller knows */
-    FLY_CHECK(nng_ctx_set_ms(q->context, NNG_OPT_REQ_RESENDTIME, NNG_DURATION_INFINITE) == 0);
-    return true;
+    return opened;
 }
 
 static void ask(struct nng_way *way, Fly__V1__NngRequest *request, struct rpc_hello *hello,
@@ -286,10 +315,14 @@ static void ask(struct nng_way *way, Fly__V1__NngRequest *request, struct rpc_he
     (void)fly__v1__nng_request__pack(request, nng_msg_body(message));
     nng_aio_set_timeout(q->aio, NNG_DURATION_INFINITE);
     nng_aio_set_msg(q->aio, message);
-    nng_ctx_send(q->context, q->aio);
+    if (!begin_transfer(q, nng_ctx_send)) {
+        refuse(q, FLY_UNAVAILABLE, nng_strerror(NNG_ECLOSED), (struct fly_bytes){.size = 0}, true);
+        nng_msg_free(message);
+        finish(q);
+    }
 }
 
-static void start_watch(const struct nng_way *way, struct rpc_call *call)
+static void start_watch(struct nng_way *way, struct rpc_call *call)
 {
     struct watch *w = calloc(1, sizeof *w);
     pthread_t thread;
@@ -375,7 +408,7 @@ enum fly_status nng_way_open(struct nng_way **out, const struct nng_way_config *
     static atomic_uint count;
     struct nng_way *way = calloc(1, sizeof *way);
 
-    FLY_CHECK(way != NULL);
+    FLY_CHECK(way != NULL && pthread_rwlock_init(&way->lock, NULL) == 0);
     (void)snprintf(way->url, sizeof way->url, "inproc://nng-way-%u", atomic_fetch_add(&count, 1U));
     const char *const urls[] = {way->url};
     size_t method_count = 0;
@@ -411,6 +444,9 @@ const char *nng_way_url(const struct nng_way *way)
 void nng_way_close(struct nng_way *way)
 {
     if (way != NULL) {
+        FLY_CHECK(pthread_rwlock_wrlock(&way->lock) == 0);
+        way->closing = true;
+        FLY_CHECK(pthread_rwlock_unlock(&way->lock) == 0);
         nng_req_close(way->socket); /* its questions end, and with them the server's calls */
         rpc_server_destroy(way->server);
         free(way);
