@@ -11,8 +11,8 @@ enum { QUESTION_SIZE = 512, ANSWER_SIZE = 16 };
 
 bool command_asks(const struct command *command)
 {
-    /* A shell gives a typed command a process group of its own, which a script's commands share with
-     * the script. Reading the terminal would suspend a background job. */
+    /* A shell gives a typed command a process group of its own, which a script's commands share
+     * with the script. Reading the terminal would suspend a background job. */
     return !command->json && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 &&
            tcgetpgrp(STDIN_FILENO) == getpid();
 }

@@ -50,9 +50,10 @@ enum {
     SOFTWARE_CONTAINERS = 13 << 8,       /* Workload.container */
     SOFTWARE_APPS = 13 << 8,             /* app records, which nodes reconcile */
     SOFTWARE_DATA_SAFETY = 14 << 8,      /* the trash, and the checks that protect volumes */
-    SOFTWARE_PROTECTION = 14 << 8,       /* protected apps, and copies of several volumes from one moment */
-    SOFTWARE_APP_HEALTH = 14 << 8,       /* the health of apps, and what edges observe */
-    SOFTWARE_ACCESS_ENDS = 14 << 8,      /* revocation ends open streams; larger variables */
+    SOFTWARE_PROTECTION =
+        14 << 8, /* protected apps, and copies of several volumes from one moment */
+    SOFTWARE_APP_HEALTH = 14 << 8,  /* the health of apps, and what edges observe */
+    SOFTWARE_ACCESS_ENDS = 14 << 8, /* revocation ends open streams; larger variables */
 };
 
 #endif

@@ -72,6 +72,9 @@ wait_for 60 "the second copy" says trial 'cat /idle/word' two
 
 step "volumes that do not fit together are copied one by one"
 inside shop 'for v in rows uploads idle; do head -c 12000000 /dev/urandom >/$v/large; done; sync' || fail "cannot write"
+expect_exit 0 flyrpc trash empty # the host would take the space of the replaced volumes
+trash_is_deleted() { [ -z "$(ls -A "$tmp/a/state/volumes/.trash")" ]; }
+wait_for 60 "the trash's deletion" trash_is_deleted
 fallocate -l "$(($(df --output=avail -m "$tmp/a" | tail -n 1) - 256 - 28))M" "$tmp/a/filler"
 back_up '.complete and (.one_by_one | length == 1 and all(test("volumes of shop .* lacks the disk space")))'
 expect_exit 0 flyrpc backup status

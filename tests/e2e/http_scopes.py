@@ -29,6 +29,8 @@ for method, path, needed in routes:
             right = status == 401
         elif scope not in needed:
             right = status == 403
+        elif (method, path) == ("DELETE", "/v1/apps/{name}"):  # its description adds the scope read
+            right = status == 403
         else:  # with one of several scopes, the answer depends on the request
             right = len(needed) > 1 or status not in (401, 403, 429)
         if not right:
