@@ -8,7 +8,7 @@
 #include "node/apps/draft.h"
 #include "node/apps/view.h"
 
-enum { PROTECT_INTERVAL_MS = 10000 }; /* the default; tests/bench/standby_intervals measures it */
+enum { PROTECT_INTERVAL_MS = 1000 }; /* the default; tests/bench/standby_intervals measures it */
 
 /* By membership alone. */
 bool protection_is_steady(const Fly__V1__App *app, const struct app_view *v);
