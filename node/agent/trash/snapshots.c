@@ -134,17 +134,20 @@ void trash_hold_release(struct agent *a, const char *id, const char *app, uint32
 
 void trash_each_held_release(struct agent *a, trash_see_release *see, void *user)
 {
-    const struct trash_listing all = trash_list(trash_dir(a));
+    const int trash = trash_open(a->volumes.dir.fd, TRASH_DIRECTORY);
     char path[TRASH_PATH_SIZE];
 
+    if (trash < 0) {
+        return;
+    }
+    const struct trash_listing all = trash_list(trash);
     for (size_t i = 0; i < all.count; i++) {
         const struct trash_entry *e = &all.entries[i];
         char text[FLY_NAME_SIZE + VOLUME_NUMBER_SIZE] = "";
         char *app = NULL;
-        const int fd =
-            e->state == TRASH_KEPT && strcmp(e->kind, TRASH_UPGRADE) == 0
-                ? openat(trash_dir(a), trash_path(e->id, RELEASE, path), O_RDONLY | O_CLOEXEC)
-                : -1;
+        const int fd = e->state == TRASH_KEPT && strcmp(e->kind, TRASH_UPGRADE) == 0
+                           ? openat(trash, trash_path(e->id, RELEASE, path), O_RDONLY | O_CLOEXEC)
+                           : -1;
         if (fd < 0) {
             continue;
         }
@@ -156,4 +159,5 @@ void trash_each_held_release(struct agent *a, trash_see_release *see, void *user
         }
     }
     free(all.entries);
+    (void)close(trash);
 }
