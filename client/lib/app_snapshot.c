@@ -26,8 +26,8 @@ struct app_snapshot *app_snapshot_create(const Fly__V1__App *record)
     return s;
 }
 
-/* NULL: the box cannot be opened. */
-static Fly__V1__Workload *open_variables(const struct keys *keys, ProtobufCBinaryData box)
+Fly__V1__Workload *app_snapshot_open_variables(const uint8_t *public_key, const uint8_t *secret_key,
+                                               ProtobufCBinaryData box)
 {
     if (box.len < ENV_SEAL_SIZE) {
         return NULL;
@@ -36,7 +36,7 @@ static Fly__V1__Workload *open_variables(const struct keys *keys, ProtobufCBinar
     uint8_t *plain = malloc(size + 1);
     FLY_CHECK(plain != NULL);
     Fly__V1__Workload *variables =
-        crypto_box_seal_open(plain, box.data, box.len, keys->own, keys->secret) == 0
+        crypto_box_seal_open(plain, box.data, box.len, public_key, secret_key) == 0
             ? fly__v1__workload__unpack(NULL, size, plain)
             : NULL;
     sodium_memzero(plain, size);
@@ -52,7 +52,8 @@ static void take(struct app_snapshot *s, size_t index, const struct keys *keys,
             ? fly__v1__workload__unpack(NULL, host->workload.len, host->workload.data)
             : NULL;
     const bool sealed = w != NULL && w->env_commitment.len > 0;
-    Fly__V1__Workload *variables = sealed ? open_variables(keys, host->env) : NULL;
+    Fly__V1__Workload *variables =
+        sealed ? app_snapshot_open_variables(keys->own, keys->secret, host->env) : NULL;
 
     if (w == NULL || (sealed && variables == NULL)) {
         fly__v1__workload__free_unpacked(w, NULL);

@@ -25,4 +25,9 @@ json_t *app_snapshot_compare_destroyed(const struct app_snapshot *s, const Fly__
 /* NULL is allowed. */
 void app_snapshot_destroy(struct app_snapshot *s);
 
+/* Opens the variables that a host has sealed for this key pair. The caller frees the result. NULL:
+ * the box cannot be opened. */
+Fly__V1__Workload *app_snapshot_open_variables(const uint8_t *public_key, const uint8_t *secret_key,
+                                               ProtobufCBinaryData box);
+
 #endif

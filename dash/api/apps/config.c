@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/app_snapshot.h"
 #include "client/lib/output/shape_app.h"
 #include "dash/api/apps/input.h"
 #include "dash/api/apps/reading.h"
@@ -86,24 +87,6 @@ static void fail_unread(struct task *task, const Fly__V1__ReleasesReply *reply, 
                                reply->n_unreachable > 0 ? FLY_UNAVAILABLE : FLY_NOT_FOUND, message);
 }
 
-/* NULL: the box cannot be opened. */
-static Fly__V1__Workload *open_variables(const struct stored *s, ProtobufCBinaryData box)
-{
-    if (box.len < ENV_SEAL_SIZE) {
-        return NULL;
-    }
-    const size_t size = box.len - ENV_SEAL_SIZE;
-    uint8_t *plain = malloc(size + 1);
-    FLY_CHECK(plain != NULL);
-    Fly__V1__Workload *variables =
-        crypto_box_seal_open(plain, box.data, box.len, s->public_key, s->secret_key) == 0
-            ? fly__v1__workload__unpack(NULL, size, plain)
-            : NULL;
-    sodium_memzero(plain, size);
-    free(plain);
-    return variables;
-}
-
 static bool take_process(const struct stored *s, const Fly__V1__HostRelease *host,
                          struct release_process *out)
 {
@@ -114,7 +97,7 @@ static bool take_process(const struct stored *s, const Fly__V1__HostRelease *hos
         return false;
     }
     out->variables = out->workload->env_commitment.len > 0
-                         ? open_variables(s, host->env)
+                         ? app_snapshot_open_variables(s->public_key, s->secret_key, host->env)
                          : fly__v1__workload__unpack(NULL, 0, host->workload.data);
     if (out->variables == NULL) {
         fly__v1__workload__free_unpacked(out->workload, NULL);
