@@ -53,17 +53,19 @@ has_host() { flyrpc machines --json 2>"$err" | jq -e 'length == 1 and .[0].host 
 wait_for 30 "the host" has_host
 
 step "a short name, arguments, a target and ignore files"
+# buildah does not wait for its copy of a step's last output. A step that goes on to write more than a pipe holds
+# cannot end before its message was copied.
 cat >"$app/Dockerfile" <<'END'
 FROM golang:1.22 AS first
 ARG A
 ARG B
 ARG C
-RUN echo "building with $A $B $C" && echo "$A $B $C" >/args
+RUN echo "building with $A $B $C" && printf '%100000s\n' . && echo "$A $B $C" >/args
 COPY . /app
 ENTRYPOINT ["sh", "-c", "echo \"entry point: $RELEASE_COMMAND $0\"; exec \"$0\" \"$@\""]
 CMD ["sleep", "1000"]
 FROM first AS broken
-RUN echo the step\'s own error && exit 3
+RUN echo "own" error && printf '%100000s\n' . && exit 3
 END
 printf '[build]\nignorefile = "other"\n[build.args]\nA = "from file"\nB = 1\n[deploy]\nrelease_command = "cat /args"\n' \
     >"$app/fly.toml"

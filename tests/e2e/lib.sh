@@ -24,6 +24,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
 FLY_BIN=${FLY_BIN:-$root/build/release/bin}
 export PATH=$FLY_BIN:$PATH:/usr/sbin:/sbin LC_ALL=C
+export SHELL=$BASH # for script(1): like a user's shell, bash gives the command its own process group
 # a sanitizer's report must not look like an answer; nothing of the caller's may leak in
 export ASAN_OPTIONS=${ASAN_OPTIONS:-exitcode=99}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$root/tests/lsan.supp:print_suppressions=0}
