@@ -23,6 +23,7 @@ enum fly_status founding_invite(const struct identity *identity, const char *edg
     if (status == FLY_OK) {
         memcpy(invite.tls_ca_hash, identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
         randombytes_buf(invite.id, sizeof invite.id);
+        invite_stamp(&invite, now_ms);
         invite_seal(&invite, &issuer);
         (void)invite_encode(&invite, out);
     }

@@ -77,6 +77,30 @@ static void check_of(const uint8_t *data, size_t size, uint8_t out[static CHECK_
     memcpy(out, hash, CHECK_SIZE);
 }
 
+/* --- the time of issue --- */
+
+enum { STAMP_SIZE = 5 };
+
+void invite_stamp(struct invite *invite, int64_t now_ms)
+{
+    for (unsigned i = 0; i < STAMP_SIZE; i++) {
+        invite->id[i] = (uint8_t)((uint64_t)now_ms >> (8 * i));
+    }
+}
+
+int64_t invite_issued_ms(const struct invite *invite)
+{
+    const int64_t expires_ms = (int64_t)invite->expires_s * 1000;
+    uint64_t stamp = 0;
+
+    for (unsigned i = 0; i < STAMP_SIZE; i++) {
+        stamp |= (uint64_t)invite->id[i] << (8 * i);
+    }
+    const int64_t life_ms =
+        (int64_t)(((uint64_t)expires_ms - stamp) % (UINT64_C(1) << (8 * STAMP_SIZE)));
+    return expires_ms - (life_ms < INVITE_LIFE_MAX_MS ? life_ms : INVITE_LIFE_MAX_MS);
+}
+
 /* --- the seal --- */
 
 static void seal_of(const struct invite *invite, const struct token_secret_key *issuer,

@@ -40,7 +40,7 @@ enum {
 
 struct invite {
     uint8_t tls_ca_hash[CLUSTER_HASH_SIZE];
-    uint8_t id[INVITE_ID_SIZE]; /* random */
+    uint8_t id[INVITE_ID_SIZE]; /* see invite_stamp; before 0.14.0, all random */
     uint32_t scopes;            /* set of enum token_scope */
     uint32_t expires_s;         /* Unix: until then it may be used */
     uint32_t session_s;         /* a token that it gives lives so long, and may be renewed */
@@ -48,6 +48,12 @@ struct invite {
     char edges[INVITE_EDGES_SIZE]; /* that can take it */
     uint8_t seal[INVITE_SEAL_SIZE];
 };
+
+/* Overwrites the first five bytes of the random id with the low bits of the time of issue. Nodes of
+ * any version accept such an id. */
+void invite_stamp(struct invite *invite, int64_t now_ms);
+/* The time of issue. For an invite without a stamp, the earliest possible time. */
+int64_t invite_issued_ms(const struct invite *invite);
 
 /* Puts the seal in. FLY_CHECKs what decode would refuse. */
 void invite_seal(struct invite *invite, const struct token_secret_key *issuer);

@@ -39,9 +39,19 @@ expect_text "$err" "revoked"
 step "after kill -9 too; all of a person, and what she gets then"
 expect_exit 0 flyrpc token create --sub bob --scope regions
 bob=$(cat "$out")
+expect_exit 0 flyrpc invite bob --scope regions --ttl 1h
+unused=$(cat "$out")
+expect_exit 0 flyrpc invite eve --scope regions
+of_eve=$(cat "$out")
 expect_exit 0 flyrpc token revoke --subject bob
 kill9_node a
 start_node a
+login() { XDG_CONFIG_HOME=$tmp/login env -u FLYRPC_ADDR -u FLYRPC_TOKEN flyrpc login "$1"; }
+expect_exit 77 login "$unused"
+expect_text "$err" "the invite was revoked"
+expect_exit 0 login "$of_eve"
+expect_exit 0 flyrpc invite bob --scope regions --ttl 1h
+expect_exit 0 login "$(cat "$out")"
 for token in "$ada" "$part" "$other" "$bob"; do
     expect_exit 77 as "$token" flyrpc regions
 done

@@ -131,7 +131,7 @@ int token_list(int argc, char **argv)
 /* --- revoke --- */
 
 static const struct argp_option revoke_options[] = {
-    {"subject", KEY_SUBJECT, "NAME", 0, "Revoke all tokens issued to this user so far", 0},
+    {"subject", KEY_SUBJECT, "NAME", 0, "Revoke all tokens and invites of this user so far", 0},
     {"key", KEY_KEY, "KID", 0,
      "Revoke all tokens signed by this key so far (see 'flyrpc token inspect'); all users must "
      "sign in again",

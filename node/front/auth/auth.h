@@ -11,6 +11,7 @@ void front_peer_gone(struct front *f, void *peer);
 
 /* What is known of users' tokens, here and at other nodes. */
 const struct token_book *front_tokens_create(struct front *f);
+const struct token_book *front_tokens_book(const struct front *f);
 void front_tokens_destroy(struct front *f);
 bool front_tokens_idle(const struct front *f);
 void front_tokens_turn(struct front *f, struct owner_now now);

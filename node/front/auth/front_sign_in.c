@@ -44,15 +44,28 @@ void front_issuer_load(struct front *f)
     }
 }
 
-/* An invite outlives a rotation, but not the retirement of its key. */
-static bool is_own_invite(const struct front *f, const struct invite *invite)
+/* An invite outlives a rotation, but not the retirement of its key. NULL: no key here sealed it. */
+static const struct token_secret_key *find_sealer(const struct front *f,
+                                                  const struct invite *invite)
 {
     for (uint32_t i = 0; i < f->config.keys->secret_count; i++) {
         if (invite_sealed_by(invite, &f->config.keys->secrets[i])) {
-            return true;
+            return &f->config.keys->secrets[i];
         }
     }
-    return false;
+    return NULL;
+}
+
+/* A revocation ends an invite as it ends a token that was issued at the same time. */
+static bool is_revoked(const struct front *f, const struct invite *invite)
+{
+    const struct token_public_key key = token_public_key_of(find_sealer(f, invite));
+    const struct token_key_id kid = token_key_id_of(&key);
+    char id[INVITE_ID_TEXT_SIZE];
+
+    invite_id_format(invite, id);
+    return token_book_revoked(front_tokens_book(f), id, invite->subject, kid.text,
+                              invite_issued_ms(invite)) != 0;
 }
 
 /* False: refused here. */
@@ -170,13 +183,15 @@ static void make_invite(struct front *f, const struct front_request *in)
     struct invite invite = {.scopes = 0};
     char word[INVITE_TEXT_MAX];
     char id[INVITE_ID_TEXT_SIZE];
+    const int64_t wall_ms = front_wall_ms(f, in->now);
 
     if (!may_issue(in->call, in->user) ||
-        !read_invite_request(f, in->call, in->user, front_wall_ms(f, in->now), &invite)) {
+        !read_invite_request(f, in->call, in->user, wall_ms, &invite)) {
         return;
     }
     memcpy(invite.tls_ca_hash, f->config.identity->record.tls_ca_hash, sizeof invite.tls_ca_hash);
     randombytes_buf(invite.id, sizeof invite.id);
+    invite_stamp(&invite, wall_ms);
     invite_seal(&invite, &f->issuer);
     (void)invite_encode(&invite, word);
     invite_id_format(&invite, id);
@@ -239,12 +254,15 @@ static bool read_login(const struct front *f, struct rpc_call *call, int64_t wal
 
     if (invite_decode(q->invite, out, &error) != FLY_OK) {
         refuse(call, error.status, FLY__V1__REASON__REASON_TOKEN_INVALID, error.text, NULL);
-    } else if (!is_own_invite(f, out)) {
+    } else if (find_sealer(f, out) == NULL) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
                "the invite does not belong to this cluster, or its key was retired", NULL);
     } else if ((int64_t)out->expires_s * 1000 <= wall_ms) {
         refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_EXPIRED,
                "the invite has expired", "ask for a new invite code: flyrpc invite");
+    } else if (is_revoked(f, out)) {
+        refuse(call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_TOKEN_INVALID,
+               "the invite was revoked", "ask for a new invite code: flyrpc invite");
     } else {
         return true;
     }

@@ -43,6 +43,11 @@ const struct token_book *front_tokens_create(struct front *f)
     return t->book;
 }
 
+const struct token_book *front_tokens_book(const struct front *f)
+{
+    return f->tokens->book;
+}
+
 void front_tokens_destroy(struct front *f)
 {
     struct front_tokens *t = f->tokens;

@@ -166,12 +166,32 @@ static void test_key(void **state)
     assert_false(key_equal(&one, &other));
 }
 
+static void test_time_of_issue(void **state)
+{
+    static const int64_t lives_ms[] = {1, 999, 3600000, INVITE_LIFE_MAX_MS};
+    static const uint32_t expiries_s[] = {1798137214, 2199023256 /* just after the stamp wraps */};
+    struct invite invite;
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(expiries_s); i++) {
+        const int64_t expires_ms = (int64_t)expiries_s[i] * 1000;
+        make(&invite, "a");
+        invite.expires_s = expiries_s[i];
+        assert_int_equal(invite_issued_ms(&invite), expires_ms - INVITE_LIFE_MAX_MS);
+        for (size_t k = 0; k < FLY_ARRAY_COUNT(lives_ms); k++) {
+            invite_stamp(&invite, expires_ms - lives_ms[k]);
+            assert_int_equal(invite_issued_ms(&invite), expires_ms - lives_ms[k]);
+            assert_int_equal(invite.id[INVITE_ID_SIZE - 1], 0x1d);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip), cmocka_unit_test(test_typos),
         cmocka_unit_test(test_seal),       cmocka_unit_test(test_words),
-        cmocka_unit_test(test_key),
+        cmocka_unit_test(test_key),        cmocka_unit_test(test_time_of_issue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
