@@ -73,11 +73,27 @@ static void say_if_large(const char *name, const char *value)
     }
 }
 
+/* The shell splits KEY=$(openssl rand -base64 64) into two words that both look like variables. */
+static void refuse_continuation(const struct variables *v, const char *option, const char *text)
+{
+    const Fly__V1__Variable *last =
+        v->count > 0 && v->files[v->count - 1] == NULL ? v->list[v->count - 1] : NULL;
+
+    if (last != NULL && envfile_continues((struct fly_bytes){.data = (const uint8_t *)last->value,
+                                                             .size = strlen(last->value)},
+                                          text)) {
+        command_usage("%s %.64s: the next argument seems to belong to the value: put quotes around "
+                      "the whole value",
+                      option, last->name);
+    }
+}
+
 static Fly__V1__Variable *take(struct variables *v, const char *option, const char *text)
 {
-    char *name = strdup(text);
     struct fly_error error = {0};
 
+    refuse_continuation(v, option, text);
+    char *name = strdup(text);
     FLY_CHECK(name != NULL);
     char *value = strchr(name, '=');
     if (value != NULL) {

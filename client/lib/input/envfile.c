@@ -17,12 +17,52 @@ struct reader {
     char *at;
     unsigned line; /* of `at` */
     struct fly_writer values;
+    struct fly_bytes unquoted; /* the value on the previous line, if it had no quotes */
     struct fly_error problem;
 };
 
 static enum fly_status refuse(struct reader *r, const char *what)
 {
     return fly_error_set(&r->problem, FLY_INVALID_ARGUMENT, "%s", what);
+}
+
+#define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define UPPER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define BASE64 LOWER UPPER "0123456789+/"
+
+enum { PEM_WIDTH = 64, MIME_WIDTH = 76, RANDOM_MIN = 20 };
+
+/* Names and hexadecimal keys seldom have both cases. */
+static bool is_base64(struct fly_bytes text)
+{
+    bool lower = false;
+    bool upper = false;
+
+    for (size_t i = 0; i < text.size; i++) {
+        if (strchr(BASE64, text.data[i]) == NULL) {
+            return false;
+        }
+        lower = lower || strchr(LOWER, text.data[i]) != NULL;
+        upper = upper || strchr(UPPER, text.data[i]) != NULL;
+    }
+    return lower && upper;
+}
+
+bool envfile_continues(struct fly_bytes before, const char *text)
+{
+    const size_t size = strspn(text, BASE64);
+    const size_t padding = strspn(text + size, "=");
+    const bool random = is_base64((struct fly_bytes){.data = (const uint8_t *)text, .size = size});
+
+    if (padding < 1 || padding > 2 || (size + padding) % 4 != 0 ||
+        strchr("\r\n", text[size + padding]) == NULL) {
+        return false;
+    }
+    if (before.size == 0) { /* the whole value follows a space or a line break */
+        return random && padding == 2 && size >= RANDOM_MIN;
+    }
+    return (before.size == PEM_WIDTH || before.size == MIME_WIDTH) && is_base64(before) &&
+           (random || padding == 2);
 }
 
 /* Cuts the line at its end, without trailing blanks. `at` is then on the next line. */
@@ -194,7 +234,14 @@ static enum fly_status read_value(struct reader *r, const char *name, char *rest
         return FLY_OK;
     }
     char *value = sign + 1 + strspn(sign + 1, blanks);
-    return *value == '"' || *value == '\'' ? read_quoted(r, value) : read_plain(r, sign + 1);
+    if (*value == '"' || *value == '\'') {
+        return read_quoted(r, value);
+    }
+    const size_t begin = r->values.size;
+    const enum fly_status status = read_plain(r, sign + 1);
+    r->unquoted =
+        (struct fly_bytes){.data = r->values.data + begin, .size = r->values.size - begin};
+    return status;
 }
 
 static enum fly_status read_variable(struct reader *r, char *name, struct fly_error *error)
@@ -203,6 +250,14 @@ static enum fly_status read_variable(struct reader *r, char *name, struct fly_er
     const size_t begin = r->values.size;
     const char *shown = "";
 
+    if (r->file->compose == NULL && r->unquoted.data != NULL &&
+        envfile_continues(r->unquoted, name)) {
+        return fly_error_set(error, FLY_INVALID_ARGUMENT,
+                             "%s:%u: this line seems to continue the value above it: put quotes "
+                             "around that value",
+                             r->file->path, line);
+    }
+    r->unquoted.data = NULL;
     if (strncmp(name, "export", 6) == 0 && strspn(name + 6, blanks) > 0) {
         name += 6 + strspn(name + 6, blanks);
     }
@@ -251,6 +306,7 @@ json_t *envfile_read(const struct envfile *file, struct fly_error *error)
         if (*line != '\n' && *line != '#' && *line != '\0') {
             status = read_variable(&r, line, error);
         } else {
+            r.unquoted.data = NULL;
             end_line(&r, line);
         }
     }

@@ -17,6 +17,7 @@
 #include <stddef.h>
 
 #include "client/lib/input/interpolate.h"
+#include "proto/base/bytes.h"
 #include "proto/base/status.h"
 
 struct envfile {
@@ -36,5 +37,9 @@ struct envfile {
  * several lines, the last one counts and "replaces" is the line before. NULL: INVALID_ARGUMENT,
  * with "PATH:LINE: " and what to change. */
 json_t *envfile_read(const struct envfile *file, struct fly_error *error);
+
+/* Whether `text`, which looks like NAME= or NAME==, is rather the last line of the unquoted value
+ * `before`. `openssl rand -base64 64` and `base64` print such lines. */
+bool envfile_continues(struct fly_bytes before, const char *text);
 
 #endif

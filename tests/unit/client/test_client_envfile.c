@@ -14,6 +14,9 @@
 
 enum { TEXT_SIZE = 1024 };
 
+#define BASE64_LINE "Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/Ab1/"
+#define HEX_KEY "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
 static char *environment(const char *name)
 {
     static char value[] = "shell";
@@ -51,6 +54,13 @@ static void test_read(void **state)
         {"", ""},
         {"\n \t\n# A=1\n  # B\n\r\n", ""},
         {"A=1", "<A=1>"},
+        {"A=" BASE64_LINE "\nURL=\n", "<A=" BASE64_LINE "><URL=>"},
+        {"A=" BASE64_LINE "\nUrl=x\n", "<A=" BASE64_LINE "><Url=x>"},
+        {"A=" BASE64_LINE "\n\nUrl=\n", "<A=" BASE64_LINE "><Url=>"},
+        {"A='" BASE64_LINE "'\nUrl=\n", "<A=" BASE64_LINE "><Url=>"},
+        {"A=" HEX_KEY "\nUrl=\n", "<A=" HEX_KEY "><Url=>"},
+        {"A='" BASE64_LINE "\nxQ=='\n", "<A=" BASE64_LINE "\nxQ==>"},
+        {"A=\nConnectionStringForTest=\n", "<A=><ConnectionStringForTest=>"},
         {"\xef\xbb\xbf"
          "A=1\r\nB=2 \t\r\n",
          "<A=1><B=2>"},
@@ -89,6 +99,10 @@ static void test_refused(void **state)
     } rows[] = {
         {"A=1\nB", "f:2: a line", "NAME=VALUE"},
         {"A B=1", "f:1: a line", "NAME=VALUE"},
+        {"A=" BASE64_LINE "\nxQ3dE5fG7hI9jK1lM3nO5g==\n", "f:2: this line", "quotes"},
+        {"A=" BASE64_LINE "Ab1/Ab1/Ab1/\r\nxQ4=\r\n", "f:2: this line", "quotes"},
+        {"A=" BASE64_LINE "\nAQ==", "f:2: this line", "quotes"},
+        {"A=\nxQ3dE5fG7hI9jK1lM3nO5g==", "f:2: this line", "quotes"},
         {"\xc3\x84=1", "f:1: ", "invalid environment variable name"},
         {"A=pa$word", "f:1: A: the name after a $ is not set", "single quotes"},
         {"A=pa$OUTER", "f:1: A: the name after a $ is not set", "single quotes"},
