@@ -110,6 +110,7 @@ expect_text "$out" v4
 
 step "a rollback brings the ports back"
 expect_exit 0 flyrpc rollback shop --json
+expect_text "$err" "shop stops being private"
 expect_equal "$(json_get .port_url)" "$stable"
 expect_exit 0 client tcp 127.0.0.1 "$second"
 expect_text "$out" v3

@@ -198,6 +198,18 @@ static void keep_attached(struct deploy_target *t)
     }
 }
 
+static void warn_of_publishing(const struct deploy_target *t)
+{
+    const Fly__V1__Workload *earlier = &t->processes[0].program->workload;
+
+    if (t->live != NULL && t->live->processes[0]->unpublished && !earlier->unpublished) {
+        command_say(t->command,
+                    "warning: %s stops being private, because release %u was not private; later "
+                    "deploys need --private to close its ports again",
+                    t->name, t->of.number);
+    }
+}
+
 /* Gives the process the count and size that it has now. */
 static void keep_size(struct deploy_process *p, const struct deploy_release *stored,
                       const Fly__V1__AppProcess *live)
@@ -373,6 +385,7 @@ static int restore(struct deploy_target *t, void *user)
     t->of = *to;
     if (t->processes[0].program->workload.service == NULL && !app_service_is_project(t->live)) {
         keep_attached(t);
+        warn_of_publishing(t);
     }
     if (t->previous->workload.n_volumes > 0) { /* they cannot move */
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);
