@@ -75,6 +75,8 @@ void context_fini(struct context *context)
     ignore_fini(&context->ignore);
     json_decref(context->ignore_files);
     context->ignore_files = NULL;
+    json_decref(context->withheld);
+    context->withheld = NULL;
 }
 
 static bool has_subdirectory(const struct context *context)
@@ -139,7 +141,8 @@ static long classify(const struct walk *w, const FTSENT *entry)
             return EXCLUDED;
         }
     }
-    if (c->dockerfile == NULL && strcmp(entry->fts_name, ".git") == 0) {
+    if ((c->dockerfile == NULL && strcmp(entry->fts_name, ".git") == 0) ||
+        json_object_get(c->withheld, path) != NULL) {
         return EXCLUDED;
     }
     if (!ignore_excludes(&c->ignore, path)) {

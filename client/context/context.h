@@ -19,6 +19,8 @@ struct context {
     /* context_load fills these. */
     struct ignore ignore;
     json_t *ignore_files; /* array: the names of the files that were read */
+
+    json_t *withheld; /* keys: further paths that are excluded; see site_secrets.h. May be NULL. */
 };
 
 /* Reads the first of `ignorefile`, DOCKERFILE.dockerignore, .containerignore and .dockerignore, and

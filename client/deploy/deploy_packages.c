@@ -13,6 +13,7 @@
 #include "client/deploy/deploy_side.h"
 #include "client/deploy/packages/cache.h"
 #include "client/deploy/packages/registry.h"
+#include "client/spec/site_secrets.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/auth/token.h"
 #include "proto/base/check.h"
@@ -178,6 +179,7 @@ static enum fly_status pack(struct packages *p, struct dir dir)
 
 static int release_site(struct packages *p)
 {
+    static struct context site; /* the release borrows it */
     struct fly_error error = {0};
 
     if (languages_check_site(&p->plan->app, p->cache.fresh, &error) != FLY_OK) {
@@ -185,7 +187,17 @@ static int release_site(struct packages *p)
         return EXIT_ERROR;
     }
     p->plan->input.program.workload.n_command = 0;
-    return pack(p, (struct dir){.path = p->cache.fresh}) == FLY_OK ? EXIT_DONE : EXIT_ERROR;
+    json_t *notes = json_array();
+    context_fini(&site);
+    site = (struct context){.root = p->cache.fresh};
+    site_secrets_withhold(&site, &p->plan->source.context, &p->plan->input.program.variables,
+                          notes);
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        command_say(p->command, "%s", json_string_value(json_array_get(notes, i)));
+    }
+    json_decref(notes);
+    return pack(p, (struct dir){.path = p->cache.fresh, .context = &site}) == FLY_OK ? EXIT_DONE
+                                                                                     : EXIT_ERROR;
 }
 
 /* The source with the cached packages. .npmrc may contain a token, and only the build needs it. */

@@ -480,6 +480,7 @@ void deploy_plan_finish(struct deploy_plan *plan, struct command *command, bool 
         command_usage("--sleep needs a port: no connection would wake a worker");
     }
     fill(plan);
-    deploy_source_survey(&plan->source, app, plan->options, plan->build_args, stays(app));
+    deploy_source_survey(&plan->source, app, plan->options, plan->build_args, stays(app),
+                         &plan->input.program.variables);
     say_notes(plan, command);
 }

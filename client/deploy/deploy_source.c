@@ -19,6 +19,7 @@
 #include "client/image/image.h"
 #include "client/lib/scratch.h"
 #include "client/spec/host_arch.h"
+#include "client/spec/site_secrets.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -93,6 +94,7 @@ const char *deploy_source_clone(const char *word, bool here, const char *branch)
     char name[32];
 
     (void)snprintf(name, sizeof name, "clone%.0u", clones++);
+    origin_check_password(word);
     char *to = scratch_path(name);
     char *real = here ? realpath(word, NULL) : NULL;
     char from[SCRATCH_PATH_SIZE];
@@ -421,7 +423,8 @@ static void load_context(struct deploy_source *source, const struct app *app)
 }
 
 void deploy_source_survey(struct deploy_source *source, struct app *app, const json_t *options,
-                          json_t *build_args, const char *const *without)
+                          json_t *build_args, const char *const *without,
+                          const struct variables *variables)
 {
     static char dockerfile[PATH_SIZE + APP_WORD_SIZE];
     const bool builds = app->kind == APP_BUILD;
@@ -440,6 +443,9 @@ void deploy_source_survey(struct deploy_source *source, struct app *app, const j
                                        .without = builds ? NULL : without,
                                        .untrusted = untrusted};
     load_context(source, app);
+    if (only_site) {
+        site_secrets_withhold(&source->context, &source->context, variables, app->notes);
+    }
     source->survey = context_survey(&source->context);
     json_t *warning = context_survey_warning(source->survey, builds);
     if (warning != NULL) {

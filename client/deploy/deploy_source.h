@@ -9,6 +9,7 @@
 #include "client/cli/command.h"
 #include "client/context/context.h"
 #include "client/redeploy/origin.h"
+#include "client/spec/variables.h"
 #include "proto/model/placement.h"
 #include "proto/model/workload.h"
 
@@ -51,9 +52,11 @@ void deploy_source_tell(const struct deploy_source *source,
 /* Adds the value of a --build-arg to *args, which may be NULL at first. */
 void deploy_source_take_build_arg(json_t **args, const char *text);
 /* Determines the build settings, and the files to upload or build. Adds warnings to the app's
- * notes. `without`: as in struct context. May call command_usage. */
+ * notes. `without`: as in struct context. A static site leaves out the files that supplied
+ * `variables`. May call command_usage. */
 void deploy_source_survey(struct deploy_source *source, struct app *app, const json_t *options,
-                          json_t *build_args, const char *const *without);
+                          json_t *build_args, const char *const *without,
+                          const struct variables *variables);
 /* Adds that result to the JSON of --plan, or prints it if `plan` is NULL. */
 void deploy_source_put_plan(const struct deploy_source *source, json_t *plan);
 /* Builds the app's Dockerfile for `arch`, or for the hosts if that is NULL. Returns the image's

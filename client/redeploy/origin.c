@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/command.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 
@@ -61,6 +62,22 @@ void origin_of_repository(const char *url, char out[static ORIGIN_SIZE])
         trim(text, ".git");
     }
     put(text, out);
+}
+
+void origin_check_password(const char *url)
+{
+    const char *start = skip(skip(url, "https://"), "http://");
+    const char *end = start + strcspn(start, "/?#");
+    const char *at = memchr(start, '@', (size_t)(end - start));
+    const char *host = at != NULL ? at + 1 : start;
+    const char *colon = host[0] != '[' ? memchr(host, ':', (size_t)(end - host)) : NULL;
+    const bool invalid_port = colon != NULL && colon + 1 + strspn(colon + 1, "0123456789") != end;
+
+    if (start != url && (memchr(host, '@', (size_t)(end - host)) != NULL ||
+                         (invalid_port && strchr(end, '@') != NULL))) {
+        command_usage("the user or password in the repository's URL has a reserved character: "
+                      "write @ as %%40, / as %%2F, ? as %%3F and # as %%23");
+    }
 }
 
 void origin_of_image(const char *name, char out[static ORIGIN_SIZE])

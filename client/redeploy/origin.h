@@ -11,6 +11,9 @@ enum { ORIGIN_SIZE = 256 };
 void origin_of_path(const char *real_path, char out[static ORIGIN_SIZE]);
 /* Without the scheme, credentials and ".git". */
 void origin_of_repository(const char *url, char out[static ORIGIN_SIZE]);
+/* Calls command_usage if an HTTP URL's password has a character that would end it early. git would
+ * print that password in its error. */
+void origin_check_password(const char *url);
 /* Without the tag, the digest and the default registry. */
 void origin_of_image(const char *name, char out[static ORIGIN_SIZE]);
 

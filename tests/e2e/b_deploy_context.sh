@@ -63,6 +63,47 @@ echo public >"$tmp/site/.flylightignore"
 expect_exit 64 plan "$tmp/site"
 expect_text "$err" "excludes the site's public/index.html"
 
+step "a site leaves out the files that hold secrets"
+site=$tmp/leaky
+mkdir -p "$site/certs"
+echo A=1 | tee "$site/"{index.html,prod.env,values.txt,env.js,config.php.bak} >/dev/null
+echo 'app = "leaky"' >"$site/flylight.toml"
+echo '-----BEGIN EC PRIVATE KEY-----' | tee "$site/id_ecdsa" "$site/tls.pem" "$site/howto.html" >/dev/null
+echo '-----BEGIN CERTIFICATE-----' >"$site/certs/ca.pem"
+echo '{"private_key": "-----BEGIN PRIVATE KEY-----"}' >"$site/account.json"
+expect_exit 0 plan "$site" --env-file "$site/values.txt" --json
+uploads '["certs/", "env.js", "howto.html", "index.html"]'
+expect_json '.upload.files == 4'
+expect_text "$err" "leaves out tls.pem, which has a private key; to publish the file, add '!tls.pem'"
+printf '!*\n!tls.pem\n' >"$site/.flylightignore"
+expect_exit 0 plan "$site" --json
+uploads '[".flylightignore", "certs/", "env.js", "howto.html", "index.html", "tls.pem", "values.txt"]'
+
+step "a program and a Staticfile get all files"
+expect_exit 0 plan "$site" --json -- ./server
+expect_json '.upload.files == 12'
+touch "$site/Staticfile"
+expect_exit 0 plan "$site" --json
+expect_json '.upload.files == 13'
+
+step "a value that the shell has split is refused, and not shown"
+line=$(printf 'Ab1/%.0s' {1..16})
+for first in "$line" ""; do
+    expect_exit 64 flyrpc secrets set shop "KEY=$first" hushHush0123456789abcd== --edge "tcp://127.0.0.1:$port"
+    expect_text "$err" "secret KEY: the next argument seems to belong to the value"
+    refuse_text "$err" hush
+done
+
+step "git gets no password that it would print"
+for password in a/hush a@hush 'a#hush' a@b:c/hush; do
+    expect_exit 64 plan "http://ada:$password@127.0.0.1:$port/shop.git"
+    expect_text "$err" "reserved character"
+    refuse_text "$err" hush
+done
+expect_exit 64 plan "http://ada:a%2Fhush@127.0.0.1:$port/@team/shop.git"
+expect_text "$err" "git cannot clone"
+refuse_text "$err" hush
+
 step "user@host:path is a git repository, and an image with a digest is not"
 GIT_SSH_COMMAND=false expect_exit 64 plan git@127.0.0.1:team/shop
 expect_text "$err" "git cannot clone"

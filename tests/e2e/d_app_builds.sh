@@ -31,8 +31,10 @@ step "a site's own page answers unknown paths"
 echo home | file pages/index.html
 echo about | file pages/about.html
 echo lost | file pages/404.html
+echo A=1 | file pages/prod.env
 expect_exit 0 flyrpc deploy "$apps/pages"
 says pages about about
+expect_equal "$(ask pages.localhost prod.env)" 404
 expect_equal "$(ask pages.localhost nowhere) $(cat "$out")" "404 lost"
 
 step "a project that pip installs runs its new code"
@@ -84,10 +86,12 @@ expect_exit 0 flyrpc exec shop -- sh -c "! { env; cat /data/.npmrc; grep -r toke
 step "a single-page app is built, and only its output is served"
 echo '{"name": "vite", "version": "1.0.0"}' | file spa/tool/package.json
 echo source | file spa/index.html
-echo 'mkdir web && echo built >web/index.html' | file spa/build.sh
+echo 'mkdir web && echo built | tee web/index.html web/prod.env' | file spa/build.sh
 echo '{"scripts": {"build": "sh build.sh"}, "devDependencies": {"vite": "file:tool"}}' | file spa/package.json
 expect_exit 0 flyrpc deploy "$apps/spa"
+expect_text "$err" "the site leaves out prod.env"
 says spa built
+expect_equal "$(ask spa.localhost prod.env)" 404
 says spa built orders/7
 expect_equal "$(ask spa.localhost package.json) $(ask spa.localhost missing.js)" "404 404"
 
