@@ -9,7 +9,8 @@
 #include "proto/base/check.h"
 
 /* Columns of the statistics (management.txt 9.1). */
-enum { HRSP_1XX = 39, HRSP_5XX = 43, HRSP_OTHER = 44, RTIME = 60, DCON = 81, RTIME_MAX = 92 };
+enum { HRSP_1XX = 39, HRSP_4XX = 42, HRSP_5XX = 43, HRSP_OTHER = 44, CLI_ABRT = 49 };
+enum { ACT = 19, RTIME = 60, DCON = 81, RTIME_MAX = 92 };
 /* HAProxy has at least 1,024 backends, so a few are cheaper to ask for one by one. */
 enum { SINGLE_MAX = 400 };
 
@@ -85,7 +86,12 @@ bool traffic_parse(const struct plan *plan, const char *line, struct traffic *ou
     if (end == NULL || strncmp(end, ",BACKEND,", 9) != 0 || backend >= plan->backend_count) {
         return false;
     }
+    /* HAProxy counts an abort before the response as a 4xx too, unlike an abort of a stream. */
+    const uint64_t aborts = column(line, CLI_ABRT);
+    const uint64_t rejections = column(line, HRSP_4XX);
     *out = (struct traffic){.errors = column(line, HRSP_5XX),
+                            .abandoned = aborts < rejections ? aborts : rejections,
+                            .unserved = column(line, ACT) == 0,
                             .latency_max_ms = column(line, RTIME_MAX)};
     for (int i = HRSP_1XX; i <= HRSP_OTHER; i++) {
         out->requests += column(line, i);

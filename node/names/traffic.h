@@ -20,8 +20,10 @@ struct traffic {
     char subject[FLY_SUBJECT_SIZE];
     uint64_t requests;
     uint64_t errors;
+    uint64_t abandoned; /* by the client, before the response */
     uint64_t latency_sum_ms;
     uint64_t latency_max_ms;
+    bool unserved; /* the name has no replica that takes requests */
 };
 
 typedef void traffic_fn(void *user, const struct traffic *traffic);

@@ -261,8 +261,8 @@ static json_t *url_of(const Fly__V1__AppStatus *status)
 
 static json_t *problems_of(const Fly__V1__AppHealth *health)
 {
-    static const char *const kinds[] = {"unknown", "replicas", "path",     "restarts",
-                                        "disk",    "memory",   "schedule", "stopped"};
+    static const char *const kinds[] = {"unknown", "replicas", "path",    "restarts", "disk",
+                                        "memory",  "schedule", "stopped", "flapping", "requests"};
     json_t *array = json_array();
 
     for (size_t i = 0; health != NULL && i < health->n_problems; i++) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/services/depends.h"
+#include "proto/model/cron.h"
 
 #define KIND(name) FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_##name
 #define REASON(name) FLY__V1__VM_REASON__VM_REASON_##name
@@ -34,6 +35,7 @@ static struct app_problem *add(struct judge *j, Fly__V1__AppProblemKind kind, en
     const bool describes = problem->count++ == 0 || (alerts && !problem->pb.alerts);
 
     lower(j, level);
+    problem->degrades = problem->degrades || level >= DEGRADED;
     problem->pb.alerts = problem->pb.alerts || alerts;
     return describes ? problem : NULL;
 }
@@ -175,6 +177,17 @@ static void judge_edge(struct judge *j, const Fly__V1__AppReport *report)
     }
 }
 
+static void judge_requests(struct judge *j, const Fly__V1__AppFailingRequests *failing)
+{
+    if (failing != NULL) {
+        describe(
+            add(j, KIND(REQUESTS), DEGRADED, true), "flyrpc logs", j->app->name,
+            "%llu of the last %llu requests through edge %.63s got a 5xx status or no response",
+            (unsigned long long)failing->failed, (unsigned long long)failing->requests,
+            failing->edge);
+    }
+}
+
 static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
 {
     const Fly__V1__Vm *vm = r->vm;
@@ -185,6 +198,10 @@ static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
         describe(add(j, KIND(RESTARTS), DEGRADED, true), "flyrpc logs", vm->id,
                  "%s keeps restarting: replica %s has restarted %u times", r->process, vm->id,
                  vm->restarts);
+    } else if (r->flapping && !app_vm_exited(vm)) {
+        describe(add(j, KIND(FLAPPING), DEGRADED, true), "flyrpc logs", vm->id,
+                 "%s keeps failing its health check and recovering, in replica %s", r->process,
+                 vm->id);
     }
     if (vm->reason == REASON(DISK) && app_vm_state(vm) == APP_REPLICA_HEALTHY) {
         describe(add(j, KIND(DISK), WARNING, true), "flyrpc exec", vm->id,
@@ -198,6 +215,14 @@ static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
 }
 
 /* --- schedules and stopped services --- */
+
+static bool is_stuck(const Fly__V1__AppSchedule *schedule, uint32_t running_s, int64_t wall_ms)
+{
+    struct cron cron;
+
+    return running_s >= APP_RUN_LIMIT_S && cron_parse(schedule->times, &cron) &&
+           cron_next(&cron, wall_ms - (int64_t)running_s * 1000) <= wall_ms;
+}
 
 static void judge_schedule(struct judge *j, const Fly__V1__AppSchedule *schedule)
 {
@@ -213,6 +238,10 @@ static void judge_schedule(struct judge *j, const Fly__V1__AppSchedule *schedule
     }
     if (found == NULL) {
         j->out->pb.knows_schedules = false;
+    } else if (is_stuck(schedule, found->running_s, j->v->wall_ms)) {
+        describe(add(j, KIND(SCHEDULE), WARNING, true), "to end the run: flyrpc restart",
+                 j->app->name, "a run of the schedule %s has not ended after %u hours",
+                 schedule->name, found->running_s / 3600);
     } else if (found->failed_job[0] != '\0') {
         describe(add(j, KIND(SCHEDULE), WARNING, !found->interrupted),
                  "fix the command; to run it again now: flyrpc work retry", found->failed_job,
@@ -255,6 +284,7 @@ static void judge_release(struct judge *j, const enum app_replica_state *states)
     }
     for (size_t i = 0; i < v->report_count && j->status->desired > 0; i++) {
         judge_edge(j, v->reports[i]);
+        judge_requests(j, v->reports[i]->failing);
     }
     for (size_t i = 0; i < release->n_schedules && j->status->processes[0]->desired > 0; i++) {
         judge_schedule(j, release->schedules[i]);
@@ -278,10 +308,21 @@ static void list_problems(struct app_health *out)
     }
 }
 
+/* The first problem that is more than a warning, or else the first. NULL: there is none. */
+static const Fly__V1__AppProblem *main_problem(const struct app_health *out)
+{
+    for (size_t i = 0; i < APP_PROBLEMS_MAX; i++) {
+        if (out->problems[i].degrades) {
+            return &out->problems[i].pb;
+        }
+    }
+    return out->pb.n_problems > 0 ? out->pointers[0] : NULL;
+}
+
 static void correct_state(const struct judge *j)
 {
     Fly__V1__AppStatus *status = j->status;
-    const Fly__V1__AppProblem *first = j->out->pb.n_problems > 0 ? j->out->pointers[0] : NULL;
+    const Fly__V1__AppProblem *first = main_problem(j->out);
 
     if (first != NULL && (status->cause[0] == '\0' || first->kind == KIND(REPLICAS))) {
         status->cause = first->text;

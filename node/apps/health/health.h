@@ -12,13 +12,15 @@ enum {
      * checks, an alert follows within a minute. */
     APP_OUTAGE_LIMIT_MS = 40000,
     APP_START_LIMIT_MS = 60000, /* for any other start, plus its start period */
-    APP_PROBLEMS_MAX = FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_STOPPED,
+    APP_RUN_LIMIT_S = 7200,     /* for a scheduled run, once the next one is due too */
+    APP_PROBLEMS_MAX = FLY__V1__APP_PROBLEM_KIND__APP_PROBLEM_REQUESTS,
     APP_PROBLEM_SIZE = 3 * APP_TEXT_SIZE,
 };
 
 struct app_problem {
     Fly__V1__AppProblem pb;
     uint32_t count; /* of the cases of this kind */
+    bool degrades;  /* it is more than a warning */
     char text[APP_PROBLEM_SIZE];
     char fix[APP_TEXT_SIZE];
 };

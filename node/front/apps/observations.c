@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/apps/health/observe.h"
+#include "node/apps/health/flaps.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 #include "proto/model/vmid.h"
@@ -18,6 +18,7 @@ struct shortage {
 struct observed_replica {
     char vm[VMID_TEXT_SIZE];
     struct restart_log log;
+    struct flap_log flaps;
 };
 
 static int64_t shortage_since(const struct observations *o, const char *process, int64_t now_ms)
@@ -38,6 +39,16 @@ static struct restart_log log_of(const struct observations *o, const char *vm)
         }
     }
     return (struct restart_log){.seen = false};
+}
+
+static struct flap_log flaps_of(const struct observations *o, const char *vm)
+{
+    for (size_t i = 0; i < o->replica_count; i++) {
+        if (strcmp(o->replicas[i].vm, vm) == 0) {
+            return o->replicas[i].flaps;
+        }
+    }
+    return (struct flap_log){.was_healthy = false};
 }
 
 void observations_note(struct observations *o, const struct app_share *share, int64_t now_ms)
@@ -68,6 +79,9 @@ void observations_note(struct observations *o, const struct app_share *share, in
         one->log = log_of(o, r->vm->id);
         restart_log_note(&one->log, r->vm, p != NULL && app_release_of(app, p) == app->current,
                          now_ms);
+        one->flaps = flaps_of(o, r->vm->id);
+        flap_log_note(&one->flaps, r->vm, p != NULL && app_release_of(app, p) == app->current,
+                      now_ms);
     }
     observations_fini(o);
     *o = next;
@@ -87,6 +101,8 @@ void observations_report(const struct observations *o, int64_t now_ms, struct po
     for (size_t i = 0; i < report->n_replicas; i++) {
         const struct restart_log log = log_of(o, report->replicas[i]->vm->id);
         restart_log_report(&log, now_ms, report->replicas[i]);
+        const struct flap_log flaps = flaps_of(o, report->replicas[i]->vm->id);
+        report->replicas[i]->flapping = flap_log_is_flapping(&flaps, now_ms);
     }
 }
 

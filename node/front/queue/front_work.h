@@ -27,5 +27,8 @@ int64_t front_work_deadline(const struct front_work *w);
 /* Answers everything that is left. */
 void front_work_abandon(struct front_work *w);
 bool front_work_idle(const struct front_work *w);
+/* The age of the oldest run of this [cron] entry that this node waits for; 0: there is none. */
+int64_t front_work_run_age_ms(const struct front_work *w, const char *queue, const char *entry,
+                              int64_t now_ms);
 
 #endif

@@ -219,6 +219,20 @@ bool work_cron_look(struct front_work *w, uint32_t slice, struct owner *owner, s
     return asked;
 }
 
+int64_t front_work_run_age_ms(const struct front_work *w, const char *queue, const char *entry,
+                              int64_t now_ms)
+{
+    int64_t first_ms = now_ms;
+
+    for (struct fly_list *at = w->crons.next; at != &w->crons; at = at->next) {
+        const struct cron_job *j = FLY_CONTAINER(at, struct cron_job, link);
+        if (j->vm != 0 && strcmp(j->queue, queue) == 0 && strcmp(j->entry, entry) == 0) {
+            first_ms = j->began_ms < first_ms ? j->began_ms : first_ms;
+        }
+    }
+    return now_ms - first_ms;
+}
+
 /* --- the host's side --- */
 
 static void on_served(void *user, uint64_t ticket, uint32_t code, const char *fault)

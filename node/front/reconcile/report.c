@@ -4,11 +4,15 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
+#include "node/apps/health/requests.h"
 #include "node/front/apps/app_ports.h"
 #include "node/front/apps/schedule_runs.h"
+#include "node/front/apps/schedules.h"
+#include "node/front/queue/front_work.h"
 #include "node/front/reconcile/describe.h"
 #include "node/front/reconcile/local.h"
 #include "node/front/reconcile/progress.h"
+#include "node/front/usage/usage.h"
 #include "proto/base/clock.h"
 
 enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
@@ -162,6 +166,33 @@ static void add_blocked(const struct builder *b, Fly__V1__AppReport *report)
     free(all);
 }
 
+static void add_failing_requests(const struct builder *b, const Fly__V1__AppRelease *release,
+                                 Fly__V1__AppReport *report)
+{
+    const struct request_log *log = usage_requests(b->r->f, report->name, report->owner);
+
+    if (log != NULL && release != NULL && request_log_is_failing(log, release->number, b->now_ms)) {
+        report->failing = pool_message(b->pool, &fly__v1__app_failing_requests__descriptor);
+        report->failing->edge = pool_text(b->pool, b->r->f->config.node_name);
+        report->failing->requests = log->requests;
+        report->failing->failed = log->failed;
+    }
+}
+
+static void add_run_ages(const struct builder *b, Fly__V1__AppReport *report)
+{
+    char queue[APP_QUEUE_SIZE];
+
+    if (report->n_schedules == 0 || !schedules_queue(report->owner, report->name, queue)) {
+        return;
+    }
+    for (size_t i = 0; i < report->n_schedules; i++) {
+        Fly__V1__AppScheduleReport *one = report->schedules[i];
+        one->running_s =
+            (uint32_t)(front_work_run_age_ms(b->r->f->work, queue, one->name, b->now_ms) / 1000);
+    }
+}
+
 static void add_health(const struct builder *b, const struct app_entry *entry,
                        Fly__V1__AppReport *report)
 {
@@ -178,6 +209,8 @@ static void add_health(const struct builder *b, const struct app_entry *entry,
             schedule_runs_report(slice_work(owner_state(owner)), r->led[i].tag, b->pool, report);
         }
     }
+    add_run_ages(b, report);
+    add_failing_requests(b, release, report);
     add_blocked(b, report);
 }
 

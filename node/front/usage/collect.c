@@ -63,6 +63,17 @@ static void add(const struct front *f, const char *name, const char *owner,
 
 static void add_requests(void *user, const struct traffic *t)
 {
+    const Fly__V1__App *record = apps_find(user, t->subject, t->name);
+
+    if (record != NULL && record->current != NULL) {
+        request_log_note(&app_of(user, t->name, t->subject)->requests,
+                         &(struct request_sample){.requests = t->requests,
+                                                  .errors = t->errors,
+                                                  .abandoned = t->abandoned,
+                                                  .unserved = t->unserved,
+                                                  .release = record->current->number},
+                         fly_clock_boot_ms());
+    }
     add(user, t->name, t->subject,
         &(struct series_values){.of = {[SERIES_REQUESTS] = t->requests,
                                        [SERIES_ERRORS] = t->errors,

@@ -1,4 +1,8 @@
-/* export - this node's part of each app's metrics for Prometheus, which sums over the nodes. */
+/* export - this node's part of each app's metrics: for Prometheus, which sums over the nodes, and
+ * for the app's health. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "node/front/core/prometheus.h"
 #include "node/front/usage/parts.h"
 #include "node/front/usage/usage.h"
@@ -28,6 +32,27 @@ static const struct {
     {"flynode_app_connections_total", SERIES_CONNECTIONS, true, 1,
      "Connections to the app's stable and published TCP ports on this edge."},
 };
+
+static int compare_app(const void *wanted, const void *item)
+{
+    const char *const *key = (const char *const *)wanted;
+    const struct usage_app *app = item;
+    const int order = strcmp(key[0], app->key.name);
+
+    return order != 0 ? order : strcmp(key[1], app->key.owner);
+}
+
+const struct request_log *usage_requests(const struct front *f, const char *name, const char *owner)
+{
+    const struct usage *u = f->usage;
+    const char *const key[] = {name, owner};
+    const struct usage_app *app =
+        u != NULL && u->app_count > 0
+            ? bsearch((const void *)key, u->apps, u->app_count, sizeof *app, compare_app)
+            : NULL;
+
+    return app != NULL ? &app->requests : NULL;
+}
 
 void usage_export(const struct front *f, FILE *out)
 {

@@ -2,6 +2,7 @@
 #ifndef FLY_NODE_FRONT_USAGE_PARTS_H
 #define FLY_NODE_FRONT_USAGE_PARTS_H
 
+#include "node/apps/health/requests.h"
 #include "node/front/core/front_parts.h"
 #include "node/front/core/front_timers.h"
 #include "node/front/usage/store.h"
@@ -12,6 +13,7 @@ struct usage_app {
     struct series_values last;
     struct series_values total; /* since the node started */
     uint64_t volume_bytes;
+    struct request_log requests;
 };
 
 struct usage_vm {

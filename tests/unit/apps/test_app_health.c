@@ -1,6 +1,7 @@
 /* The health of an app: time limits, what edges and hosts observe, and restart loops. */
 #include "node/apps/decide/status.h"
-#include "node/apps/health/observe.h"
+#include "node/apps/health/flaps.h"
+#include "node/apps/health/requests.h"
 #include "tests/unit/apps/fixture.h"
 
 #define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name
@@ -212,6 +213,168 @@ static void test_restart_loops(void **state)
     }
 }
 
+static void test_flapping(void **state)
+{
+    static const struct {
+        const char *what;
+        int64_t failures_s[5]; /* each lasts for 15 s; 0 ends the list */
+        int64_t now_s;
+        bool counts;
+        bool flapping;
+    } rows[] = {
+        {"a failure every 30 s", {30, 60, 90}, 119, true, true},
+        {"it has been healthy for much longer since", {30, 60, 90}, 145, true, false},
+        {"two failures", {30, 90}, 110, true, false},
+        {"rare failures", {400, 800, 1200}, 1220, true, false},
+        {"during a rollout", {30, 60, 90}, 119, false, false},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        Fly__V1__Vm up = FLY__V1__VM__INIT;
+        struct flap_log log = {.was_healthy = false};
+        up.state = STATE(STARTED);
+        Fly__V1__Vm down = up;
+        up.healthy = true;
+        down.reason = REASON(UNHEALTHY);
+        flap_log_note(&log, &up, rows[i].counts, 1);
+        for (const int64_t *at = rows[i].failures_s; *at != 0; at++) {
+            flap_log_note(&log, &down, rows[i].counts, *at * 1000);
+            flap_log_note(&log, &down, rows[i].counts, *at * 1000 + 5000);
+            flap_log_note(&log, &up, rows[i].counts, *at * 1000 + 15000);
+        }
+        if (flap_log_is_flapping(&log, rows[i].now_s * 1000) != rows[i].flapping) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+static void test_failing_requests(void **state)
+{
+    /* A letter is 10 s with ten requests: g, all good; e, all errors; h, half errors; f, a few
+     * errors; a, all abandoned; c, most cancelled; u, no replica. '.' has no requests, and neither
+     * has '-', which lasts for 5 min. '!' is a new release. */
+    static const struct {
+        const char *what;
+        const char *samples;
+        bool failing;
+    } rows[] = {
+        {"a minute of errors", "eeeeee", true},
+        {"less than a minute", "ggeeeee", false},
+        {"one of two replicas fails", "hhhhhh", true},
+        {"a few errors", "ffffffffff", false},
+        {"errors in a third of the time", "eggeggeggeggeggegg", false},
+        {"errors most of the time", "eegeegee", true},
+        {"few visitors", "e-e-e-e-e-e-", true},
+        {"a program that hangs", "aaaaaa", true},
+        {"clients that cancel", "cccccccc", false},
+        {"an outage has its own report", "uuuuuuuue", false},
+        {"one success is no recovery", "eeeeeeg", true},
+        {"a recovery", "eeeeeeg..", false},
+        {"one error after a recovery", "eeeeeeggge", false},
+        {"no more visitors", "eeeeee---", false},
+        {"a new release without visitors", "eeeeee!", false},
+        {"the old release's last errors", "eeeeee!e", false},
+        {"a new release that works", "eeeeee!ege", false},
+        {"a new release that fails too", "eeeeee!ee", true},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct request_log log = {.confirmed = false};
+        uint32_t release = 1;
+        int64_t now_ms = 0;
+        for (const char *c = rows[i].samples; *c != '\0'; c++) {
+            const struct request_sample sample = {.requests = 10,
+                                                  .errors = *c == 'e' || *c == 'u' ? 10
+                                                            : *c == 'h'            ? 5
+                                                            : *c == 'f'            ? 4
+                                                                                   : 0,
+                                                  .abandoned = *c == 'a'   ? 10
+                                                               : *c == 'c' ? 9
+                                                                           : 0,
+                                                  .unserved = *c == 'u',
+                                                  .release = release};
+            now_ms += *c == '-' ? 300000 : 10000;
+            release += *c == '!';
+            if (strchr(".-!", *c) == NULL) {
+                request_log_note(&log, &sample, now_ms);
+            }
+        }
+        if (request_log_is_failing(&log, release, now_ms) != rows[i].failing) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
+static void test_healthy_replicas_that_fail_visitors(void **state)
+{
+    Fly__V1__AppFailingRequests failing = FLY__V1__APP_FAILING_REQUESTS__INIT;
+    Fly__V1__AppReport edge = FLY__V1__APP_REPORT__INIT;
+    const Fly__V1__AppReport *reports[] = {&edge};
+
+    (void)state;
+    reset();
+    deploy();
+    x.replicas[0].flapping = true;
+    expect_health("flapping", "degraded", "degraded", "keeps failing its health check", true);
+    x.replicas[0].flapping = false;
+    x.view.reports = reports;
+    x.view.report_count = 1;
+    failing.edge = TEXT("gate");
+    failing.requests = 9;
+    failing.failed = 7;
+    edge.failing = &failing;
+    expect_health("errors", "degraded", "degraded", "7 of the last 9 requests through edge gate",
+                  true);
+    x.vms[0].reason = REASON(CHILD_MEMORY);
+    expect_health("a warning does not hide them", "degraded", "degraded", "7 of the last 9", true);
+    x.app->stopped = true;
+    x.vms[0].state = STATE(STOPPED);
+    expect_health("a stopped app", "stopped", "idle", NULL, false);
+}
+
+static void test_scheduled_runs_that_do_not_end(void **state)
+{
+    static const struct {
+        const char *what;
+        const char *times;
+        uint32_t running_s;
+        bool stuck;
+    } rows[] = {
+        {"a slow hourly run", "0 * * * *", 7199, false},
+        {"a stuck hourly run", "0 * * * *", 7200, true},
+        {"a slow daily run", "0 0 * * *", 86399, false},
+        {"a stuck daily run", "0 0 * * *", 86400, true},
+    };
+    Fly__V1__AppSchedule schedule = FLY__V1__APP_SCHEDULE__INIT;
+    Fly__V1__AppSchedule *schedules[] = {&schedule};
+    Fly__V1__AppScheduleReport run = FLY__V1__APP_SCHEDULE_REPORT__INIT;
+    Fly__V1__AppScheduleReport *runs[] = {&run};
+    Fly__V1__AppReport leader = FLY__V1__APP_REPORT__INIT;
+    const Fly__V1__AppReport *reports[] = {&leader};
+
+    (void)state;
+    reset();
+    deploy();
+    schedule.name = run.name = TEXT("clean");
+    x.app->current->schedules = schedules;
+    x.app->current->n_schedules = 1;
+    leader.schedules = runs;
+    leader.n_schedules = 1;
+    x.view.reports = reports;
+    x.view.report_count = 1;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        schedule.times = TEXT(rows[i].times);
+        run.running_s = rows[i].running_s;
+        x.view.wall_ms = (INT64_C(20000) * 86400 + run.running_s) * 1000; /* it began at midnight */
+        expect_health(rows[i].what, "running", rows[i].stuck ? "warning" : "healthy",
+                      rows[i].stuck ? "clean has not ended" : NULL, true);
+    }
+    x.app->current->schedules = NULL;
+    x.app->current->n_schedules = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +384,10 @@ int main(void)
         cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
         cmocka_unit_test(test_services_that_exit_or_are_stopped),
         cmocka_unit_test(test_restart_loops),
+        cmocka_unit_test(test_flapping),
+        cmocka_unit_test(test_failing_requests),
+        cmocka_unit_test(test_healthy_replicas_that_fail_visitors),
+        cmocka_unit_test(test_scheduled_runs_that_do_not_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
