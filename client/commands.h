@@ -82,6 +82,7 @@ COMMAND("context", command_context, "Manage the clusters that you are signed in 
 COMMAND("invite", command_invite, "Create a one-time invite code for a user", "ada")
 COMMAND("token", command_token, "Manage access tokens", NULL)
 COMMAND("join-token", command_join_token, "Manage the tokens that let new nodes join", NULL)
+COMMAND("audience", command_audience, "Limit the automatic ports of apps to the LAN", NULL)
 COMMAND("keys", command_keys, "Show, share or rotate the cluster's keys", NULL)
 
 HEADING("Other:")

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "fly/v1/apps.pb-c.h"
 #include "proto/base/status.h"
 #include "proto/model/placement.h"
 #include "proto/model/ports/published.h"
@@ -70,7 +71,8 @@ struct app {
     uint32_t sleep_ms;
     bool protects; /* `protect` is true; at most one of these two is set */
     bool declines_protection;
-    char kill_timeout[32]; /* as fly.toml has them */
+    Fly__V1__AppPublic public_ports; /* the key `public` */
+    char kill_timeout[32];           /* as fly.toml has them */
     char kill_signal[32];
     const char *command;         /* input: the command after --, as shell text; NULL: none */
     char process[FLY_NAME_SIZE]; /* a declared process with that command, other than the web one */

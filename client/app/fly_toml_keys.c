@@ -27,6 +27,7 @@ const struct app_rule fly_toml_rules[] = {
     {"restart*", UNSUPPORTED, "always", "a replica that exits is always restarted"},
     {"*.kill_signal", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.kill_timeout", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
+    {"*.public", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*.protect", UNSUPPORTED, NULL, "this key takes effect only above the first table"},
     {"*sleep", UNSUPPORTED, NULL,
      "this key takes effect once: in the first service, or else above the first table"},

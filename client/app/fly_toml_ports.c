@@ -154,6 +154,22 @@ enum fly_status fly_toml_take_ports(const struct app_file *file, json_t *service
     return status;
 }
 
+static enum fly_status take_public(const struct app_file *file, json_t *root)
+{
+    const unsigned line = toml_line(&file->toml, root, "public");
+    const bool stated = json_object_get(root, "public") != NULL;
+    bool wanted = false;
+    const enum fly_status status = take_switch(file, root, "public", &wanted);
+
+    if (stated) {
+        file->app->public_ports =
+            wanted ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON : FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+    }
+    return status == FLY_OK && wanted && file->app->unpublished
+               ? app_refuse(file, line, "a private app cannot be public")
+               : status;
+}
+
 enum fly_status fly_toml_take_publishing(const struct app_file *file)
 {
     json_t *root = file->toml.root;
@@ -166,6 +182,7 @@ enum fly_status fly_toml_take_publishing(const struct app_file *file)
     char number[32];
 
     status = status == FLY_OK ? take_switch(file, root, "http2", &file->app->http2) : status;
+    status = status == FLY_OK ? take_public(file, root) : status;
     if (status == FLY_OK && file->app->unpublished && json_array_size(list) > 0) {
         status = app_refuse(file, line, "a private app cannot publish ports");
     }

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "client/apps/app_address.h"
+#include "client/apps/app_audience.h"
 #include "client/apps/app_list.h"
 #include "client/apps/app_outage.h"
 #include "client/cli/print.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/output/shape_app.h"
+#include "client/lib/output/shape_audience.h"
 #include "client/lib/output/text.h"
 #include "client/spec/vm_sleep.h"
 #include "proto/base/check.h"
@@ -270,6 +272,12 @@ void app_put_details(struct command *command, const Fly__V1__AppStatus *status)
         command_put_line("address", "none: the app is private");
     }
     app_put_addresses(command, status, address);
+    json_t *audiences = shape_audiences(status, shape_app_release(app));
+    app_put_audiences(audiences);
+    json_decref(audiences);
+    if (app->public_ports) {
+        command_put_line("public", "yes: the cluster does not limit its automatic ports");
+    }
     if (app->n_history > 0 && app->history[0]->kind == FLY__V1__APP_EVENT_KIND__APP_EVENT_FAILED &&
         app->history[0]->warning[0] != '\0') {
         command_put_line("warning", app->history[0]->warning);

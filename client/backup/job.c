@@ -151,6 +151,7 @@ const Fly__V1__ListAppsReply *backup_list_apps(struct backup_job *job)
         for (size_t i = 0; i < page->n_apps; i++) {
             BACKUP_APPEND(job, all, apps, page->apps[i]);
         }
+        all->lan_only = page->lan_only;
         request.after = page->next;
     } while (request.after[0] != '\0');
     return all;

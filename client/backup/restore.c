@@ -203,11 +203,26 @@ static bool has_volumes(const Fly__V1__App *app)
     return false;
 }
 
+static bool is_whole(const Fly__V1__StartBackupRequest *q)
+{
+    return q->app[0] == '\0' && q->volume[0] == '\0';
+}
+
+/* It precedes the apps, which must not start with a wider audience. */
+static bool restore_limit(const struct restoring *r)
+{
+    Fly__V1__SetRequest set = FLY__V1__SET_REQUEST__INIT;
+
+    set.automatic_ports = backup_text(r->job, "lan");
+    return !is_whole(r->job->request) || !restore_lacks_limit(r) ||
+           backup_call(r->job, &rpc_edge_set, &set.base) != NULL;
+}
+
 /* Apps with volumes go first, because other apps usually depend on them. */
 static void apply_plan(struct restoring *r)
 {
     const Fly__V1__StartBackupRequest *q = r->job->request;
-    const bool whole = q->app[0] == '\0' && q->volume[0] == '\0';
+    const bool whole = is_whole(q);
 
     if (whole) {
         restore_regions(r);
@@ -257,6 +272,16 @@ bool backup_restore(struct backup_job *job)
     if (!restore_plan(&r)) {
         return false;
     }
+    for (size_t i = 0; i < r.plan.n_apps; i++) {
+        restore_keep_audience(&r, r.plan.apps[i]);
+    }
+    if (restore_lacks_limit(&r)) {
+        restore_note(
+            &r, is_whole(q)
+                    ? "the restore limits automatic ports to the LAN, as the backup's cluster did"
+                    : "the backup's cluster limited automatic ports to the LAN, but this cluster "
+                      "does not: see `flyrpc audience`");
+    }
     describe_plan(&r);
     restore_summarise(&r);
     const json_t *existing = json_object_get(job->result, "existing");
@@ -272,7 +297,7 @@ bool backup_restore(struct backup_job *job)
                            count > 1 ? backup_text(job, " and %zu more exist", count - 1)
                                      : " exists");
     }
-    if (!verify_plan(&r) || !cancel_rollouts(&r)) {
+    if (!verify_plan(&r) || !restore_limit(&r) || !cancel_rollouts(&r)) {
         return false;
     }
     r.restored = json_array();

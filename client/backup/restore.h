@@ -113,6 +113,12 @@ void restore_end_holds(struct restoring *r);
  * records. Also marks the services of `saved` as stopped, or not, as they are today. */
 Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *saved,
                               const Fly__V1__App *live);
+/* Narrows the saved app's current release to the audiences of the app in the cluster. */
+void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved);
+/* Whether the backup comes from another cluster with a limit of automatic ports that this one
+ * lacks.
+ */
+bool restore_lacks_limit(const struct restoring *r);
 void restore_note_settings(struct restoring *r, const Fly__V1__App *saved,
                            const Fly__V1__App *live);
 

@@ -182,7 +182,7 @@ static Fly__V1__AppRelease *copy_release(struct copying *c)
             p->volumes[k] = rename_volume(c, p->volumes[k], p->name, "");
         }
         p->n_publish = p->n_links = p->n_refused_by = 0;
-        p->host_bound = false;
+        p->host_bound = p->host_network = false;
         if (p->service != NULL) {
             isolate_service(c, p->service);
         }
@@ -214,6 +214,9 @@ static Fly__V1__App *copy_record(struct copying *c)
     }
     if (c->app->follow != NULL) {
         leave_out(c, "the followed branch");
+    }
+    if (c->app->public_ports) {
+        leave_out(c, "--public");
     }
     if (c->app->protection != NULL) {
         leave_out(c, "protection");
@@ -290,6 +293,7 @@ bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved)
     Fly__V1__StartBackupRequest *request = backup_alloc(job, sizeof *request);
 
     (void)json_object_set_new(job->result, "left_out", json_array());
+    restore_keep_audience(r, saved);
     *copy = *saved;
     if (!copy_workloads(&c, saved, copy)) {
         return false;
@@ -299,6 +303,8 @@ bool restore_make_copy(struct restoring *r, const Fly__V1__SavedApp *saved)
         return false;
     }
     m->time_ms = r->manifest->time_ms;
+    m->cluster = r->manifest->cluster;
+    m->lan_only = r->manifest->lan_only;
     m->problems = r->manifest->problems;
     m->n_problems = r->manifest->n_problems;
     BACKUP_APPEND(job, m, apps, copy);

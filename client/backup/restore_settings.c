@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "client/redeploy/narrowing.h"
+#include "client/redeploy/publishing.h"
+#include "client/redeploy/record.h"
 
 /* For an app that was destroyed after the backup. A history that does not reach back to the backup
  * cannot tell, and counts as a change. */
@@ -49,6 +52,8 @@ Fly__V1__App restore_settings(const struct restoring *r, const Fly__V1__App *sav
 
     settings.stopped = live->current != NULL ? was_stopped_by_user(r, live) : saved->stopped;
     settings.port = saved->port;
+    settings.public_ports =
+        live->current != NULL ? live->public_ports : saved->public_ports && live->generation == 0;
     settings.protection = saved->protection;
     settings.collaborators = access->collaborators;
     settings.n_collaborators = access->n_collaborators;
@@ -91,6 +96,12 @@ void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const
                                     "restored release",
                                     saved->name));
     }
+    if (saved->public_ports && !settings.public_ports) {
+        restore_note(r, backup_text(job,
+                                    "app %s does not become public again: `flyrpc apps set %s "
+                                    "--public` does that",
+                                    saved->name, saved->name));
+    }
     if (settings.stopped) {
         restore_note(r, backup_text(job, "app %s stays stopped", saved->name));
     }
@@ -100,4 +111,52 @@ void restore_note_settings(struct restoring *r, const Fly__V1__App *saved, const
                                         saved->current->processes[i]->name));
         }
     }
+}
+
+/* --- audiences --- */
+
+/* The digest changes too, or a deploy of the original files would find nothing to do. */
+static void adopt_narrowed(Fly__V1__AppProcess *p, Fly__V1__Workload *w)
+{
+    p->digest[0] = w->release->digest[0] = p->digest[0] == '0' ? '1' : '0';
+    p->web = p->web && w->port != 0;
+    p->probe = p->probe && p->web;
+    publishing_describe(w, p);
+    for (size_t i = 0; w->unpublished && w->service == NULL && i < w->n_env; i++) {
+        if (strcmp(w->env[i]->name, RECORD_VARIABLE) == 0) {
+            w->env[i]->value = narrowing_private_record(w->env[i]->value);
+        }
+    }
+}
+
+void restore_keep_audience(struct restoring *r, const Fly__V1__SavedApp *saved)
+{
+    const Fly__V1__App *live = restore_find_app(r, saved->record->owner, saved->record->name);
+    const Fly__V1__AppRelease *release = saved->record->current;
+    json_t *notes = json_array();
+
+    for (size_t i = 0; live != NULL && i < saved->n_workloads; i++) {
+        Fly__V1__Workload *w = backup_unpack(r->job, &fly__v1__workload__descriptor,
+                                             saved->workloads[i].data, saved->workloads[i].len);
+        const bool current = w != NULL && w->release != NULL &&
+                             w->release->number == release->number && w->release->digest[0] != '\0';
+        for (size_t k = 0; current && k < release->n_processes; k++) {
+            if (strcmp(release->processes[k]->digest, w->release->digest) == 0 &&
+                narrowing_apply(live->current, w, k == 0, notes)) {
+                adopt_narrowed(release->processes[k], w);
+                saved->workloads[i] = backup_pack(r->job, &w->base);
+            }
+        }
+    }
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        restore_note(r, backup_text(r->job, "app %s: %s", saved->record->name,
+                                    json_string_value(json_array_get(notes, i))));
+    }
+    json_decref(notes);
+}
+
+bool restore_lacks_limit(const struct restoring *r)
+{
+    return r->manifest->lan_only && !r->apps->lan_only &&
+           strcmp(r->manifest->cluster, r->job->order->cluster) != 0;
 }

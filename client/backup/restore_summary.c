@@ -35,6 +35,7 @@ static json_t *compare(struct restoring *r, const Fly__V1__SavedApp *saved,
     settings.standbys = live->standbys;
     settings.n_standbys = live->n_standbys;
     summary_describe(after, &settings, saved->record->current);
+    after->lan_only = r->apps->lan_only;
     take_workloads(r->job, saved, after);
     app_snapshot_read(before, &r->job->command->session);
     json_t *summary = app_snapshot_compare(before, after);

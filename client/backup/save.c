@@ -110,6 +110,7 @@ static bool store(struct saving *s)
     s->apps = backup_list_apps(job);
     s->hosts = s->apps != NULL ? backup_list_hosts(job) : NULL;
     s->manifest->format = BACKUP_FORMAT;
+    s->manifest->lan_only = s->apps != NULL && s->apps->lan_only;
     s->manifest->time_ms = session_wall_ms(&job->command->session);
     if (s->hosts == NULL || !read_previous(s) || !save_settings(s) || !save_apps(s) ||
         !save_queues(s) || !save_volumes(s)) {

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/cli/summary_print.h"
 #include "client/compose/compose.h"
@@ -234,7 +235,9 @@ static json_t *summarise_plan(struct deploy *d)
     deploy_inherit_variables(&d->inherit);
     (void)fly_copy_string(t->of.region, sizeof t->of.region, d->plan.input.region);
     deploy_take_failover(d);
+    deploy_choose_public(d, d->plan.app.public_ports);
     json_t *summary = deploy_target_summarise_plan(t, deploy_processes_complete, &d->plan);
+    deploy_plan_audiences(d, summary);
     shape_summary_extend(summary, t->ignored);
     return summary;
 }
@@ -261,6 +264,7 @@ static int show_plan(struct deploy *d)
                                             : "gets a volume");
     }
     deploy_plan_put(&d->plan, &d->command, summary);
+    app_put_audiences(d->command.json ? NULL : json_object_get(summary, "audiences"));
     if (!d->command.json && d->target.live != NULL) {
         summary_put(summary);
     }
@@ -359,6 +363,7 @@ static void make_release(struct deploy *d, bool migrates)
     }
     deploy_choose_failover(d);
     deploy_choose_protection(d, plan->app.protects, plan->app.declines_protection);
+    deploy_choose_public(d, plan->app.public_ports);
     t->build = deploy_packages_may(plan, &d->command) ? build : NULL;
     t->user = d;
     t->installs = app_has_steps(&plan->app) && t->build == NULL;

@@ -4,8 +4,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_audience.h"
+#include "client/lib/output/shape_audience.h"
 #include "client/redeploy/publishing.h"
 #include "client/redeploy/record.h"
+#include "proto/auth/token_chain.h"
+#include "proto/auth/token_claims.h"
 #include "proto/base/check.h"
 #include "proto/base/time.h"
 #include "proto/model/failover.h"
@@ -26,6 +30,7 @@ enum {
     KEY_PUBLISH,
     KEY_UNPUBLISH,
     KEY_PRIVATE,
+    KEY_PUBLIC,
     KEY_HTTP2,
     KEY_SINGLE_HOST,
     KEY_DOWNTIME,
@@ -36,7 +41,7 @@ enum {
     KEY_PULL,
 };
 
-#define UNSET_OPTIONS RECORD_OPTIONS ", compose, file, env-file, profile"
+#define UNSET_OPTIONS RECORD_OPTIONS ", public, compose, file, env-file, profile"
 
 static const char doc[] =
     "Deploys a directory (default: .), Compose project, git repository or image.\v"
@@ -101,7 +106,8 @@ static void take_unset(struct deploy *d, const char *value)
     (void)word_list_next(&value, word);
     do {
         const bool for_compose = strcmp(word, "file") == 0 || strcmp(word, "env-file") == 0 ||
-                                 strcmp(word, "profile") == 0 || strcmp(word, "command") == 0;
+                                 strcmp(word, "profile") == 0 || strcmp(word, "command") == 0 ||
+                                 strcmp(word, "public") == 0;
         if (!for_compose && d->single_program_option == NULL) {
             d->single_program_option = "this --unset";
         }
@@ -148,6 +154,8 @@ static void take_option(struct deploy *d, int key, const char *value)
         publishing_take(d->plan.options, key == KEY_PUBLISH ? "publish" : "unpublish", value);
     } else if (key == KEY_PRIVATE || key == KEY_HTTP2) {
         record_set(d->plan.options, key == KEY_PRIVATE ? "private" : "http2", NULL);
+    } else if (key == KEY_PUBLIC) {
+        d->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
     } else if (key == KEY_BUILD_ARG) {
         deploy_source_take_build_arg(&d->plan.build_args, value);
     } else if (key == KEY_BUILD_TARGET) {
@@ -204,6 +212,9 @@ static const struct argp_option *options(void)
         {"unpublish", KEY_UNPUBLISH, "PORT[/udp]", 0, "Remove a published port from the app", 0},
         {"private", KEY_PRIVATE, NULL, 0, "Publish no name and no port; only links reach the app",
          0},
+        {"public", KEY_PUBLIC, NULL, 0,
+         "Keep the automatic ports open to everyone, even if the cluster limits them to the LAN",
+         0},
         {"http2", KEY_HTTP2, NULL, 0, "The program expects HTTP/2 without TLS, as gRPC servers do",
          0},
         {"build-arg", KEY_BUILD_ARG, "NAME[=VALUE]", 0,
@@ -233,7 +244,8 @@ static void take(int key, const char *value, void *user)
 {
     static const char for_projects[] =
         " plan file profile env-file force-recreate name region arch secret unset build-arg branch "
-        "pull follow isolated untrusted-source detach failover allow-downtime allow-single-host ";
+        "pull follow isolated untrusted-source detach failover allow-downtime allow-single-host "
+        "public ";
     static char refused[64];
     const struct argp_option *option = options();
     struct deploy *d = user;
@@ -259,6 +271,11 @@ static void refuse_conflicts(const struct deploy *d)
     json_t *value = NULL;
 
     publishing_check(given);
+    if (d->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON &&
+        (json_object_get(given, "private") != NULL ||
+         json_object_get(d->inherit.unset, "public") != NULL)) {
+        command_usage("--public cannot be combined with --private or --unset public");
+    }
     once = once || json_object_get(given, "unpublish") != NULL;
     if (d->follows && d->command.word_count != 1) {
         command_usage("--follow requires a git repository: flyrpc deploy --follow main https://…");
@@ -319,4 +336,82 @@ void deploy_options_parse(struct deploy *d, int argc, char **argv)
         d->single_program_option = "a command after --";
     }
     refuse_conflicts(d);
+    if (json_object_del(d->inherit.unset, "public") == 0) {
+        d->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+    }
+}
+
+/* --- audiences --- */
+
+static bool is_collaborator(const struct deploy *d)
+{
+    struct token_claims claims;
+
+    return d->target.live != NULL && token_claims_peek(d->command.settings.token, &claims) &&
+           (claims.scopes & TOKEN_SCOPE_ADMIN) == 0 && strcmp(claims.subject, d->target.owner) != 0;
+}
+
+void deploy_choose_public(struct deploy *d, Fly__V1__AppPublic of_file)
+{
+    struct deploy_target *t = &d->target;
+    const Fly__V1__Workload *w = &t->processes[0].program->workload;
+    const bool given = d->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    const bool is_public = t->view.app != NULL && t->view.app->public_ports;
+
+    t->public_ports = given ? d->public_ports : of_file;
+    const bool opens = t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+    if (w->unpublished && w->service == NULL) {
+        if (opens && given) {
+            command_usage("--public: the app is private; add --unset private, or remove `private` "
+                          "from its configuration file");
+        } else if (opens) {
+            command_say(&d->command, "public is true, but has no effect: the app is private");
+        }
+        t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+    } else if (opens && !given && !is_public && is_collaborator(d)) {
+        command_say(&d->command, "public is true, but only %s or an admin can make %s public",
+                    t->owner, t->name);
+        t->public_ports = FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+    } else if (is_public && t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+        command_say(&d->command, "keeping --public");
+    }
+}
+
+/* A plan does not read an image, so it assumes that a program other than a worker has a port. */
+static bool plans_address(const struct deploy *d)
+{
+    const Fly__V1__Workload *w = &d->target.processes[0].program->workload;
+
+    return !w->unpublished &&
+           (w->service != NULL
+                ? w->port != 0
+                : w->port != 0 ||
+                      (!d->plan.app.worker && json_object_get(d->plan.options, "worker") == NULL));
+}
+
+void deploy_plan_audiences(const struct deploy *d, json_t *summary)
+{
+    const struct deploy_target *t = &d->target;
+    const Fly__V1__AppAddress *address = t->view.status != NULL ? t->view.status->address : NULL;
+    struct entrance automatic = {.kind = ENTRANCE_STABLE_PORT,
+                                 .lan_only = app_is_lan_only(t->view.status),
+                                 .is_public = deploy_target_is_public(t)};
+    json_t *list = json_array();
+
+    if (plans_address(d)) {
+        shape_audience_add_names(list, address);
+        shape_audience_add(list, automatic, NULL, NULL);
+        automatic.kind = ENTRANCE_HOST_PORT;
+        shape_audience_add(list, automatic, NULL, t->processes[0].name);
+    }
+    for (size_t i = 0; i < t->process_count; i++) {
+        const Fly__V1__Workload *w = &t->processes[i].program->workload;
+        shape_audience_add_published(list, w->publish, w->n_publish, t->processes[i].name);
+        if (w->container != NULL && w->container->host_network) {
+            shape_audience_add(list, (struct entrance){.kind = ENTRANCE_HOST_NETWORK}, NULL,
+                               t->processes[i].name);
+        }
+    }
+    (void)json_object_set_new(summary, "public", json_boolean(automatic.is_public));
+    (void)json_object_set_new(summary, "audiences", list);
 }

@@ -15,6 +15,7 @@ struct deploy {
     bool names_app;                    /* --name was given */
     bool follows;
     bool detaches;
+    Fly__V1__AppPublic public_ports; /* --public or --unset public */
     bool failover_given;
     Fly__V1__AppFailover failover;
     uint32_t failover_s;
@@ -26,6 +27,10 @@ struct deploy {
 
 /* Initializes `d`, which is zero, and begins its command. May call command_usage. */
 void deploy_options_parse(struct deploy *d, int argc, char **argv);
+/* Applies --public, or else the `public` of the app's file. */
+void deploy_choose_public(struct deploy *d, Fly__V1__AppPublic of_file);
+/* Adds the members `public` and `audiences` to a plan's summary, for which the app was read. */
+void deploy_plan_audiences(const struct deploy *d, json_t *summary);
 
 /* deploy.c */
 /* Not an exit code: the app is of the other kind, a Compose project or not, and nothing changed. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/apps/app_address.h"
+#include "client/apps/app_audience.h"
 #include "client/cli/print.h"
 #include "client/cli/summary_print.h"
 #include "client/command/vm/launch_wait.h"
@@ -294,6 +295,7 @@ void deploy_report_done(struct deploy_target *t, const Fly__V1__AppStatus *now, 
     const Fly__V1__AppStatus *named = wait_for_name(t->command, now, &later);
     app_address(t->command, named, address);
     app_say_address_warnings(t->command, named);
+    app_say_audience(t->command, named);
     if (t->command->json) {
         put_json(t, named, number, address, started, ended);
         app_view_fini(&later);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_audience.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/deploy_report.h"
 #include "client/deploy/deploy_spec.h"
@@ -25,6 +26,9 @@ static Fly__V1__ChangeAppRequest new_request(struct deploy_target *t, Fly__V1__A
     request.owner = t->owner;
     request.change = change;
     request.revision = t->view.app->revision;
+    if (deploy_target_is_public(t) != (t->view.app->public_ports != 0)) {
+        request.public_ports = t->public_ports;
+    }
     if (t->service != NULL && app_service_is_project(t->live)) {
         request.services = (char **)(uintptr_t)&t->service;
         request.n_services = 1;
@@ -151,11 +155,12 @@ static int scale(struct deploy_target *t)
         leave_out_resting(t, &request);
     }
     /* With nothing to do, the cluster only confirms the revision, and adds no event. */
-    request.dry_run = request.n_counts == 0 && request.revision != 0 && !t->view.app->unmanaged &&
-                      !has_completed_service(t) && t->view.status->settled &&
-                      t->view.status->n_unreachable == 0 &&
-                      (strcmp(t->view.status->state, "running") == 0 ||
-                       strcmp(t->view.status->state, "sleeping") == 0);
+    request.dry_run =
+        request.n_counts == 0 && request.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP &&
+        request.revision != 0 && !t->view.app->unmanaged && !has_completed_service(t) &&
+        t->view.status->settled && t->view.status->n_unreachable == 0 &&
+        (strcmp(t->view.status->state, "running") == 0 ||
+         strcmp(t->view.status->state, "sleeping") == 0);
     databases_find(t->command, request.n_counts > 0 ? t->view.status : NULL, &databases);
     int code = watch_merges(t);
     code = code == EXIT_DONE ? submit(t, &request, &reply, &refused, NULL) : code;
@@ -163,7 +168,8 @@ static int scale(struct deploy_target *t)
         deploy_report_done(t, t->view.status, t->live->number);
     } else if (code == EXIT_DONE) {
         Fly__V1__App *app = ((const Fly__V1__ChangeAppReply *)reply.message)->app;
-        t->summary = persistent_hold(shape_summary_of_records(t->view.app, app));
+        t->summary = persistent_hold(
+            shape_summary_in_cluster(t->view.app, app, app_is_lan_only(t->view.status)));
         deploy_report_summary(t);
         databases_warn(t->command, &databases, t->live, app->current, t->summary);
         code = deploy_watch_scale(t, app);
@@ -329,7 +335,9 @@ static bool is_live(struct deploy_target *t)
 
 int deploy_rollout_run(struct deploy_target *t)
 {
-    const int fitted = deploy_volumes_fit(t);
+    const bool opens = deploy_target_is_public(t) && !t->view.app->public_ports;
+    const int known = opens ? app_audience_require(t->command, "--public") : EXIT_DONE;
+    const int fitted = known == EXIT_DONE ? deploy_volumes_fit(t) : known;
 
     if (fitted != EXIT_DONE) {
         return fitted;

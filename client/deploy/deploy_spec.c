@@ -239,6 +239,7 @@ static void describe_service(Fly__V1__AppProcess *out, const Fly__V1__Workload *
 
     out->service = w->service;
     out->host_bound = deploy_spec_is_host_bound(w);
+    out->host_network = w->container != NULL && w->container->host_network;
     if (check != NULL) {
         const uint64_t ms = check->start_period_ms + (uint64_t)check->interval_ms *
                                                          (check->retries != 0 ? check->retries : 3);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/lib/app_groups.h"
 #include "client/lib/app_snapshot.h"
@@ -306,6 +307,13 @@ const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, con
     return NULL;
 }
 
+bool deploy_target_is_public(const struct deploy_target *t)
+{
+    return t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP
+               ? t->view.app != NULL && t->view.app->public_ports
+               : t->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON;
+}
+
 /* --- summaries --- */
 
 struct merges_target deploy_target_merges(const struct deploy_target *t)
@@ -347,6 +355,8 @@ static struct summary_app *describe_wanted(const struct deploy_target *t,
     app->failover = t->failover;
     app->failover_s = t->failover_s;
     app->wants_protection = t->protection != NULL;
+    app->is_public = deploy_target_is_public(t);
+    app->lan_only = app_is_lan_only(t->view.status);
     for (; app->count < t->process_count; app->count++) {
         const struct deploy_process *p = &t->processes[app->count];
         app->processes[app->count] = (struct summary_process){

@@ -74,6 +74,7 @@ struct deploy_target {
     uint32_t failover_s;
     /* Turned on after the deploy, unless the app has it; NULL: it stays as it is. */
     const Fly__V1__AppProtection *protection;
+    Fly__V1__AppPublic public_ports;
     char what[64];       /* for the history: "secrets changed" */
     bool record_changes; /* the kept options need a release, even if no service changes */
     bool secrets_change; /* two hosts must store the release before it starts */
@@ -147,6 +148,8 @@ int deploy_target_read_secrets(struct deploy_target *t, struct service_secrets *
                                struct secrets_process live[static DEPLOY_PROCESSES_MAX]);
 /* A process of the live release; NULL: it has none of this name. */
 const Fly__V1__AppProcess *deploy_target_live(const struct deploy_target *t, const char *name);
+/* Whether the app is public after the change. */
+bool deploy_target_is_public(const struct deploy_target *t);
 
 /* The wanted release, for merges.h. */
 struct merges_target deploy_target_merges(const struct deploy_target *t);

@@ -250,8 +250,9 @@ static void check_own_extension(const struct stack *stack)
     }
     json_object_foreach(settings, name, value)
     {
-        if (strcmp(name, "protect") != 0) {
-            stack_refuse(STACK_KEY(stack, "x-flylight", name), "unknown key: only protect exists");
+        if (strcmp(name, "protect") != 0 && strcmp(name, "public") != 0) {
+            stack_refuse(STACK_KEY(stack, "x-flylight", name),
+                         "unknown key: only protect and public exist");
         } else if (!json_is_boolean(value)) {
             stack_refuse(STACK_KEY(stack, "x-flylight", name), "must be true or false");
         }

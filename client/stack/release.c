@@ -5,6 +5,7 @@
 #include "client/lib/output/shape_summary.h"
 #include "client/redeploy/record.h"
 #include "client/stack/secrets.h"
+#include "client/stack/summary.h"
 #include "client/stack/values.h"
 #include "proto/base/check.h"
 
@@ -134,6 +135,7 @@ int release_make(const struct stack *stack, struct deploy *d, const json_t *sele
     deploy_choose_failover(d);
     const json_t *protect = stack_get(STACK_KEY(stack, "x-flylight", "protect"));
     deploy_choose_protection(d, json_is_true(protect), json_is_false(protect));
+    deploy_choose_public(d, stack_public(stack));
     shape_summary_extend(t->ignored, stack->ignored);
     return EXIT_DONE;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "client/apps/app_audience.h"
 #include "client/cli/arguments.h"
 #include "client/cli/summary_print.h"
 #include "client/deploy/deploy_rollout.h"
@@ -183,6 +184,7 @@ static void show_plan(struct job *job)
     secrets_mask(&job->stack);
     d->command.json = json;
     stack_plan_put(&job->stack, &d->command, d->plan.input.region, d->plan.kept, summary);
+    app_put_audiences(json ? NULL : json_object_get(summary, "audiences"));
     if (!json && d->target.live != NULL) {
         summary_put(summary);
     }

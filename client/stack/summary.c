@@ -77,6 +77,15 @@ static void foresee_merges(const struct stack *stack, const struct deploy_target
     json_decref(seen);
 }
 
+Fly__V1__AppPublic stack_public(const struct stack *stack)
+{
+    const json_t *value = stack_get(STACK_KEY(stack, "x-flylight", "public"));
+
+    return json_is_true(value)    ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
+           : json_is_false(value) ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
+                                  : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
+}
+
 json_t *stack_summarise(struct stack *stack, struct deploy *d)
 {
     struct deploy_target *t = &d->target;
@@ -90,7 +99,9 @@ json_t *stack_summarise(struct stack *stack, struct deploy *d)
         t->processes[i] = stack->services[i].process;
     }
     deploy_take_failover(d);
+    deploy_choose_public(d, stack_public(stack));
     json_t *summary = deploy_target_summarise_plan(t, outline, stack);
+    deploy_plan_audiences(d, summary);
     shape_summary_extend(summary, stack->ignored);
     foresee_merges(stack, t, summary);
     return summary;

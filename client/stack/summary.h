@@ -8,5 +8,7 @@
 /* For a plan, after secrets_choose: a summary (client/lib/output/shape_summary.h), which the caller
  * owns. It gives the services their secrets. */
 json_t *stack_summarise(struct stack *stack, struct deploy *d);
+/* What x-flylight.public asks for. */
+Fly__V1__AppPublic stack_public(const struct stack *stack);
 
 #endif

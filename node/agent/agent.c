@@ -111,6 +111,8 @@ static void answer(struct agent *a, const struct job *job)
         standbys_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_TRASH) {
         trash_answer(a, &job->upload, job->ticket);
+    } else if (job->question == AGENT_LAN_LIMIT) {
+        lan_limit_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_STAGE) {
         stage_answer(a, job->upload.bytes, job->ticket);
     } else if (job->question == AGENT_FOLDER_GET) {

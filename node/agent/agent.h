@@ -81,9 +81,12 @@ enum agent_question {
     AGENT_USAGE,
     AGENT_STANDBY, /* `bytes`: a packed fly.v1.StandbyOrder */
     AGENT_TRASH,   /* `bytes`: a packed fly.v1.TrashQuestion; answers in pages, as AGENT_VOLUMES */
+    /* `bytes`: the new LAN_LIMIT_FILE; none: it is removed. The answer has the 64-bit ids of the
+     * VMs whose keepers are too old to obey it. */
+    AGENT_LAN_LIMIT,
 };
 enum {
-    AGENT_QUESTION_LAST = AGENT_TRASH,
+    AGENT_QUESTION_LAST = AGENT_LAN_LIMIT,
     AGENT_USAGE_MAX = 3072, /* VMs in one question */
     /* Of a question or an answer: a workload with its variables, and the fields around them. */
     AGENT_BYTES_MAX = WORKLOAD_BYTES_MAX + ENV_SEALED_MAX + 2048,

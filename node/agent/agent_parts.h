@@ -60,7 +60,8 @@ struct vm_file {
     uint32_t turn;
     uint32_t restarts; /* of earlier keepers in this turn */
     uint16_t host_port;
-    uint32_t ids; /* 0: there is no file */
+    bool obeys_lan_limit; /* the file is from 0.14.0 or later, and so is its keeper */
+    uint32_t ids;         /* 0: there is no file */
     bool once;
     bool remove;
     uint32_t ttl_s;
@@ -391,6 +392,11 @@ void volumes_answer(struct agent *a, enum agent_question question, const struct 
 void trash_start(struct agent *a);
 /* Restores that are in progress go on. */
 void trash_stop(struct agent *a);
+/* lan_limit.c: AGENT_LAN_LIMIT. */
+void lan_limit_answer(struct agent *a, struct fly_bytes text, uint64_t ticket);
+/* Whether the host has the limit, and the VM's keeper is too old to obey it. */
+bool lan_limit_needs_new_keeper(const struct local *l);
+
 /* AGENT_TRASH. The first `about->offset` is 0; an answer with `comes` has the next in `have`. */
 void trash_answer(struct agent *a, const struct agent_upload *about, uint64_t ticket);
 /* Appends the workloads that entries keep. False: some may be missing. */

@@ -255,6 +255,7 @@ static enum fly_status write_file(struct local *l, const struct folder *dir,
         return fly_error_wrap(error, "the host does not allow the host access");
     }
     l->file.turn = step->vm.turn;
+    l->file.obeys_lan_limit = true;
     l->file.restarts = step->seen.restarts;
     l->file.remove = workload->remove != 0;
     l->file.ttl_s = workload->ttl_s;
@@ -443,7 +444,11 @@ void local_obey(struct agent *a, const struct agent_step *step)
         command(l, "stop", "turn", step->vm.turn);
         return;
     case AGENT_RESTART:
-        command(l, "restart", "turn", step->vm.turn);
+        if (lan_limit_needs_new_keeper(l)) { /* the core starts one when this one has ended */
+            command(l, "end", "turn", 0);
+        } else {
+            command(l, "restart", "turn", step->vm.turn);
+        }
         return;
     case AGENT_END:
         command(l, "end", "turn", 0);

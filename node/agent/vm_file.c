@@ -162,6 +162,9 @@ char *vm_file_encode(const struct agent_config *config, const char *dir, const s
         (void)snprintf(folder, sizeof folder, "%s/folders/%s", dir, digest);
         (void)json_object_set_new(all, "folder", json_string(folder));
     }
+    (void)json_object_set_new(all, "app",
+                              w->release != NULL ? json_sprintf("%s/%s", w->owner, w->release->app)
+                                                 : json_string(""));
     service_file_add(all, w);
     char *text = json_dumps(all, JSON_INDENT(1));
     json_decref(all);
@@ -187,6 +190,7 @@ void vm_file_decode(const char *text, struct vm_file *out)
         *out = (struct vm_file){.turn = (uint32_t)turn,
                                 .restarts = (uint32_t)restarts,
                                 .host_port = (uint16_t)port,
+                                .obeys_lan_limit = json_object_get(all, "app") != NULL,
                                 .ids = (uint32_t)ids,
                                 .once = strcmp(restart, "no") == 0,
                                 .remove = remove != 0,

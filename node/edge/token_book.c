@@ -58,7 +58,8 @@ static bool printable(const char *text)
 bool token_note_ok(const struct token_note *note)
 {
     bool value = note->value[0] != '\0' && printable(note->value);
-    const bool sets = note->kind == TOKEN_NOTE_QUOTA || note->kind == TOKEN_NOTE_REGION;
+    const bool sets = note->kind == TOKEN_NOTE_QUOTA || note->kind == TOKEN_NOTE_REGION ||
+                      note->kind == TOKEN_NOTE_AUDIENCE;
 
     if (sets ? note->set_ms <= 0 || note->revoked_ms != 0 || note->setting_size > TOKEN_SETTING_MAX
              : note->set_ms != 0 || note->setting_size != 0) {
@@ -68,6 +69,7 @@ bool token_note_ok(const struct token_note *note)
     case TOKEN_NOTE_QUOTA:
         return fly_name_ok(note->value);
     case TOKEN_NOTE_REGION:
+    case TOKEN_NOTE_AUDIENCE:
         return value;
     case TOKEN_NOTE_ID:
         return value && (note->subject[0] == '\0' || fly_name_ok(note->subject));

@@ -2,7 +2,8 @@
  * token_book - what a cluster knows of its users' tokens: those that a node made, and what was
  * revoked: a token by its id, or all tokens that a subject has, or that a key signed, until then.
  *
- * What admins set for all nodes travels with them: subjects' quotas, and regions.
+ * What admins set for all nodes travels with them: quotas, regions, and who reaches automatic
+ * ports.
  *
  * Every node has a copy. Copies are put together in any order, any number of times, and become
  * equal: of a note the later times win (a join semilattice). A note is forgotten when no token that
@@ -27,11 +28,12 @@ enum {
 
 /* Values equal fly.v1.TokenNoteKind. */
 enum token_note_kind {
-    TOKEN_NOTE_ID = 1,      /* a jti */
-    TOKEN_NOTE_SUBJECT = 2, /* all of a subject */
-    TOKEN_NOTE_KEY = 3,     /* all that an issuer's key signed: k4.pid.… */
-    TOKEN_NOTE_QUOTA = 4,   /* a setting for a subject */
-    TOKEN_NOTE_REGION = 5,  /* one about a region */
+    TOKEN_NOTE_ID = 1,         /* a jti */
+    TOKEN_NOTE_SUBJECT = 2,    /* all of a subject */
+    TOKEN_NOTE_KEY = 3,        /* all that an issuer's key signed: k4.pid.… */
+    TOKEN_NOTE_QUOTA = 4,      /* a setting for a subject */
+    TOKEN_NOTE_REGION = 5,     /* one about a region */
+    TOKEN_NOTE_AUDIENCE = 395, /* who reaches the automatic ports of apps */
 };
 
 struct token_note {

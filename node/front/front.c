@@ -10,6 +10,7 @@
 #include "node/front/admin/front_uses.h"
 #include "node/front/apps/app_access.h"
 #include "node/front/apps/front_failover.h"
+#include "node/front/apps/host_ports.h"
 #include "node/front/apps/release_fetch.h"
 #include "node/front/auth/auth.h"
 #include "node/front/auth/key_holder.h"
@@ -119,6 +120,8 @@ struct front *front_create(const struct front_config *config)
     f->parts = &front_together_parts;
     f->sharing = &app_sharing;
     f->config.gate.book = front_tokens_create(f);
+    front_settings_load(f);
+    host_ports_create(f);
     front_cordons_create(f);
     f->steps = steps_create();
     if (config->state != NULL && config->tag != 0) {
@@ -179,6 +182,7 @@ void front_destroy(struct front *f)
     front_timers_flush(f);
     FLY_CHECK(front_idle(f));
     open_calls_destroy(f->open_calls);
+    host_ports_destroy(f);
     usage_destroy(f);
     history_store_destroy(f->history);
     watch_batches_destroy(f->batches);
@@ -271,6 +275,7 @@ void front_turn(struct front *f, struct owner_now now)
     backups_turn(f, now);
     notify_turn(f, now);
     front_settings_turn(f);
+    host_ports_turn(f, now.boot_ms);
     front_cordons_turn(f, now);
     front_figures_turn(f, now);
     front_launch_turn(f, now);

@@ -424,6 +424,7 @@ static bool open_parts(struct keeper *k)
     output_init(&k->output);
     volume_mounts_init(&k->root.volumes, &k->loop, &k->children, &k->output, &k->life);
     k->relay = (struct relay){.loop = &k->loop, .dial = dial_in, .output = &k->output};
+    k->relay.app = vm->app;
     relay_init(&k->relay, files - kept_for_links);
     k->drain = (struct drain){.relay = &k->relay, .inside = &k->run.inside, .done = on_drained};
     k->links = (struct links){.vm = vm,

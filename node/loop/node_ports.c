@@ -1,4 +1,5 @@
 /* node_ports - sets up the listeners for the ports of apps. */
+#include "node/front/admin/front_settings.h"
 #include "node/front/apps/apps.h"
 #include "node/loop/node_parts.h"
 
@@ -8,7 +9,8 @@ struct app_source node_app_source(const struct node *n)
                                .count = apps_count,
                                .at = apps_at,
                                .find = apps_find,
-                               .version = apps_version};
+                               .version = apps_version,
+                               .lan_only = front_lan_only};
 }
 
 void node_make_ports(struct node *n, const struct config_names *names)
@@ -22,6 +24,7 @@ void node_make_ports(struct node *n, const struct config_names *names)
                                   .node = n->name,
                                   .address = n->run != NULL ? n->run->advertise : "127.0.0.1",
                                   .loopback = n->run == NULL || n->run->rpc.loopback,
+                                  .lan_networks = n->config->lan_networks,
                                   .stable = names->on,
                                   .proxy_ports = {names->on ? names->address.port : 0,
                                                   names->tls ? names->tls_address.port : 0,

@@ -16,6 +16,7 @@ struct app_source {
     const Fly__V1__App *(*at)(const struct front *f, size_t index);
     const Fly__V1__App *(*find)(const struct front *f, const char *owner, const char *name);
     uint64_t (*version)(const struct front *f);
+    bool (*lan_only)(const struct front *f); /* front_lan_only */
 };
 
 #endif

@@ -242,6 +242,22 @@ static size_t seek_app(const struct domain_proxy *d, const char *app)
     return low;
 }
 
+void domain_proxy_each(struct domain_proxy *d, const char *app, const char *owner,
+                       void (*each)(void *user, const char *domain), void *user)
+{
+    if (d == NULL) {
+        return;
+    }
+    (void)pthread_mutex_lock(&d->mutex);
+    for (size_t i = seek_app(d, app); i < d->served_count && strcmp(d->served[i].app, app) == 0;
+         i++) {
+        if (strcmp(d->served[i].owner, owner) == 0) {
+            each(user, d->served[i].name);
+        }
+    }
+    (void)pthread_mutex_unlock(&d->mutex);
+}
+
 bool domain_proxy_url(struct domain_proxy *d, const char *app, const char *owner, char *out,
                       size_t max)
 {

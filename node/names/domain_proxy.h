@@ -59,5 +59,8 @@ void domain_proxy_format_url(const struct domain_proxy_status *status, const cha
 /* The address of the app's preferred domain. False: it has none that is ready. `d` may be NULL. */
 bool domain_proxy_url(struct domain_proxy *d, const char *app, const char *owner, char *out,
                       size_t max);
+/* Calls `each` with the domains of the app that the proxy serves. `d` may be NULL. */
+void domain_proxy_each(struct domain_proxy *d, const char *app, const char *owner,
+                       void (*each)(void *user, const char *domain), void *user);
 
 #endif

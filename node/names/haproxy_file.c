@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/keeper/net/lan_clients.h"
 #include "node/names/domain_proxy_hooks.h"
 #include "node/names/haproxy_parts.h"
 #include "proto/base/small_file.h"
@@ -243,13 +244,10 @@ static bool write_domains(const struct config_names *names, int dir)
     return end(file);
 }
 
-/* The loopback, private (RFC 1918, 4193), shared (RFC 6598) and link-local ranges, and the setting
- * lan-networks. */
+/* `setting` is lan-networks. */
 static bool write_lan_map(const char *setting, int dir)
 {
-    const char *lists[] = {"127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,"
-                           "169.254.0.0/16,::1/128,fc00::/7,fe80::/10",
-                           setting[0] != '\0' ? setting : NULL};
+    const char *lists[] = {LAN_RANGES, setting[0] != '\0' ? setting : NULL};
     FILE *file = begin(dir, "lan.map");
     char network[CONFIG_ADDRESS_TEXT_SIZE];
     bool fits = false;

@@ -400,6 +400,26 @@ void ingress_urls(const struct ingress *i, const char *name, const char *subject
     }
 }
 
+void ingress_names(const struct ingress *i, const char *name, const char *subject,
+                   void (*each)(void *user, const char *host), void *user)
+{
+    static const char *const own[] = {"localhost", "local"};
+    char host[FLY_NAME_SIZE + CONFIG_DOMAIN_SIZE];
+
+    if (i == NULL || !i->config.haproxy.names.on) {
+        return;
+    }
+    const struct config_names *names = &i->config.haproxy.names;
+    const size_t first = FLY_ARRAY_COUNT(own);
+    const size_t count = ingress_other(i, name, subject) == NULL ? first + names->domain_count : 0;
+    for (size_t k = 0; k < count; k++) {
+        (void)snprintf(host, sizeof host, "%s.%s", name,
+                       k < first ? own[k] : names->domains[k - first]);
+        each(user, host);
+    }
+    domain_proxy_each(ingress_domains(i), name, subject, each, user);
+}
+
 void ingress_find(const struct ingress *i, const struct vm *vm, struct ingress_place *out)
 {
     char address[CONFIG_ADDRESS_TEXT_SIZE];

@@ -72,5 +72,8 @@ struct ingress_urls {
 };
 void ingress_urls(const struct ingress *i, const char *name, const char *subject,
                   struct ingress_urls *out);
+/* Calls `each` with every host name and domain that this edge routes to the app. */
+void ingress_names(const struct ingress *i, const char *name, const char *subject,
+                   void (*each)(void *user, const char *host), void *user);
 
 #endif

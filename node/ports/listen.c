@@ -1,10 +1,11 @@
 /* listen - the socket of one port. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "node/keeper/net/source.h"
+#include "node/keeper/net/lan_clients.h"
 #include "node/ports/listener.h"
 
 enum { EARLY_FDS = 256 };
@@ -80,4 +81,28 @@ bool listen_is_own(struct app_claim claim)
         }
     }
     return false;
+}
+
+void listen_public_address(const struct ports_config *config, char out[static INET6_ADDRSTRLEN])
+{
+    const bool has_ipv6 = strchr(config->address, ':') != NULL;
+    struct ifaddrs *all = NULL;
+
+    out[0] = '\0';
+    if (getifaddrs(&all) != 0) {
+        return;
+    }
+    for (const struct ifaddrs *one = all; one != NULL && out[0] == '\0'; one = one->ifa_next) {
+        const int family = one->ifa_addr != NULL ? one->ifa_addr->sa_family : AF_UNSPEC;
+        union ip_address at = {.v6.sin6_family = AF_UNSPEC};
+        if (family != AF_INET && (family != AF_INET6 || !has_ipv6)) {
+            continue;
+        }
+        memcpy(&at, one->ifa_addr, family == AF_INET ? sizeof at.v4 : sizeof at.v6);
+        if (!lan_networks_contain(LAN_RANGES, &at)) {
+            (void)inet_ntop(family, family == AF_INET ? (void *)&at.v4.sin_addr : &at.v6.sin6_addr,
+                            out, INET6_ADDRSTRLEN);
+        }
+    }
+    freeifaddrs(all);
 }

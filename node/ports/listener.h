@@ -5,6 +5,8 @@
 #ifndef FLY_NODE_PORTS_LISTENER_H
 #define FLY_NODE_PORTS_LISTENER_H
 
+#include <netinet/in.h>
+
 #include "node/exec/ends.h"
 #include "node/ports/ports.h"
 #include "proto/base/list.h"
@@ -33,6 +35,8 @@ struct listener {
 int listen_bind(const struct ports_config *config, struct app_claim claim);
 /* Whether one of this process's first sockets, which it opened at its start, has the port. */
 bool listen_is_own(struct app_claim claim);
+/* One of the addresses that listen_bind covers and that is outside LAN_RANGES; "": none. */
+void listen_public_address(const struct ports_config *config, char out[static INET6_ADDRSTRLEN]);
 
 struct route {
     uint64_t vm;

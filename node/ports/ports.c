@@ -19,6 +19,7 @@ enum {
     RETRY_MS = 1000,    /* for ports that are taken, plus a millisecond for each */
     PATIENCE_MS = 5000, /* clients wait this long at most for the node to learn the replicas */
     HTTPS_PORT = 443,
+    ADDRESSES_MS = 5000, /* between two looks at the interfaces */
 };
 
 struct ports {
@@ -32,6 +33,8 @@ struct ports {
     bool stopped;
     int64_t accept_ms; /* it accepts from then on in any case */
     int64_t retry_ms;
+    char public_address[INET6_ADDRSTRLEN];
+    int64_t addresses_ms; /* when `public_address` is outdated */
 };
 
 struct ports *ports_create(const struct ports_config *config)
@@ -371,6 +374,18 @@ bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim cla
 const char *ports_host(const struct ports *p)
 {
     return p != NULL ? p->host : "";
+}
+
+const char *ports_public_address(struct ports *p)
+{
+    if (p == NULL || !p->config.stable || p->config.loopback) {
+        return "";
+    }
+    if (fly_clock_boot_ms() >= p->addresses_ms) {
+        p->addresses_ms = fly_clock_boot_ms() + ADDRESSES_MS;
+        listen_public_address(&p->config, p->public_address);
+    }
+    return p->public_address;
 }
 
 void ports_take_connections(struct ports *p,

@@ -28,12 +28,13 @@ struct ports_config {
     const struct directory *directory;
     const struct ingress *ingress; /* may be NULL */
     struct app_source apps;
-    const char *node;        /* its name */
-    const char *address;     /* its advertised address */
-    bool loopback;           /* that is a loopback address, and nothing listens elsewhere */
-    bool stable;             /* it also serves stable ports */
-    bool reserves_https;     /* the proxy opens port 443 or 7443 once a domain needs it */
-    uint16_t proxy_ports[3]; /* to name Flylight in a conflict; 0: none */
+    const char *node;         /* its name */
+    const char *address;      /* its advertised address */
+    const char *lan_networks; /* the node setting */
+    bool loopback;            /* that is a loopback address, and nothing listens elsewhere */
+    bool stable;              /* it also serves stable ports */
+    bool reserves_https;      /* the proxy opens port 443 or 7443 once a domain needs it */
+    uint16_t proxy_ports[3];  /* to name Flylight in a conflict; 0: none */
 };
 
 struct ports *ports_create(const struct ports_config *config);
@@ -61,5 +62,7 @@ void ports_take_connections(struct ports *p,
                             void *user);
 /* The address at which the stable ports are, as it stands in a URL. */
 const char *ports_host(const struct ports *p);
+/* An address of this machine outside the private ranges at which stable ports listen; "": none. */
+const char *ports_public_address(struct ports *p);
 
 #endif

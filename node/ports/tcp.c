@@ -3,12 +3,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/keeper/net/lan_clients.h"
 #include "node/keeper/net/relay.h"
 #include "node/ports/listener.h"
 #include "node/tunnel/tunnel.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
+#include "proto/model/ports/audience.h"
 
 enum { ACCEPTS_MAX = 64 /* in one turn of the loop */, TRIES_MAX = 3, PAUSE_MS = 100 };
 
@@ -65,6 +67,18 @@ static bool has_dashboard_address(int fd)
                                        : IN6_IS_ADDR_LOOPBACK(&at.v6.sin6_addr);
 }
 
+static bool stable_port_admits(const struct service *service, int fd)
+{
+    const struct app_source *apps = &service->config->apps;
+    const Fly__V1__App *app = apps->find(*apps->front, service->owner, service->name);
+    const struct entrance port = {.kind = ENTRANCE_STABLE_PORT,
+                                  .lan_only = apps->lan_only(*apps->front),
+                                  .is_public = app != NULL && app->public_ports};
+
+    return !has_dashboard_address(fd) && (audience_of(port) == AUDIENCE_EVERYONE ||
+                                          lan_has_client(fd, service->config->lan_networks));
+}
+
 static void pause_accepting(struct listener *listener)
 {
     const int64_t due_ms = fly_clock_boot_ms() + PAUSE_MS;
@@ -85,7 +99,7 @@ void tcp_accept(struct listener *listener)
             return;
         }
         if (!descriptors_spare(fd) ||
-            (listener->service.claim.stable && has_dashboard_address(fd))) {
+            (listener->service.claim.stable && !stable_port_admits(&listener->service, fd))) {
             refuse(fd);
             continue;
         }

@@ -108,9 +108,17 @@ expect_json '.health == "healthy" and .url == null'
 expect_exit 0 flyrpc exec user -- curl -sSf http://shop:8080/
 expect_text "$out" v4
 
-step "a rollback brings the ports back"
+step "a rollback keeps the app private, and so does the next deploy"
 expect_exit 0 flyrpc rollback shop --json
-expect_text "$err" "shop stops being private"
+expect_json '.private and .url == null and .port == null and .published == [] and .audiences == []'
+expect_text "$err" "stays private"
+expect_exit 0 flyrpc exec user -- curl -sSf http://shop:8080/
+expect_text "$out" v3
+expect_exit 0 deploy --name shop --plan
+expect_json .private
+
+step "--unset private brings the same stable port back"
+expect_exit 0 deploy --name shop --env TEXT=v3 --unset private --publish "$second:7000"
 expect_equal "$(json_get .port_url)" "$stable"
 expect_exit 0 client tcp 127.0.0.1 "$second"
 expect_text "$out" v3

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/apps/app_audience.h"
 #include "client/apps/app_commands.h"
 #include "client/cli/arguments.h"
 #include "client/deploy/deploy_rollout.h"
@@ -20,6 +21,8 @@ enum {
     KEY_VOLUME,
     KEY_UNMOUNT,
     KEY_PROCESS,
+    KEY_PUBLIC,
+    KEY_UNSET,
     KEY_DOWNTIME,
     KEY_DETACH,
     VALUES_MAX = 128,
@@ -40,6 +43,7 @@ static struct {
     struct values unschedule;
     struct vm_volumes volumes;
     struct values unmount;
+    Fly__V1__AppPublic public_ports;
 } set;
 
 /* A copy that lasts until the process ends. Takes over `string`. */
@@ -355,6 +359,20 @@ static void add_value(struct values *values, const char *value)
     values->list[values->count++] = value;
 }
 
+static void take_public(int key, const char *value)
+{
+    const Fly__V1__AppPublic wanted = key == KEY_PUBLIC ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
+                                                        : FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF;
+
+    if (key == KEY_UNSET && strcmp(value, "public") != 0) {
+        command_usage("--unset takes only public here: `flyrpc deploy` resets other settings");
+    }
+    if (set.public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP && set.public_ports != wanted) {
+        command_usage("--public cannot be combined with --unset public");
+    }
+    set.public_ports = wanted;
+}
+
 static void take(int key, const char *value, void *user)
 {
     (void)user;
@@ -364,6 +382,8 @@ static void take(int key, const char *value, void *user)
         add_ports(&set.unpublish, "unpublish", value);
     } else if (key == KEY_VOLUME) {
         vm_volumes_take(&set.volumes, value);
+    } else if (key == KEY_PUBLIC || key == KEY_UNSET) {
+        take_public(key, value);
     } else if (key == KEY_PROCESS) {
         set.process = value;
     } else if (key == KEY_DOWNTIME || key == KEY_DETACH) {
@@ -385,6 +405,8 @@ int apps_set_main(int argc, char **argv)
         {"unschedule", KEY_UNSCHEDULE, "NAME", 0, "Remove a schedule", 0},
         {"volume", KEY_VOLUME, "NAME:PATH[:SIZE]", 0, "Mount a volume", 0},
         {"unmount", KEY_UNMOUNT, "NAME", 0, "Unmount a volume, and keep its data", 0},
+        {"public", KEY_PUBLIC, NULL, 0, "Open the automatic ports to everyone", 0},
+        {"unset", KEY_UNSET, "public", 0, "End that; neither needs a new release", 0},
         {"process", KEY_PROCESS, "NAME", 0, "The process to change (default: the main process)", 0},
         DEPLOY_DOWNTIME_OPTION(KEY_DOWNTIME),
         DEPLOY_DETACH_OPTION(KEY_DETACH),
@@ -407,8 +429,16 @@ int apps_set_main(int argc, char **argv)
     if (set.publish.count + set.unpublish.count + set.schedule.count + set.unschedule.count +
             set.volumes.count + set.unmount.count ==
         0) {
-        command_usage("no change is given: see `flyrpc apps set --help`");
+        if (set.public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+            command_usage("no change is given: see `flyrpc apps set --help`");
+        }
+        if (set.process != NULL) {
+            command_usage("--process: an app is public as a whole");
+        }
+        return command_end(
+            &command, app_set_public(&command, command_plain(command.words[0]), set.public_ports));
     }
     deploy_target_init(&set.target, &command, command_plain(command.words[0]));
+    set.target.public_ports = set.public_ports;
     return command_end(&command, deploy_rollout_change(&set.target, apply, NULL));
 }

@@ -10,6 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "client/apps/app_audience.h"
 #include "client/apps/app_findings.h"
 #include "client/apps/app_list.h"
 #include "client/cli/command.h"
@@ -223,6 +224,17 @@ static void look_at_volumes(struct doctor *d)
     rpc_reply_fini(&reply);
 }
 
+static void look_at_audience(struct doctor *d, const Fly__V1__AppStatus *status)
+{
+    if (app_is_exposed(status)) {
+        doctor_warn(d, "audience",
+                    doctor_text(d,
+                                "the automatic ports of %.63s accept everyone at the public "
+                                "address %.63s; to limit them: flyrpc audience lan",
+                                status->app->name, status->address->public_address));
+    }
+}
+
 static void look_at_apps(struct doctor *d)
 {
     struct app_list list = {0};
@@ -246,6 +258,7 @@ static void look_at_apps(struct doctor *d)
     for (size_t i = 0; i < list.count; i++) {
         look_at_app(d, list.apps[i]);
         doctor_check_protection(d, list.apps[i]);
+        look_at_audience(d, list.apps[i]);
     }
     if (d->wrong == before) {
         doctor_put(d, "apps",

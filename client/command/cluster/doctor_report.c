@@ -37,6 +37,19 @@ void doctor_put(struct doctor *d, const char *about, const char *what, const cha
     }
 }
 
+void doctor_warn(struct doctor *d, const char *about, const char *what)
+{
+    char clean[DOCTOR_TEXT_SIZE];
+
+    FLY_CHECK(json_array_append_new(d->findings, json_pack("{s:s,s:b,s:o,s:n,s:b}", "about", about,
+                                                           "ok", true, "what", shape_text(what),
+                                                           "mend", "warning", true)) == 0);
+    if (!d->command->json) {
+        text_clean(what, clean, sizeof clean);
+        (void)printf("%-5s  %-12s  %s\n", "warn", about, clean);
+    }
+}
+
 void doctor_alert(struct doctor *d, const char *key, ...)
 {
     const json_t *last = json_array_get(d->findings, json_array_size(d->findings) - 1);

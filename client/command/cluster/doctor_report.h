@@ -22,6 +22,8 @@ __attribute__((format(printf, 2, 3))) const char *doctor_text(struct doctor *d, 
                                                               ...);
 /* Adds a finding, and prints it. `fix` NULL: the check has passed. */
 void doctor_put(struct doctor *d, const char *about, const char *what, const char *fix);
+/* Adds a finding that deserves attention, but does not change the exit code. */
+void doctor_warn(struct doctor *d, const char *about, const char *what);
 /* The last finding is also an alert with this key. */
 __attribute__((format(printf, 2, 3))) void doctor_alert(struct doctor *d, const char *key, ...);
 /* The alerts with this key or prefix could not be checked. */

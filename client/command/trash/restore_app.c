@@ -278,6 +278,10 @@ static void say_what_is_left_out(const struct revival *r)
         command_say(command, "the app no longer follows %s: deploy it with --follow again",
                     r->app->follow->url);
     }
+    if (r->app->public_ports) {
+        command_say(command, "to make the app public again, run: flyrpc apps set %s --public",
+                    r->entry->name);
+    }
     if (r->app->had_standby && r->app->protection == NULL) {
         command_say(command, "its volumes have no standby any more: see `flyrpc volume standby`");
     }

@@ -198,18 +198,6 @@ static void keep_attached(struct deploy_target *t)
     }
 }
 
-static void warn_of_publishing(const struct deploy_target *t)
-{
-    const Fly__V1__Workload *earlier = &t->processes[0].program->workload;
-
-    if (t->live != NULL && t->live->processes[0]->unpublished && !earlier->unpublished) {
-        command_say(t->command,
-                    "warning: %s stops being private, because release %u was not private; later "
-                    "deploys need --private to close its ports again",
-                    t->name, t->of.number);
-    }
-}
-
 /* Gives the process the count and size that it has now. */
 static void keep_size(struct deploy_process *p, const struct deploy_release *stored,
                       const Fly__V1__AppProcess *live)
@@ -329,6 +317,7 @@ static int restore_service(struct deploy_target *t, const char *word)
         }
         json_t *notes = persistent_hold(json_array());
         rollback_keep_in_service(t->command, p->program, now, restores_env, notes);
+        rollback_keep_audience(t, p, notes);
         deploy_spec_digest(t, p);
         if (named != NULL || strcmp(p->digest, deploy_target_live(t, p->name)->digest) != 0) {
             rollback_say(t, notes);
@@ -383,9 +372,13 @@ static int restore(struct deploy_target *t, void *user)
         return code;
     }
     t->of = *to;
+    json_t *notes = persistent_hold(json_array());
+    for (size_t i = 0; i < t->process_count; i++) {
+        rollback_keep_audience(t, &t->processes[i], notes);
+    }
+    rollback_say(t, notes);
     if (t->processes[0].program->workload.service == NULL && !app_service_is_project(t->live)) {
         keep_attached(t);
-        warn_of_publishing(t);
     }
     if (t->previous->workload.n_volumes > 0) { /* they cannot move */
         (void)fly_copy_string(t->of.region, sizeof t->of.region, now.region);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/redeploy/filled.h"
+#include "client/redeploy/narrowing.h"
 #include "client/redeploy/persistent.h"
 #include "client/redeploy/record.h"
 #include "proto/model/container/env_names.h"
@@ -13,6 +14,22 @@ void rollback_say(const struct deploy_target *t, const json_t *notes)
 {
     for (size_t i = 0; i < json_array_size(notes); i++) {
         command_say(t->command, "%s", json_string_value(json_array_get(notes, i)));
+    }
+}
+
+void rollback_keep_audience(struct deploy_target *t, struct deploy_process *p, json_t *notes)
+{
+    Fly__V1__Workload *w = &p->program->workload;
+    const Fly__V1__Variable *record = variables_get(&p->program->variables, RECORD_VARIABLE);
+
+    if (!narrowing_apply(t->live, w, p == &t->processes[0], notes) || w->service != NULL) {
+        return; /* a service's digest covers its workload */
+    }
+    deploy_release_mix(&t->of, "narrowed", strlen("narrowed"));
+    if (record != NULL && w->unpublished) {
+        Fly__V1__Variable changed = *record;
+        changed.value = narrowing_private_record(record->value);
+        variables_replace(&p->program->variables, &changed);
     }
 }
 

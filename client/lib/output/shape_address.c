@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/lib/output/shape.h"
+#include "client/lib/output/shape_audience.h"
 #include "proto/model/ports/published.h"
 
 bool shape_address_is_url(const char *url)
@@ -82,9 +83,10 @@ json_t *shape_address(const Fly__V1__AppStatus *status, const Fly__V1__AppReleas
         (void)json_array_append_new(warnings, shape_text(address->warnings[i]));
     }
     return json_pack(
-        "{s:b,s:o,s:s?,s:s?,s:o,s:o}", "private", first != NULL && first->unpublished, "port",
-        has_port ? json_integer(status->app->port) : json_null(), "port_url",
+        "{s:b,s:o,s:s?,s:s?,s:o,s:o,s:b,s:o}", "private", first != NULL && first->unpublished,
+        "port", has_port ? json_integer(status->app->port) : json_null(), "port_url",
         shape_address_port_url(status, shape_address_host(address), url, sizeof url) ? url : NULL,
         "lan_url", shape_address_is_url(address->lan_url) ? address->lan_url : NULL, "published",
-        published_of(release), "address_warnings", warnings);
+        published_of(release), "address_warnings", warnings, "public", status->app->public_ports,
+        "audiences", shape_audiences(status, release));
 }

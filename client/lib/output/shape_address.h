@@ -19,7 +19,8 @@ const char *shape_address_published_host(const char *host);
  * the stable one. False: the edge serves no such port. */
 bool shape_address_port_url(const Fly__V1__AppStatus *status, const char *host, char *out,
                             size_t max);
-/* The members private, port, port_url, lan_url, published and address_warnings of an app. */
+/* The members private, port, port_url, lan_url, published, address_warnings, public and audiences
+ * of an app. */
 json_t *shape_address(const Fly__V1__AppStatus *status, const Fly__V1__AppRelease *release);
 
 #endif

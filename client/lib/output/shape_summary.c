@@ -75,11 +75,18 @@ json_t *shape_summary(const struct summary_app *before, const struct summary_app
 
 json_t *shape_summary_of_records(const Fly__V1__App *before, const Fly__V1__App *after)
 {
+    return shape_summary_in_cluster(before, after, false);
+}
+
+json_t *shape_summary_in_cluster(const Fly__V1__App *before, const Fly__V1__App *after,
+                                 bool lan_only)
+{
     struct summary_app *sides = calloc(2, sizeof *sides);
 
     FLY_CHECK(sides != NULL);
     summary_describe(&sides[0], before, before != NULL ? before->current : NULL);
     summary_describe(&sides[1], after, after != NULL ? after->current : NULL);
+    sides[1].lan_only = lan_only;
     json_t *summary = shape_summary(&sides[0], &sides[1]);
     free(sides);
     return summary;

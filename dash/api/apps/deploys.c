@@ -123,6 +123,7 @@ static void start_deploy(struct api *api, struct http_call *call, const json_t *
     request.n_profiles = input_texts(body, "profiles", profiles);
     request.profiles = profiles;
     request.worker = json_is_true(json_object_get(body, "worker"));
+    request.public_ports = deploys_public(body);
     deploys_start(api, call, &request);
 }
 
@@ -148,6 +149,7 @@ static void deploy(struct api *api, struct http_call *call, Fly__V1__DeployActio
         {"failover", .type = INPUT_TEXT},
         {"command", .type = INPUT_TEXTS},
         {"worker", .type = INPUT_BOOLEAN},
+        {"public", .type = INPUT_BOOLEAN},
         {"compose_files", .type = INPUT_TEXTS},
         {"profiles", .type = INPUT_TEXTS},
     };
@@ -269,4 +271,13 @@ void api_set_env(struct api *api, struct http_call *call, const char *rest)
 void api_set_secrets(struct api *api, struct http_call *call, const char *rest)
 {
     set_variables(api, call, rest, true);
+}
+
+Fly__V1__AppPublic deploys_public(const json_t *body)
+{
+    const json_t *value = json_object_get(body, "public");
+
+    return json_is_true(value)    ? FLY__V1__APP_PUBLIC__APP_PUBLIC_ON
+           : json_is_false(value) ? FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF
+                                  : FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP;
 }

@@ -14,5 +14,7 @@ struct task *deploys_create_start(struct api *api, const struct http_call *call,
 /* Calls Deploys.Start, and responds like changes_started. */
 void deploys_start(struct api *api, struct http_call *call,
                    const Fly__V1__StartDeployRequest *request);
+/* What the member "public" of a request's body asks for. */
+Fly__V1__AppPublic deploys_public(const json_t *body);
 
 #endif

@@ -13,7 +13,7 @@ static void configure(struct api *api, struct http_call *call, const char *app, 
 {
     Fly__V1__StartDeployRequest request = FLY__V1__START_DEPLOY_REQUEST__INIT;
 
-    if (fly__v1__deploy_settings__get_packed_size(settings) == 0) {
+    if (fly__v1__deploy_settings__get_packed_size(settings) == 0 && !input_has(body, "public")) {
         api_refuse_input(call, "see docs/openapi.json for the API reference",
                          "the body must name at least one change");
         return;
@@ -23,6 +23,7 @@ static void configure(struct api *api, struct http_call *call, const char *app, 
     request.process = input_text(body, "process");
     request.allow_downtime = json_is_true(json_object_get(body, "allow_downtime"));
     request.settings = settings;
+    request.public_ports = deploys_public(body);
     deploys_start(api, call, &request);
 }
 
@@ -30,6 +31,7 @@ void api_set_ports(struct api *api, struct http_call *call, const char *rest)
 {
     static const struct input_field fields[] = {{"publish", .type = INPUT_TEXTS},
                                                 {"unpublish", .type = INPUT_TEXTS},
+                                                {"public", .type = INPUT_BOOLEAN},
                                                 {"process", .type = INPUT_TEXT},
                                                 {"allow_downtime", .type = INPUT_BOOLEAN}};
     json_t *body = changes_input(call, rest, fields, FLY_ARRAY_COUNT(fields));

@@ -43,7 +43,7 @@ static bool destroy(const struct change *c)
     app->generation++;
     app->destroyed_ms = c->v->wall_ms > app->destroyed_ms ? c->v->wall_ms : app->destroyed_ms + 1;
     app->last_number = 0;
-    app->stopped = app->unmanaged = false;
+    app->stopped = app->unmanaged = app->public_ports = false;
     app->follow = NULL;
     app->n_restarts = app->n_snapshots = 0;
     app->n_slots = app->n_keepers = app->n_discarded = app->n_collaborators = 0;
@@ -165,6 +165,7 @@ static const struct rule {
     [FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT] = {change_protect, false, false, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTART] = {change_restart, false, true, false},
     [FLY__V1__APP_CHANGE__APP_CHANGE_RESTORE] = {change_restoring, false, true, true},
+    [FLY__V1__APP_CHANGE__APP_CHANGE_PUBLIC] = {change_public, false, false, false},
 };
 
 static bool permits(const struct change *c, const struct rule *rule)
@@ -260,7 +261,7 @@ bool app_change(struct app_draft *d, const struct app_view *v, const Fly__V1__Ch
         adopt_now(d, v);
     }
     if (!is_ready_for(&c, rule) || !change_spares_restore(&c) || !change_spares_standbys(&c) ||
-        !rule->apply(&c)) {
+        !change_public_is_allowed(&c) || !change_public(&c) || !rule->apply(&c)) {
         return false;
     }
     change_resume_protection(&c);

@@ -102,6 +102,7 @@ void rollout_succeed(struct app_draft *d, const struct app_view *v)
 
     event->release = d->next.pb.number;
     event->summary = d->rollout.summary;
+    d->app.public_ports = d->app.public_ports || d->rollout.becomes_public;
     undo_report_success(d, v, event);
     services_hand_over(d);
     remember_absent_hosts(d, v);

@@ -10,6 +10,7 @@
 #include "proto/base/check.h"
 #include "proto/base/id.h"
 #include "proto/base/log.h"
+#include "proto/model/ports/audience.h"
 #include "proto/model/software.h"
 #include "proto/wire/validate.h"
 
@@ -48,6 +49,96 @@ bool front_quota_of(const struct front *f, const char *subject, struct slice_use
         *max = (struct slice_use){use->vms, cores * MILLICORES, use->memory_bytes};
     }
     return use != NULL;
+}
+
+/* --- the audience of automatic ports --- */
+
+#define AUDIENCE_SUBJECT "automatic-ports"
+#define LAN_ONLY_FILE "lan-only"
+
+static const struct token_note *find_audience(const struct front *f)
+{
+    const struct token_book *book = f->config.gate.book;
+
+    return token_book_settings_version(book) == 0
+               ? NULL
+               : token_book_find(book, TOKEN_NOTE_AUDIENCE, AUDIENCE_SUBJECT);
+}
+
+static void note_audience(enum audience audience, struct token_note *note)
+{
+    const char *name = audience_name(audience);
+
+    note->kind = TOKEN_NOTE_AUDIENCE;
+    (void)fly_copy_string(note->value, sizeof note->value, AUDIENCE_SUBJECT);
+    note->setting_size = (uint8_t)strlen(name);
+    memcpy(note->setting, name, note->setting_size);
+}
+
+/* A value from a later version counts as the LAN. */
+bool front_lan_only(const struct front *f)
+{
+    const struct token_note *note = find_audience(f);
+    const char *open = audience_name(AUDIENCE_EVERYONE);
+
+    if (note == NULL) {
+        return f->remembers_lan_only;
+    }
+    return note->setting_size != strlen(open) ||
+           memcmp(note->setting, open, note->setting_size) != 0;
+}
+
+Fly__V1__AudienceSetting *front_audience_tell(const struct front *f, Fly__V1__AudienceSetting *out)
+{
+    const struct token_note *note = find_audience(f);
+
+    if (note == NULL) {
+        return NULL;
+    }
+    fly__v1__audience_setting__init(out);
+    out->lan_only = front_lan_only(f);
+    out->set_ms = note->set_ms;
+    return out;
+}
+
+void front_audience_learn(struct front *f, const Fly__V1__AudienceSetting *setting)
+{
+    if (setting != NULL && setting->set_ms > 0 && setting->set_ms < INT64_MAX / 2) {
+        struct token_note note = {.set_ms = setting->set_ms, .expires_ms = INT64_MAX};
+        note_audience(setting->lan_only ? AUDIENCE_LAN : AUDIENCE_EVERYONE, &note);
+        front_tokens_learn(f, &note);
+    }
+}
+
+static const struct folder *state_directory(const struct front *f)
+{
+    const struct identity *identity = f->config.identity;
+
+    return identity != NULL && identity->folder.fd > 0 ? &identity->folder : NULL;
+}
+
+void front_settings_load(struct front *f)
+{
+    f->remembers_lan_only =
+        state_directory(f) != NULL && folder_has(state_directory(f), LAN_ONLY_FILE);
+}
+
+/* A node starts without a book that it cannot read, which must not open any port. */
+static void remember_lan_only(struct front *f)
+{
+    const struct folder *directory = state_directory(f);
+    const bool lan_only = front_lan_only(f);
+    struct fly_error error;
+
+    if (directory == NULL || lan_only == f->remembers_lan_only) {
+        return;
+    }
+    if ((lan_only ? folder_write(directory, LAN_ONLY_FILE, "", 0, &error)
+                  : folder_remove(directory, LAN_ONLY_FILE, &error)) == FLY_OK) {
+        f->remembers_lan_only = lan_only;
+    } else {
+        fly_log_warn("audience.not_stored", F_STR("error", error.text));
+    }
 }
 
 /* --- regions --- */
@@ -99,6 +190,7 @@ void front_settings_turn(struct front *f)
         return;
     }
     f->settings_taken = token_book_settings_version(book);
+    remember_lan_only(f);
     for (size_t i = 0; i < token_book_count(book); i++) {
         const struct token_note *note = token_book_at(book, i);
         const ProtobufCMessage *set =
@@ -161,15 +253,30 @@ static const char *note_region(const Fly__V1__Region *r, struct token_note *note
     return wrong;
 }
 
+static const char *note_request(const Fly__V1__SetRequest *q, struct token_note *note)
+{
+    if ((q->quota != NULL) + (q->region != NULL) + (q->automatic_ports[0] != '\0') != 1) {
+        return "the request must set either a quota or a region, or automatic_ports";
+    }
+    if (q->quota != NULL || q->region != NULL) {
+        return q->quota != NULL ? note_quota(q->quota, note) : note_region(q->region, note);
+    }
+    for (enum audience audience = AUDIENCE_LAN; audience <= AUDIENCE_EVERYONE; audience++) {
+        if (strcmp(q->automatic_ports, audience_name(audience)) == 0) {
+            note_audience(audience, note);
+            return NULL;
+        }
+    }
+    return "automatic_ports must be lan or everyone";
+}
+
 static void front_set(struct front *f, const struct front_request *in)
 {
     const Fly__V1__SetRequest *q = in->message;
     const struct gate_peer by = *in->user;
     struct token_note note = {.set_ms = front_wall_ms(f, in->now)};
-    const char *wrong = (q->quota == NULL) == (q->region == NULL)
-                            ? "the request must set either a quota or a region"
-                        : q->quota != NULL ? note_quota(q->quota, &note)
-                                           : note_region(q->region, &note);
+    const char *wrong = note_request(q, &note);
+    const bool sets_audience = note.kind == TOKEN_NOTE_AUDIENCE;
 
     if (wrong != NULL) {
         front_turn_away(in->call, FLY_INVALID_ARGUMENT, FLY__V1__REASON__REASON_INVALID_SPEC, false,
@@ -181,10 +288,13 @@ static void front_set(struct front *f, const struct front_request *in)
     if (before != NULL && before->set_ms >= note.set_ms) { /* by a clock that was ahead */
         note.set_ms = before->set_ms + 1;
     }
-    if (front_hosts_agree(f, in->call, SOFTWARE_SETTINGS) &&
+    if (front_hosts_agree(f, in->call, sets_audience ? SOFTWARE_ACCESS_ENDS : SOFTWARE_SETTINGS) &&
         front_tokens_note(f, in->call, &note, in->now)) {
-        fly_log_info(note.kind == TOKEN_NOTE_QUOTA ? "quota.set" : "region.set",
-                     F_STR("of", note.value), F_STR("by", by.subject));
+        fly_log_info(sets_audience                   ? "audience.set"
+                     : note.kind == TOKEN_NOTE_QUOTA ? "quota.set"
+                                                     : "region.set",
+                     F_STR("of", sets_audience ? q->automatic_ports : note.value),
+                     F_STR("by", by.subject));
         front_settings_turn(f);
     }
 }

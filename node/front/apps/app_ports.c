@@ -1,14 +1,19 @@
 #include "node/front/apps/app_ports.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "node/front/admin/front_settings.h"
 #include "node/front/apps/apps.h"
 #include "node/front/core/front_parts.h"
+#include "node/keeper/net/lan_clients.h"
 #include "node/ports/ports.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/audience.h"
+#include "proto/model/software.h"
 
-enum { WARNINGS_MAX = 8 };
+enum { WARNINGS_MAX = 8, NAMES_MAX = 256 };
 
 struct ports_view app_ports_view(const struct front *f, size_t more, struct pool *pool)
 {
@@ -142,4 +147,77 @@ Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App
         }
     }
     return address;
+}
+
+/* --- audiences --- */
+
+struct name_list {
+    Fly__V1__AppAddress *address;
+    struct pool *pool;
+};
+
+static void add_name(void *user, const char *name)
+{
+    const struct name_list *list = user;
+
+    if (list->address->n_names < NAMES_MAX) {
+        list->address->names[list->address->n_names++] = pool_text(list->pool, name);
+    }
+}
+
+/* `host` is as it stands in a URL. */
+static void note_if_public(Fly__V1__AppAddress *address, const char *host, struct pool *pool)
+{
+    const bool six = host[0] == '[';
+    union ip_address at = {.v6.sin6_family = six ? AF_INET6 : AF_INET};
+    char text[INET6_ADDRSTRLEN];
+
+    (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(host + six, "]"), host + six);
+    if (address->public_address[0] == '\0' &&
+        inet_pton(at.any.sa_family, text, six ? (void *)&at.v6.sin6_addr : &at.v4.sin_addr) == 1 &&
+        !lan_networks_contain(LAN_RANGES, &at)) {
+        address->public_address = pool_text(pool, text);
+    }
+}
+
+void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, struct pool *pool)
+{
+    const struct directory *d = f->config.directory;
+    const Fly__V1__App *app = status->app;
+    Fly__V1__AppAddress *address = status->address;
+    struct name_list names = {address, pool};
+    char host[64];
+
+    address->lan_only = front_lan_only(f) && front_older_than(f, SOFTWARE_ACCESS_ENDS) == NULL;
+    address->names = (char **)pool_take(pool, NAMES_MAX, sizeof(char *));
+    ingress_names(f->config.ingress, app->name, app->owner, add_name, &names);
+    if (!app_is_public(app)) {
+        return;
+    }
+    address->public_address = pool_text(pool, ports_public_address(f->config.ports));
+    for (uint32_t i = 0; i < d->member_count && address->public_address[0] == '\0'; i++) {
+        if (!d->members[i].self && (d->members[i].meta.roles & NODE_ROLE_EDGE) != 0) {
+            directory_host_text(&d->members[i], host, sizeof host);
+            note_if_public(address, host, pool);
+        }
+    }
+    for (size_t i = 0; i < status->n_replicas; i++) {
+        if (status->replicas[i]->vm->port != 0) {
+            note_if_public(address, status->replicas[i]->vm->address, pool);
+        }
+    }
+}
+
+void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *user)
+{
+    Fly__V1__AppAddress *address = status->address;
+    const bool sees_all = apps_may_change(status->app, user);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < address->n_names; i++) {
+        if (sees_all || entrance_kind_of_host(address->names[i]) == ENTRANCE_NAME) {
+            address->names[kept++] = address->names[i];
+        }
+    }
+    address->n_names = kept;
 }

@@ -9,6 +9,7 @@
 #include "node/front/core/pool.h"
 
 struct front;
+struct gate_peer;
 
 /* A view with this node's records and no conflicts. It has room for `more` further records. */
 struct ports_view app_ports_view(const struct front *f, size_t more, struct pool *pool);
@@ -30,5 +31,9 @@ void app_ports_probe(const struct front *f, const Fly__V1__AppExchangeRequest *r
 /* How clients reach the app through this edge. */
 Fly__V1__AppAddress *app_ports_address(const struct front *f, const Fly__V1__App *app,
                                        struct pool *pool);
+/* Completes status->address with the fields from which clients derive each audience. */
+void app_ports_add_audience(const struct front *f, Fly__V1__AppStatus *status, struct pool *pool);
+/* Only users who may change an app see its domains. */
+void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *user);
 
 #endif

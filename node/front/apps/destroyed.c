@@ -41,6 +41,7 @@ void destroyed_note(const struct front *f, const struct domain_set *domains,
         note->n_collaborators = before->n_collaborators;
         note->follow = before->follow;
         note->protection = before->protection;
+        note->public_ports = before->public_ports;
         for (size_t i = 0; i < before->n_standbys; i++) {
             note->had_standby = note->had_standby || before->standbys[i]->standby != 0;
         }

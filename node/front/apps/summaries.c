@@ -1,10 +1,11 @@
 #include "node/front/apps/summaries.h"
 
+#include "node/front/admin/front_settings.h"
 #include "proto/model/software.h"
 #include "proto/model/summary/stored.h"
 
-static Fly__V1__AppSummary *compare(const Fly__V1__App *before, const Fly__V1__App *after,
-                                    bool rolls_out, struct pool *pool)
+static Fly__V1__AppSummary *compare(const struct front *f, const Fly__V1__App *before,
+                                    const Fly__V1__App *after, bool rolls_out, struct pool *pool)
 {
     struct summary_app *sides = pool_take(pool, 2, sizeof *sides);
     struct summary_stored *stored = pool_take(pool, 1, sizeof *stored);
@@ -12,6 +13,8 @@ static Fly__V1__AppSummary *compare(const Fly__V1__App *before, const Fly__V1__A
     summary_describe(&sides[0], before, before != NULL ? before->current : NULL);
     summary_describe(&sides[1], after, rolls_out ? after->rollout->release : after->current);
     sides[1].stopped = sides[1].stopped && !rolls_out;
+    sides[1].is_public = sides[1].is_public || (rolls_out && after->rollout->becomes_public);
+    sides[1].lan_only = front_lan_only(f);
     summary_stored_init(stored);
     summary_compare(&sides[0], &sides[1], summary_stored_add, stored);
     return &stored->pb;
@@ -31,7 +34,7 @@ void summaries_note(const struct front *f, const Fly__V1__App *before, struct ap
     if (front_older_than(f, SOFTWARE_DATA_SAFETY) != NULL) {
         *summary = NULL;
     } else if (*summary == NULL) {
-        *summary = compare(before, &d->app, rolls_out, pool);
+        *summary = compare(f, before, &d->app, rolls_out, pool);
     }
 }
 

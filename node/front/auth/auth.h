@@ -26,6 +26,8 @@ int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms);
 /* Puts it into the book, and answers the call when the disk has it. False: refused here. */
 bool front_tokens_note(struct front *f, struct rpc_call *call, const struct token_note *note,
                        struct owner_now now);
+/* Puts in what another node has told. */
+void front_tokens_learn(struct front *f, const struct token_note *note);
 
 /* Takes over the token keys of front_config.keys. */
 void front_issuer_load(struct front *f);

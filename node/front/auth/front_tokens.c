@@ -74,6 +74,13 @@ bool front_token_made(struct front *f, const struct token_claims *claims)
     return token_note_down(f->tokens, &note);
 }
 
+void front_tokens_learn(struct front *f, const struct token_note *note)
+{
+    if (token_book_merge(f->tokens->book, note, NULL)) {
+        f->tokens->due_ms = 0;
+    }
+}
+
 /* --- when nobody was heard --- */
 
 int64_t front_tokens_unheard_ms(const struct front *f, int64_t now_ms)

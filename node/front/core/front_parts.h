@@ -122,6 +122,8 @@ struct front {
     struct fly_list quotas; /* of those who launch now */
     uint32_t quota_waiting;
     uint64_t settings_taken; /* version of the book's settings that the catalog has */
+    bool remembers_lan_only; /* the state directory says so, in case the book is lost */
+    struct host_ports *host_ports;
     struct steps *steps;
     struct usage *usage;           /* NULL: no metrics are stored */
     struct history_store *history; /* of the slice here; NULL: there is none */

@@ -26,7 +26,8 @@ _Static_assert(WORKLOAD_VARIABLES_MAX + WORKLOAD_VOLUMES_MAX + WORKLOAD_WORDS_MA
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SETTINGS                                                                                   \
     " archive_size image git_url branch env secrets volumes count cores memory_bytes port health"  \
-    " region failover command worker millicores allow_downtime compose_files profiles "
+    " region failover command worker millicores allow_downtime compose_files profiles"             \
+    " public_ports "
 
 static const struct action {
     const char *command;
@@ -48,8 +49,8 @@ static const struct action {
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_UNSET_SECRETS] = {"secrets", "unset",
                                                              " names process allow_downtime "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTART] = {"restart", NULL, ""},
-    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] = {"apps", "set",
-                                                         " settings process allow_downtime "},
+    [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_CONFIGURE] =
+        {"apps", "set", " settings process allow_downtime public_ports "},
     [FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_RESTORE_TRASH] = {"trash", "restore",
                                                              " trash_id trash_name "},
 };
@@ -100,6 +101,9 @@ static enum fly_status check_fields(const Fly__V1__StartDeployRequest *q, struct
     }
     if (q->cores != 0 && q->millicores != 0) {
         return INVALID("cores and millicores cannot be combined");
+    }
+    if ((unsigned)q->public_ports > FLY__V1__APP_PUBLIC__APP_PUBLIC_OFF) {
+        return INVALID("public_ports has an unknown value");
     }
     if (q->follow && q->allow_downtime) {
         return INVALID("follow and allow_downtime cannot be combined");
@@ -402,6 +406,11 @@ struct deploy_arguments deploy_request_arguments(const Fly__V1__StartDeployReque
     }
     if (q->allow_downtime) {
         deploy_arguments_add(&a, "--allow-downtime");
+    }
+    if (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_KEEP) {
+        deploy_arguments_add(
+            &a, "%s",
+            q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ? "--public" : "--unset=public");
     }
     add_number(&a, "memory", q->memory_bytes, "B");
     if (has_source(q)) {

@@ -67,6 +67,8 @@ static bool is_allowed(struct front *f, const struct front_request *in,
         return false;
     }
     return has_scopes(f, in, q) &&
+           (q->public_ports != FLY__V1__APP_PUBLIC__APP_PUBLIC_ON ||
+            front_hosts_agree(f, in->call, SOFTWARE_ACCESS_ENDS)) &&
            (q->change != FLY__V1__APP_CHANGE__APP_CHANGE_PROTECT ||
             front_hosts_agree(f, in->call, SOFTWARE_PROTECTION)) &&
            (q->change == FLY__V1__APP_CHANGE__APP_CHANGE_UNMANAGE || nodes_agree(f, in->call));

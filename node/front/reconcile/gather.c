@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fly/v1/app_nodes.rpc.h"
+#include "node/front/admin/front_settings.h"
 #include "node/front/core/forward.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/report.h"
@@ -86,6 +87,8 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
         target->calling = false;
         target->ended = reply->status != FLY_UNAVAILABLE;
         target->reply = reply->status == FLY_OK ? message_copy(reply->message) : NULL;
+        front_audience_learn(f, target->reply != NULL && target->peer ? target->reply->audience
+                                                                      : NULL);
         for (size_t i = 0; target->reply != NULL && target->peer && i < target->reply->n_records;
              i++) {
             const ProtobufCBinaryData record = target->reply->records[i];
@@ -101,8 +104,10 @@ static void on_reply(void *user, uint64_t context, struct rpc_reply *reply)
 static void call_others(struct reconciler *r, struct gather *g, int64_t waited_ms)
 {
     ProtobufCBinaryData record;
-    const Fly__V1__AppExchangeRequest q = request_of(g, &record);
+    Fly__V1__AudienceSetting audience;
+    Fly__V1__AppExchangeRequest q = request_of(g, &record);
 
+    q.audience = front_audience_tell(r->f, &audience);
     for (size_t i = 1; i < g->target_count; i++) {
         struct gather_target *target = &g->targets[i];
         const struct gossip_member *m = directory_member(r->f->config.directory, &target->id);

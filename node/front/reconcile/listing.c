@@ -97,5 +97,6 @@ Fly__V1__AppStatus *listing_status(struct reconciler *r, struct gather *g, const
         add_url(r, copy->replicas[i]->vm, &g->pool);
     }
     copy->address = app_ports_address(r->f, copy->app, &g->pool);
+    app_ports_add_audience(r->f, copy, &g->pool);
     return copy;
 }

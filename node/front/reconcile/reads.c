@@ -5,6 +5,8 @@
 
 #include "fly/v1/app_nodes.rpc.h"
 #include "fly/v1/apps.rpc.h"
+#include "node/front/admin/front_settings.h"
+#include "node/front/apps/app_ports.h"
 #include "node/front/apps/apps.h"
 #include "node/front/apps/summaries.h"
 #include "node/front/reconcile/decide.h"
@@ -125,6 +127,7 @@ static void exchange(struct front *f, const struct front_request *in)
                         "a call is limited to %d apps", GATHER_KEYS_MAX);
         return;
     }
+    front_audience_learn(f, q->n_records > 0 ? q->audience : NULL);
     for (size_t i = 0; i < q->n_records; i++) {
         (void)table_merge(&f->reconciler->table,
                           (struct fly_bytes){q->records[i].data, q->records[i].len});
@@ -172,6 +175,7 @@ static void on_got(struct reconciler *r, struct gather *g)
     reply.status = listing_status(r, g, q->name, owner);
     reply.may_change = apps_may_change(reply.status->app, user);
     summaries_hide(reply.status->app, user);
+    app_ports_hide_domains(reply.status, user);
     decide_name_taken(r, q->name, owner, other);
     if (!app_exists(reply.status->app) && other[0] != '\0') {
         (void)snprintf(taken, sizeof taken, "the name %s belongs to %s", q->name, other);
@@ -213,9 +217,11 @@ static void on_listed(struct reconciler *r, struct gather *g)
     for (size_t i = 0; i < g->key_count; i++) {
         all[reply.n_apps] = listing_status(r, g, g->keys[i]->name, g->keys[i]->owner);
         summaries_hide(all[reply.n_apps]->app, front_user(call));
+        app_ports_hide_domains(all[reply.n_apps], front_user(call));
         reply.n_apps += app_exists(all[reply.n_apps]->app);
     }
     reply.apps = all;
+    reply.lan_only = front_lan_only(r->f);
     reply.next = read->next;
     release(r->f, read, &reply.base, NULL);
 }

@@ -5,7 +5,9 @@
 
 #include "node/apps/adopt.h"
 #include "node/apps/health/requests.h"
+#include "node/front/admin/front_settings.h"
 #include "node/front/apps/app_ports.h"
+#include "node/front/apps/host_ports.h"
 #include "node/front/apps/schedule_runs.h"
 #include "node/front/apps/schedules.h"
 #include "node/front/queue/front_work.h"
@@ -223,6 +225,7 @@ static void add_app(struct builder *b, const char *name, const char *owner, bool
     report->name = pool_text(b->pool, name);
     report->owner = pool_text(b->pool, owner);
     add_replicas(b, report);
+    host_ports_report(b->r->f, report);
     if (entry != NULL && !app_is_unmanaged(entry->app)) {
         add_progress(b, entry, report);
     } else {
@@ -312,6 +315,7 @@ Fly__V1__AppExchangeReply *report_build(struct reconciler *r, const Fly__V1__App
         }
     }
     app_ports_probe(r->f, q, b.reply, pool);
+    b.reply->audience = front_audience_tell(r->f, pool_take(pool, 1, sizeof *b.reply->audience));
     bool backups_on = false;
     b.reply->knows_backups = r->f->knows_backups != NULL && r->f->knows_backups(r->f, &backups_on);
     b.reply->backups_on = backups_on;

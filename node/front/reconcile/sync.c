@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "fly/v1/app_nodes.rpc.h"
+#include "node/front/admin/front_settings.h"
 #include "node/front/core/forward.h"
 #include "node/front/reconcile/describe.h"
 #include "node/front/reconcile/local.h"
@@ -29,6 +30,7 @@ void sync_serve(struct front *f, const struct front_request *in)
     const struct peer *caller = rpc_call_peer(in->call);
     Fly__V1__AppSyncReply reply = FLY__V1__APP_SYNC_REPLY__INIT;
     Fly__V1__AppKey next = FLY__V1__APP_KEY__INIT;
+    Fly__V1__AudienceSetting audience;
     struct pool pool = {0};
     size_t size = 0;
 
@@ -36,6 +38,7 @@ void sync_serve(struct front *f, const struct front_request *in)
         watch_attend(r, q->attention, q->n_attention, in->now.boot_ms);
     }
     reply.digest = t->digest;
+    reply.audience = front_audience_tell(f, &audience);
     reply.records = pool_take(&pool, q->n_buckets > 0 ? t->count : 0, sizeof reply.records[0]);
     for (size_t i = q->after != NULL ? table_seek(t, q->after->name, q->after->owner) : 0;
          q->n_buckets == TABLE_BUCKETS && i < t->count && reply.next == NULL; i++) {
@@ -60,6 +63,7 @@ void sync_serve(struct front *f, const struct front_request *in)
 static void take_page(struct reconciler *r, struct sync_peer *peer,
                       const Fly__V1__AppSyncReply *page)
 {
+    front_audience_learn(r->f, page->audience);
     for (size_t i = 0; i < page->n_records; i++) {
         (void)table_merge(&r->table,
                           (struct fly_bytes){page->records[i].data, page->records[i].len});

@@ -215,6 +215,8 @@ static enum fly_status unpack(struct vm *vm, struct fly_error *error)
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s", wrong.text);
     }
     vm->name = vm->name != NULL ? vm->name : vm->id;
+    vm->app = json_string_value(json_object_get(vm->json, "app"));
+    vm->app = vm->app != NULL ? vm->app : "";
     const char *fault = find_fault(vm, &n, restart);
     if (fault != NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "%s", fault);

@@ -13,7 +13,7 @@
  * What may be absent: name (the id), processes_max, env, ports (no way in), bind, health, restart,
  * folder, disk_bytes (/data is not limited), turn, runtime, out, env_file, image (the program finds
  * the host's /usr), volumes, links, open, lease_ms, stop_timeout_ms, check, sleep_ms, asleep,
- * container (vm_container.h).
+ * container (vm_container.h), app.
  * Members that are not known here are left to newer keepers.
  */
 #ifndef FLY_KEEPER_VM_H
@@ -52,6 +52,7 @@ struct vm {
     json_t *json;
     const char *id;
     const char *name;
+    const char *app; /* OWNER/NAME; "": it belongs to none */
     uint32_t cores;
     uint64_t memory_bytes;
     struct reservation reservation;

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "node/keeper/log/output.h"
+#include "node/keeper/net/lan_clients.h"
 #include "proto/base/check.h"
 #include "proto/base/clock.h"
 #include "proto/base/descriptors.h"
@@ -359,6 +360,11 @@ static void on_connection(struct loop_watch *watch, uint32_t events)
         if (errno == EMFILE || errno == ENFILE) {
             set_dialling(relay, DIALS_MAX);
         }
+        return;
+    }
+    if (relay->app != NULL && !lan_limit_admits("../" LAN_LIMIT_FILE, relay->app, fd)) {
+        relay_spoil(fd);
+        (void)close(fd);
         return;
     }
     if (relay->count >= relay->max || !descriptors_spare(fd)) {

@@ -27,6 +27,7 @@ struct relay {
     void (*dial)(struct relay *relay, struct dial *dial, int caller);
     struct output *output; /* for refusals */
     bool outgoing;         /* the callers are in the VM */
+    const char *app;       /* not NULL: LAN_LIMIT_FILE applies to the listener, as for this app */
 
     struct loop_watch listener;
     uint32_t count;

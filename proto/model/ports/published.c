@@ -1,5 +1,7 @@
 #include "proto/model/ports/published.h"
 
+#include "proto/model/ports/audience.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -117,7 +119,8 @@ const char *published_protocol(bool udp)
 
 const char *published_audience(const Fly__V1__PublishedPort *port)
 {
-    return port->loopback ? "machine" : "everyone";
+    return audience_name(audience_of(
+        (struct entrance){.kind = ENTRANCE_PUBLISHED_PORT, .loopback = port->loopback}));
 }
 
 bool published_valid(const Fly__V1__PublishedPort *port)

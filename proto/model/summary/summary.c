@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/model/ports/audience.h"
 #include "proto/model/ports/published.h"
 #include "proto/model/summary/parts.h"
 
@@ -21,6 +22,7 @@ void summary_describe(struct summary_app *out, const Fly__V1__App *record,
     out->failover = release->failover;
     out->failover_s = release->failover_s;
     out->stopped = record != NULL && record->stopped;
+    out->is_public = record != NULL && record->public_ports;
     for (; out->count < release->n_processes && out->count < SUMMARY_PROCESSES_MAX; out->count++) {
         const Fly__V1__AppProcess *p = release->processes[out->count];
         out->processes[out->count] = (struct summary_process){.name = p->name,
@@ -184,16 +186,43 @@ static bool has_address(const struct summary_app *app, const struct summary_proc
            (p->workload != NULL ? p->workload->port != 0 : p->record->web);
 }
 
+static enum audience automatic_audience(const struct comparison *c, const struct summary_app *app)
+{
+    return audience_of((struct entrance){
+        .kind = ENTRANCE_STABLE_PORT, .lan_only = c->after->lan_only, .is_public = app->is_public});
+}
+
+static void compare_public(const struct comparison *c)
+{
+    const enum audience audience = automatic_audience(c, c->after);
+    struct summary_entry entry = SUMMARY_ENTRY(SUMMARY_CHANGED, "setting", "public");
+
+    if (c->after->count == 0 || c->before->is_public == c->after->is_public) {
+        return;
+    }
+    entry.from = c->before->is_public ? "on" : "off";
+    entry.to = c->after->is_public ? "on" : "off";
+    entry.audience = audience_name(audience);
+    summary_report(c, entry, "the app %s",
+                   c->after->is_public ? "becomes public: its automatic ports accept everyone"
+                   : audience == AUDIENCE_LAN
+                       ? "is no longer public: its automatic ports accept only the LAN"
+                       : "is no longer public, but its automatic ports accept everyone until an "
+                         "admin runs `flyrpc audience lan`");
+}
+
 static void compare_address(const struct comparison *c)
 {
     const bool had = c->was != NULL && has_address(c->before, c->was);
     const bool has = c->is != NULL && has_address(c->after, c->is);
     struct summary_entry entry =
         SUMMARY_ENTRY(has ? SUMMARY_ADDED : SUMMARY_REMOVED, "port", "address");
+    const enum audience audience = automatic_audience(c, c->after);
 
-    entry.audience = has ? "everyone" : is_private(c->is) ? "private" : NULL;
+    entry.audience = has ? audience_name(audience) : is_private(c->is) ? "private" : NULL;
     if (has && !had) {
-        summary_report(c, entry, "%s answers everyone at the app's address", c->service);
+        summary_report(c, entry, "%s answers %s at the app's address", c->service,
+                       audience == AUDIENCE_LAN ? "the LAN" : "everyone");
     } else if (had && !has) {
         summary_report(c, entry, "%s no longer answers at the app's address%s", c->service,
                        is_private(c->is) ? ", and is private" : "");
@@ -257,6 +286,7 @@ void summary_compare(const struct summary_app *before, const struct summary_app 
                 compare_process(c, NULL, &after->processes[i]);
             }
         }
+        compare_public(&c);
         summary_compare_records(&c);
     }
 }

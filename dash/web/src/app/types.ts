@@ -44,6 +44,14 @@ export interface Published {
   readonly process: string
 }
 
+/** One way into an app. */
+export interface Entrance {
+  readonly kind: string
+  readonly address: string | null
+  readonly process: string | null
+  readonly audience: 'machine' | 'lan' | 'everyone'
+}
+
 export interface Detail {
   readonly release: number
   readonly revision: number
@@ -54,6 +62,8 @@ export interface Detail {
   readonly history: readonly AppEvent[]
   readonly published: readonly Published[]
   readonly address_warnings: readonly string[]
+  readonly audiences: readonly Entrance[]
+  readonly public: boolean
   readonly private: boolean
   readonly port: number | null
   readonly lan_url: string | null

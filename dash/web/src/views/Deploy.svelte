@@ -4,6 +4,7 @@
 -->
 <script lang="ts">
   import { onMount, tick, untrack } from 'svelte'
+  import type { Entrance } from '../app/types'
   import { changeApp, failureOf, foundHere, reasonOf, type AppChange } from '../lib/api'
   import { variablesOf } from '../lib/apps'
   import { apps } from '../lib/apps.svelte'
@@ -12,6 +13,7 @@
   import { denial } from '../lib/rights'
   import { route } from '../lib/route.svelte'
   import { tar } from '../lib/tar'
+  import Audiences from '../parts/Audiences.svelte'
   import ComposePlan, { type Service } from '../parts/ComposePlan.svelte'
   import Summary from '../parts/Summary.svelte'
 
@@ -33,6 +35,8 @@
   let secrets = $state('')
   let volumes = $state('')
   let downtime = $state(false)
+  /** Null keeps what the app or its files say. */
+  let opened = $state<boolean | null>(null)
   let invalid = $state('')
   /** What is under way, or was last. */
   let part = $state<'none' | 'plan' | 'deploy'>('none')
@@ -47,6 +51,7 @@
   const denied = $derived(denial(live.who, 'deploy'))
   const example = $derived(kind === 'git' ? 'https://git.example/you/app' : 'nginx:1.27')
   const services = $derived(Array.isArray(plan?.['services']) ? (plan['services'] as Service[]) : null)
+  const entrances = $derived(Array.isArray(plan?.['audiences']) ? (plan['audiences'] as Entrance[]) : [])
   const unsupported = $derived(texts(plan?.['unsupported']))
   const existing = $derived(apps.all.find((one) => one.name === name))
   /** After a failure the settings can be corrected. */
@@ -86,7 +91,7 @@
     steps?.focus()
   }
   function settingsOf(): Record<string, unknown> {
-    const common = { name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}) }
+    const common = { name, secrets: variablesOf('Secrets', secrets), ...(downtime ? { allow_downtime: true } : {}), ...(opened === null ? {} : { public: opened }) }
     const mounts = volumes.split('\n').map((line) => line.trim()).filter((line) => line !== '')
     return services !== null ? common : { ...common, env: variablesOf('Variables', env), volumes: mounts, ...(copies === null ? {} : { copies }), ...(port === null ? {} : { port }) }
   }
@@ -208,6 +213,14 @@
               <label class="whole">Volumes, one per line <textarea class="field" rows="1" placeholder="data:/data" autocapitalize="off" spellcheck="false" bind:value={volumes} data-volumes></textarea></label>
               <p class="whole muted small">Variables apply to this deploy only. Later deploys keep the secrets and volumes.</p>
             {/if}
+            <label class="whole">Automatic ports
+              <select class="field" bind:value={opened} data-public>
+                <option value={null}>As the app and its files say</option>
+                <option value={true}>Public: open to everyone</option>
+                <option value={false}>Not public: follow the cluster's setting</option>
+              </select>
+            </label>
+            {#if opened === null && plan['name'] === name}<div class="whole"><Audiences {entrances} /></div>{/if}
             {#if existing !== undefined}<p class="whole" data-replaces>This replaces release {existing.release} of the existing app <strong>{name}</strong>.</p>{/if}
             {#if existing !== undefined && plan['name'] === name}<div class="whole"><Summary source={plan} /></div>{/if}
             {#if downtime || failed.includes('--allow-downtime')}

@@ -1,0 +1,25 @@
+/*
+ * app_audience - tells users who can reach an app, and changes whether the app is public.
+ */
+#ifndef FLY_CLIENT_APPS_APP_AUDIENCE_H
+#define FLY_CLIENT_APPS_APP_AUDIENCE_H
+
+#include "client/apps/app_calls.h"
+
+/* Whether all edges limit automatic ports. `status` may be NULL. */
+bool app_is_lan_only(const Fly__V1__AppStatus *status);
+/* Prints a line for each entry of a list from shape_audience.h. */
+void app_put_audiences(const json_t *list);
+/* Whether an automatic port accepts everyone at a public address, although the app is not public.
+ */
+bool app_is_exposed(const Fly__V1__AppStatus *status);
+/* After a deploy: warns of such a port, or says that the automatic ports accept only the LAN. */
+void app_say_audience(const struct command *command, const Fly__V1__AppStatus *status);
+
+/* These two return an exit code, and have shown any failure. */
+/* The code is 75 if a node is too old for `feature`. */
+int app_audience_require(struct command *command, const char *feature);
+/* Changes only App.public_ports, and prints the result. */
+int app_set_public(struct command *command, const char *name, Fly__V1__AppPublic wanted);
+
+#endif

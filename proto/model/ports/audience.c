@@ -1,0 +1,34 @@
+#include "proto/model/ports/audience.h"
+
+#include <string.h>
+
+enum audience audience_of(struct entrance entrance)
+{
+    switch (entrance.kind) {
+    case ENTRANCE_NAME:
+        return AUDIENCE_LAN;
+    case ENTRANCE_STABLE_PORT:
+    case ENTRANCE_HOST_PORT:
+        return entrance.lan_only && !entrance.is_public ? AUDIENCE_LAN : AUDIENCE_EVERYONE;
+    case ENTRANCE_PUBLISHED_PORT:
+        return entrance.loopback ? AUDIENCE_MACHINE : AUDIENCE_EVERYONE;
+    case ENTRANCE_DOMAIN:
+    case ENTRANCE_HOST_NETWORK:
+        break;
+    }
+    return AUDIENCE_EVERYONE;
+}
+
+const char *audience_name(enum audience audience)
+{
+    return audience == AUDIENCE_MACHINE ? "machine" : audience == AUDIENCE_LAN ? "lan" : "everyone";
+}
+
+enum entrance_kind entrance_kind_of_host(const char *host)
+{
+    const char *last = strrchr(host, '.');
+
+    return last != NULL && (strcmp(last, ".local") == 0 || strcmp(last, ".localhost") == 0)
+               ? ENTRANCE_NAME
+               : ENTRANCE_DOMAIN;
+}
