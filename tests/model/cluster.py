@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 
+from audiences import DOMAIN
 from failure import NotYet, Violation, eventually
 from registry import Registry, output_of
 
@@ -57,7 +58,7 @@ class Cluster:
         (tools / "restic").chmod(0o755)
         os.environ.update(PATH=f"{os.environ['FLY_BIN']}:{tools}:/usr/sbin:/usr/bin", HOME=str(self.directory),
                           XDG_CONFIG_HOME=str(self.directory / "config"), LC_ALL="C", FLYNODE_MEMBERS="0",
-                          FLYNODE_GRPC="off", FLYNODE_NNG="off", FLYNODE_NAMES="off")
+                          FLYNODE_GRPC="off", FLYNODE_NNG="off")
 
     def identity(self, name):
         return "--state", self.directory / name, "--name", name
@@ -72,7 +73,7 @@ class Cluster:
     def start(self, name):
         options = ["--host", "--host-cores", "64"] if name == "host" else []
         if name == self.names[-1]:
-            options += ["--http", "http://%s:%d" % DASHBOARD, "--launches-per-minute", "10000"]
+            options += ["--http", "http://%s:%d" % DASHBOARD, "--launches-per-minute", "10000", "--domain", DOMAIN]
         else:
             options += ["--roles", "peer,admit", "--http", "off"]
         with open(self.directory / f"{name}.log", "a") as log:

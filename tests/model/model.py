@@ -72,6 +72,7 @@ class App:
     stopped: set = empty(set)
     detached: bool = False  # an image app with several replicas has set the volume of its image aside
     schedules: dict = empty()
+    public: bool = False
     collaborators: set = empty(set)
 
     @property
@@ -84,6 +85,12 @@ class App:
 
     def forget_releases(self):
         self.releases, self.number, self.previous_deploy, self.upgrade = {}, 0, 0, ()
+
+    def keep_local_ports(self, live):
+        """For a release that returns. `live` are the services that it replaces."""
+        local = {port for service in live.values() for port, who in service.ports.items() if who == "local"}
+        for service in self.services.values():
+            service.ports.update(dict.fromkeys(local & service.ports.keys(), "local"))
 
     def runs(self, name):
         return name not in self.stopped and self.counts[name] > 0
@@ -204,6 +211,7 @@ class Model:
     trash: list = empty(list)
     backup_settings: dict = empty()
     backups: list = empty(list)
+    lan_only: bool = False
 
     def start_replicas(self):
         """A replica that starts creates and grows its volumes, and merges the project's files."""
@@ -231,6 +239,7 @@ class Model:
             facts["volume", name, "", "size"] = (volume.owner, volume.size)
             facts.update({("file", name, "", path): text for path, text in volume.files.items()})
         for app in self.apps.values():
+            facts.update({("setting", app.name, "", "public"): True} if app.public else {})
             facts.update({("access", app.name, "", user): True for user in {app.owner, *app.collaborators}})
             facts.update({("schedule", app.name, "", name): times for name, times in app.schedules.items()})
             for name, service in app.services.items():

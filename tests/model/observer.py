@@ -81,6 +81,7 @@ class Observer:
 
     def read_app(self, seen, app):
         name = app["name"]
+        seen.facts.update({("setting", name, "", "public"): True} if app["public"] else {})
         configs = {user: self.driver.get(user, f"apps/{name}/config", 403) for user in USERS}
         for user, config in configs.items():
             if config or user in app["collaborators"]:

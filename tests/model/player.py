@@ -12,6 +12,7 @@ import traceback
 from pathlib import Path
 from random import Random
 
+from audiences import Prober
 from cluster import USERS, Cluster
 from driver import Driver
 from failure import NotYet, Violation, eventually
@@ -44,6 +45,7 @@ class Player:
         self.cluster = Cluster(directory, separate_edge=seed % 3 == 0)
         self.driver = Driver(self.cluster)
         self.observer = Observer(self.driver, owners)
+        self.prober = Prober(self.driver, owners)
         self.steps, self.lines, self.operations, self.summaries = [], [], [], 0
         self.trash_ids, self.histories = set(), {}
         self.last_turn = None
@@ -86,6 +88,7 @@ class Player:
             self.cluster.restarted = False
         seen, state = eventually(look)
         check_trash(t, state, seen, self.trash_ids)
+        eventually(lambda: self.prober.check(state))
         learn_releases(t, state, seen)
         histories = {name: app["history"] for name, app in seen.apps.items()}
         name = t.app and t.app.name

@@ -35,6 +35,8 @@ def undone(before, after):
         each += [untouched] * (untouched not in each)
     for chosen in itertools.product(*choices):
         state = deepcopy(before)
+        for name, app in state.apps.items():  # a deploy ends the public access at its start
+            app.public &= after.apps[name].public
         state.volumes.update({name: deepcopy(volume) for name, volume in zip(names, chosen) if volume})
         state.start_replicas()
         # The files that the old release's return removes were never live. Those that stay removed need their entry.

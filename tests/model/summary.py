@@ -51,6 +51,8 @@ class Summary:
             return new != ABSENT and (self.has(["volume"], None, [scope]) or self.starts_replicas())
         if kind == "service":
             return self.has(["service"], [service], None, actions) or self.has(["setting"], [service], ["image"])
+        if name == "public" and not any(key[:2] == ("service", scope) for key in self.after):
+            return True  # it ends with the app
         if kind == "setting":
             return comes_or_goes or self.has(["setting"], [service, ""], SETTINGS.get(name, [name]))
         if kind == "config":

@@ -114,7 +114,9 @@ def restore_release(app, number):
     if not app.is_project:
         old, live = release.services["web"], app.services["web"]
         old.mounts, old.sizes = live.mounts | old.mounts, live.sizes | old.sizes
+    replaced = app.services
     app.replace_release(release, rolls_back=True)
+    app.keep_local_ports(replaced)
     app.previous_deploy = 0
 
 
@@ -164,6 +166,7 @@ def share_or_unshare(t):
 def destroy(t):
     app, purges = t.pick_app(), t.chance("purge", 6)
     del t.model.apps[app.name]
+    app.public = False
     if not purges:
         t.model.trash.append(Entry("app", app.name, app.owner, app))
     t.send(["apps", "destroy", app.name, *["--purge"] * purges],

@@ -45,7 +45,11 @@ def back_up(t):
 def pick_backup(t):
     t.user = "admin"
     backups = {backup.step: backup for backup in t.model.backups}
-    return deepcopy(backups[t.pick("backup_of_step", backups)])
+    backup = deepcopy(backups[t.pick("backup_of_step", backups)])
+    for name, app in backup.apps.items():  # no restore widens an audience
+        app.public = False
+        app.keep_local_ports(t.model.apps[name].services if name in t.model.apps else {})
+    return backup
 
 
 @operation(weight=1)
@@ -84,7 +88,7 @@ def restore_app(t):
     for name in volumes:
         t.model.replace_data(name, backup.volumes[name])
     if live:  # access and stops are today's decisions
-        app.collaborators, app.releases = live.collaborators, live.releases
+        app.collaborators, app.releases, app.public = live.collaborators, live.releases, live.public
         app.stopped = live.stopped & app.services.keys()
         if live.stopped == live.services.keys():  # the user has stopped either the app or each service
             t.may_stay_stopped = app.services.keys() - app.stopped

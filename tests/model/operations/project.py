@@ -4,6 +4,7 @@ from copy import deepcopy
 
 from driver import Request
 from model import SECRETS, UPLOADS, WHOLE_APP, App, Entry, Service, derived_volume
+from operations.audience import choose_public
 from sources import CONFIG, PORTS, PROFILE, check_out, pack
 from turn import operation
 
@@ -32,6 +33,10 @@ def add_secret(t, words, body):
 def finish_deploy(t, words, body, files, crashes, allowed=True):
     """`body` None: the HTTP API has no such deploy. `files` None: the source is an image."""
     archive, number = b"", t.app.number
+    public = t.pick("public", [None] * 8 + [True, True, False])
+    if public is not None:
+        option, may_choose = choose_public(t, public, {} if body is None else body)
+        words, allowed = [*words, *option], allowed and may_choose
     if files:
         check_out(t.cluster.directory / t.app.name, files)
         archive = pack(t.cluster.directory / t.app.name)
