@@ -15,8 +15,9 @@ static void store(struct front *f, const struct front_request *in)
 static void dial(struct front *f, const struct front_request *in)
 {
     struct node *n = f->config.agent_user;
+    const struct peer *caller = rpc_call_peer(in->call);
 
-    tunnels_serve(n->tunnels, in->call);
+    tunnels_serve(n->tunnels, in->call, (caller->node.roles & NODE_ROLE_PEER) != 0);
 }
 
 const struct front_method store_methods[] = {
@@ -29,6 +30,6 @@ const struct front_method store_methods[] = {
 };
 
 const struct front_method tunnel_methods[] = {
-    {&rpc_slice_dial, .roles = NODE_ROLE_PEER, .handle = dial},
+    {&rpc_slice_dial, .roles = NODE_ROLE_PEER | NODE_ROLE_EDGE, .handle = dial},
     {.method = NULL},
 };

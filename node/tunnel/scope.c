@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/ports.h"
 #include "node/apps/record.h"
 #include "proto/model/service/service.h"
 
@@ -50,4 +51,18 @@ bool scope_publishes(const Fly__V1__AppProcess *p, uint32_t port, bool udp)
         }
     }
     return p->web && !p->unpublished && (port == 0 || (port == p->port && !udp));
+}
+
+bool scope_edges_serve(const Fly__V1__App *app, uint32_t key, uint32_t port, bool udp)
+{
+    const Fly__V1__AppProcess *p = app_process_by_key(app, key);
+    struct app_claim claims[APP_CLAIMS_MAX];
+    const size_t count = p != NULL && port != 0 ? app_claims(app, claims) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (claims[i].udp == udp && app_claim_target(p, claims[i]) == port) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -19,5 +19,8 @@ const Fly__V1__AppProcess *scope_find(const Fly__V1__App *app, const Fly__V1__Se
                                       const char *name);
 /* Whether the process is open on this port to those outside its networks. `port` 0: on any. */
 bool scope_publishes(const Fly__V1__AppProcess *p, uint32_t port, bool udp);
+/* Whether a stable or published port leads to this port of the process that has the process_key.
+ * `app` may be NULL. */
+bool scope_edges_serve(const Fly__V1__App *app, uint32_t key, uint32_t port, bool udp);
 
 #endif

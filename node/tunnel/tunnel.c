@@ -216,9 +216,17 @@ static void hear_call(struct tunnel *t)
             (void)fly_copy_string(t->client, sizeof t->client, first->client);
         }
         (void)fly_copy_string(target.subject, sizeof target.subject, first->subject);
-        tunnel_reach(t, &target);
+        if (t->from_peer ||
+            (t->published && where_is_served(&t->all->config, &target, t->port, t->udp))) {
+            tunnel_reach(t, &target);
+        } else {
+            tunnel_fail_with(
+                t, FLY_PERMISSION_DENIED,
+                "a node without the role peer reaches only stable and published ports");
+        }
     } else if (next == RPC_NEXT_END) {
-        tunnel_fail_with(t, FLY_INVALID_ARGUMENT, "the request must name a VM");
+        rpc_call_reply(t->call, NULL);
+        tunnel_finish(t);
     }
     rpc_reply_fini(&got);
 }
@@ -229,7 +237,7 @@ static void on_changed(void *bell, struct rpc_call *call)
     bell_ring(bell);
 }
 
-void tunnels_serve(struct tunnels *all, struct rpc_call *call)
+void tunnels_serve(struct tunnels *all, struct rpc_call *call, bool from_peer)
 {
     struct tunnel *t = make(all);
     struct refusal r;
@@ -241,6 +249,7 @@ void tunnels_serve(struct tunnels *all, struct rpc_call *call)
         return;
     }
     t->call = call;
+    t->from_peer = from_peer;
     rpc_call_watch(call, on_changed, t->bell);
     bell_ring(t->bell);
 }

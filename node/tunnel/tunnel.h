@@ -70,8 +70,9 @@ void tunnels_turn(struct tunnels *all);
 void tunnels_ask(struct tunnels *all, int fd);
 /* Connects `fd` to a port of a VM on any host, for a published port, and takes `fd` over. */
 void tunnels_carry(struct tunnels *all, const struct tunnel_entry *entry, int fd);
-/* Takes a Slice.Dial over. */
-void tunnels_serve(struct tunnels *all, struct rpc_call *call);
+/* Takes a Slice.Dial over. A caller that is not a peer has no VMs, and reaches only the ports that
+ * edges serve. A stream without a message checks the path (node/ports/paths.h), and succeeds. */
+void tunnels_serve(struct tunnels *all, struct rpc_call *call, bool from_peer);
 /* Takes the connection to a keeper; -1: there is none, `error` says why. */
 void tunnels_opened(struct tunnels *all, uint64_t ticket, int fd, const struct fly_error *error);
 

@@ -28,6 +28,7 @@ struct tunnel {
     uint64_t vm;
     bool udp;
     bool published;
+    bool from_peer;                /* of `call` */
     char client[INET6_ADDRSTRLEN]; /* of a published TCP port on another host; or "" */
     int carried;                   /* the socket that came with the request; -1: none */
     struct tunnel_entry entry;     /* its `done` is NULL unless a published port waits for it */

@@ -5,6 +5,7 @@
 
 #include "node/apps/record.h"
 #include "node/keeper/private/link_wire.h"
+#include "node/tunnel/scope.h"
 #include "proto/base/bytes.h"
 #include "proto/model/ports/process_key.h"
 #include "proto/model/run_label.h"
@@ -183,4 +184,15 @@ enum fly_status where_is(const struct tunnels_config *node, uint64_t vm, const c
     }
     *stranger = strcmp(local.subject, subject) != 0;
     return FLY_OK;
+}
+
+bool where_is_served(const struct tunnels_config *node, const struct tunnel_target *target,
+                     uint32_t port, bool udp)
+{
+    struct local_vm local;
+    struct fly_error error;
+
+    return find_local(node, target->vm, false, &local, &error) &&
+           strcmp(local.subject, target->subject) == 0 &&
+           scope_edges_serve(find_app(node, local.subject, local.app), local.process, port, udp);
 }

@@ -91,7 +91,7 @@ declare -A scope_of=([Edge/Regions]=regions [Edge/Launch]=launch [Edge/Cancel]="
 declare -A roles_of=([Council/Carry]=peer [Council/Sit]=peer [Work/At]=edge [Work/Keep]=peer [Work/Cron]=peer
     [Work/Plans]=peer [Notifications/Exchange]="edge peer"
     [Slice/Present]="edge peer" [Slice/Call]="edge peer" [Slice/Run]=edge [Slice/Logs]=edge
-    [Slice/Layer]=peer [Slice/Dial]=peer [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
+    [Slice/Layer]=peer [Slice/Dial]="edge peer" [Slice/Images]=edge [Slice/Volumes]=edge [Slice/Releases]=edge
     [Slice/Stage]=edge [Slice/CopyRelease]=peer [Slice/Folder]=peer [TrashNodes/Ask]=edge
     [AppNodes/Exchange]="edge peer" [AppNodes/Sync]="edge peer" [AppNodes/Commit]=edge
     [BackupNodes/Exchange]="edge peer"
@@ -159,6 +159,8 @@ for role in edge peer dash; do
     for method in "${!roles_of[@]}"; do
         if [[ $role = edge && $method = StandbyNodes/Copies ]]; then
             answers "$role" 16 TOKEN_UNKNOWN "$method" # an edge asks on behalf of a user
+        elif [[ $role = edge && $method = Slice/Dial ]]; then
+            answers "$role" 7 NONE "$method" # it names no stable or published port
         elif [[ $role != dash && $method = Notifications/Exchange ]]; then
             answers "$role" 7 NONE "$method" # the caller has not proved that it holds the keys
         elif [[ " ${roles_of[$method]} " == *" $role "* ]]; then

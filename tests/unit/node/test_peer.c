@@ -150,7 +150,7 @@ static const struct {
     {"fly.v1.Slice/Stats", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Slice/DeleteLog", SOME, 0, NODE_ROLE_EDGE},
     {"fly.v1.Slice/Exec", SOME, 0, NODE_ROLE_EDGE},
-    {"fly.v1.Slice/Dial", SOME, 0, NODE_ROLE_PEER},
+    {"fly.v1.Slice/Dial", SOME, 0, NODE_ROLE_PEER | NODE_ROLE_EDGE},
     {"fly.v1.Slice/Replay", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {"fly.v1.Slice/Machines", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_PEER | NODE_ROLE_DASH},
     {"fly.v1.Slice/Host", SOME, 0, NODE_ROLE_EDGE | NODE_ROLE_DASH | NODE_ROLE_ADMIT},

@@ -10,8 +10,10 @@
 #include <cmocka.h>
 
 #include "node/tunnel/choose.h"
+#include "node/tunnel/scope.h"
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
+#include "proto/model/ports/process_key.h"
 #include "proto/model/vmid.h"
 
 static Fly__V1__ServiceNetwork front = {.name = "shop_front"};
@@ -167,9 +169,45 @@ static void test_names(void **state)
     free(names);
 }
 
+static void test_an_edge_reaches_only_the_ports_that_it_serves(void **state)
+{
+    static const struct {
+        const char *what;
+        const char *digest;
+        uint32_t port;
+        bool udp;
+        bool served;
+    } dials[] = {
+        {"the stable port", "0", 80, false, true},
+        {"a published port", "0", 22, false, true},
+        {"a port published on loopback", "1", 5432, false, true},
+        {"the edge's own number for it", "0", 2222, false, false},
+        {"the other protocol", "0", 22, true, false},
+        {"another service's port", "1", 22, false, false},
+        {"a private service", "2", 80, false, false},
+        {"no port", "2", 0, false, false},
+        {"a port that wraps around", "0", 65536 + 22, false, false},
+        {"a process that the record lacks", "9", 80, false, false},
+    };
+    Fly__V1__App shop = apps[0];
+
+    (void)state;
+    shop.port = 20000;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(dials); i++) {
+        if (scope_edges_serve(&shop, process_key_of(1, dials[i].digest), dials[i].port,
+                              dials[i].udp) != dials[i].served) {
+            fail_msg("%s", dials[i].what);
+        }
+    }
+    assert_false(scope_edges_serve(NULL, process_key_of(1, "0"), 80, false));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_names)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_names),
+        cmocka_unit_test(test_an_edge_reaches_only_the_ports_that_it_serves),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
