@@ -17,6 +17,7 @@ void node_make_ports(struct node *n, const struct config_names *names)
 {
     struct ports_config config = {.loop = &n->loop,
                                   .tunnels = n->tunnels,
+                                  .links = n->links,
                                   .registry = n->registry,
                                   .directory = &n->directory,
                                   .ingress = n->ingress,

@@ -1,11 +1,13 @@
 /*
  * blocked - the replicas on other hosts that fail HAProxy's connection checks, although the nodes
  * of those hosts are alive. A check ends at the other host's proxy, so it wakes no replica.
+ * The set also says whether this node's own proxy fails (haproxy_check.c).
  */
 #ifndef FLY_NODE_NAMES_BLOCKED_H
 #define FLY_NODE_NAMES_BLOCKED_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -33,6 +35,9 @@ struct blocked_set {
     struct blocked_replica *list;
     size_t count;
     int64_t due_ms; /* of the next reading; only for the proxy's thread */
+    atomic_bool proxy_fails;
+    int64_t proxy_due_ms;     /* these two are only for the proxy's thread, too */
+    int64_t proxy_failing_ms; /* since when; 0: the last check succeeded */
 };
 
 void blocked_init(struct blocked_set *b);

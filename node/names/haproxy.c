@@ -344,6 +344,9 @@ static void *run(void *user)
 
     while (take_wanted(h)) {
         int64_t due_ms = step(h);
+        if (h->begun) {
+            due_ms = haproxy_check(&h->config, h->dir, haproxy_state(h), &h->blocked, due_ms);
+        }
         int64_t wait_ms = due_ms < 0 ? -1 : due_ms - fly_clock_boot_ms();
         struct pollfd both[] = {{.fd = h->wake, .events = POLLIN},
                                 {.fd = h->process.pid != 0 ? h->process.fd : -1, .events = POLLIN}};

@@ -1,8 +1,8 @@
 /*
  * haproxy_parts - the insides of haproxy: haproxy.c (the thread), haproxy_run.c (the process),
  * haproxy_address.c (who else listens), haproxy_silent.c (hosts that stop answering),
- * haproxy_listen.c (its addresses), haproxy_file.c (what it begins with) and haproxy_tell.c (its
- * runtime socket).
+ * haproxy_check.c (whether it answers), haproxy_listen.c (its addresses), haproxy_file.c (what it
+ * begins with) and haproxy_tell.c (its runtime socket).
  */
 #ifndef FLY_NAMES_HAPROXY_PARTS_H
 #define FLY_NAMES_HAPROXY_PARTS_H
@@ -83,6 +83,10 @@ uint64_t haproxy_read_traffic(int dir, const struct plan *plan, struct traffic_l
 /* Reads the results of HAProxy's checks if that is due. Returns when it is due next. */
 int64_t haproxy_read_checks(int dir, const struct plan *plan, struct blocked_set *b,
                             int64_t now_ms);
+/* Checks that HAProxy answers, if that is due. Returns `due_ms`, or the earlier time of a repeat.
+ */
+int64_t haproxy_check(const struct haproxy_config *config, int dir, enum haproxy_state state,
+                      struct blocked_set *b, int64_t due_ms);
 /* Sends a command to the runtime socket. False: no answer. */
 enum { HAPROXY_ANSWER_SIZE = 8192 };
 bool haproxy_ask(int dir, const char *command, char answer[static HAPROXY_ANSWER_SIZE]);

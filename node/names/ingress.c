@@ -298,6 +298,25 @@ struct blocked_replica *ingress_blocked(const struct ingress *i, const char *nam
     return i != NULL ? blocked_find(haproxy_blocked(i->haproxy), name, count) : NULL;
 }
 
+struct ingress_fault ingress_fault(const struct ingress *i)
+{
+    static const char *const texts[][2] = {
+        [HAPROXY_STARTS] = {"its HAProxy does not start", "see the log of node"},
+        [HAPROXY_SERVES] = {"its HAProxy does not answer", "kill HAProxy, to restart it, on"},
+        [HAPROXY_MISSING] = {"HAProxy is not installed", "apt install haproxy, on"},
+        [HAPROXY_TAKEN] = {"another program is using it", "stop that program, or set --names, on"},
+        [HAPROXY_FAILED] = {"its HAProxy is not running", "see the log of node"},
+    };
+    const enum haproxy_state state = i != NULL ? haproxy_state(i->haproxy) : HAPROXY_SHARED;
+
+    if (state == HAPROXY_SHARED || !atomic_load(&haproxy_blocked(i->haproxy)->proxy_fails)) {
+        return (struct ingress_fault){.port = 0};
+    }
+    const struct config_names *names = &i->config.haproxy.names;
+    const uint16_t port = names->on ? names->address.port : names->hosts_address.port;
+    return (struct ingress_fault){port, names->on, texts[state][0], texts[state][1]};
+}
+
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user)
 {
     if (i != NULL) {

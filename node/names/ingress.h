@@ -47,6 +47,14 @@ uint16_t ingress_hosts_port(const struct ingress *i);
 void ingress_take_traffic(const struct ingress *i, traffic_fn *each, void *user);
 /* As blocked_find. */
 struct blocked_replica *ingress_blocked(const struct ingress *i, const char *name, size_t *count);
+/* Why this node's proxy has been failing for a while. The texts are static. */
+struct ingress_fault {
+    uint16_t port; /* 0: it works */
+    bool names;    /* it serves names; otherwise only this host's replicas, for the edges */
+    const char *cause;
+    const char *fix; /* the node's name follows */
+};
+struct ingress_fault ingress_fault(const struct ingress *i);
 /* As haproxy_lan_port. */
 uint16_t ingress_lan_port(const struct ingress *i);
 

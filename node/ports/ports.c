@@ -35,6 +35,7 @@ struct ports {
     int64_t retry_ms;
     char public_address[INET6_ADDRSTRLEN];
     int64_t addresses_ms; /* when `public_address` is outdated */
+    struct paths paths;
 };
 
 struct ports *ports_create(const struct ports_config *config)
@@ -45,6 +46,7 @@ struct ports *ports_create(const struct ports_config *config)
     FLY_CHECK(p != NULL);
     p->config = *config;
     p->retry_ms = INT64_MAX;
+    p->paths = (struct paths){.links = config->links, .directory = config->directory};
     (void)snprintf(p->host, sizeof p->host, strchr(host, ':') != NULL ? "[%s]" : "%s", host);
     return p;
 }
@@ -276,6 +278,11 @@ void ports_tick(struct ports *p, int64_t now_ms)
     if (now_ms >= p->retry_ms) {
         retry(p, now_ms);
     }
+    if (p->count > 0) {
+        paths_tick(&p->paths, now_ms);
+    } else {
+        paths_clear(&p->paths);
+    }
 }
 
 int64_t ports_deadline(const struct ports *p)
@@ -286,7 +293,8 @@ int64_t ports_deadline(const struct ports *p)
     if (p->version != p->config.apps.version(*p->config.apps.front)) {
         return 0;
     }
-    return !p->accepts && p->accept_ms < p->retry_ms ? p->accept_ms : p->retry_ms;
+    const int64_t due_ms = !p->accepts && p->accept_ms < p->retry_ms ? p->accept_ms : p->retry_ms;
+    return p->count > 0 && p->paths.due_ms < due_ms ? p->paths.due_ms : due_ms;
 }
 
 void ports_stop(struct ports *p)
@@ -295,6 +303,7 @@ void ports_stop(struct ports *p)
         return;
     }
     p->stopped = true;
+    paths_clear(&p->paths);
     while (p->count > 0) {
         close_listener(p->listeners[--p->count]);
     }
@@ -369,6 +378,11 @@ bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim cla
         explain(p, claim, l->error, cause);
     }
     return cause[0] == '\0';
+}
+
+const struct paths *ports_paths(const struct ports *p)
+{
+    return p != NULL ? &p->paths : NULL;
 }
 
 const char *ports_host(const struct ports *p)

@@ -14,6 +14,7 @@
 #include "node/names/app_source.h"
 #include "node/names/ingress.h"
 #include "node/names/registry.h"
+#include "node/ports/paths.h"
 
 struct ports;
 struct tunnels;
@@ -24,6 +25,7 @@ enum { PORTS_CAUSE_SIZE = 256 };
 struct ports_config {
     uv_loop_t *loop;
     struct tunnels *tunnels;
+    struct links *links; /* may be NULL */
     const struct registry *registry;
     const struct directory *directory;
     const struct ingress *ingress; /* may be NULL */
@@ -55,6 +57,8 @@ bool ports_probe(const struct ports *p, uint16_t port, bool udp,
  * empty if the edge is not meant to serve the port. */
 bool ports_serves(struct ports *p, const Fly__V1__App *app, struct app_claim claim,
                   char cause[static PORTS_CAUSE_SIZE]);
+/* The checks of the paths to other hosts. NULL for a node that is not an edge. */
+const struct paths *ports_paths(const struct ports *p);
 /* Reports the TCP connections of each port that had any since the last call. */
 void ports_take_connections(struct ports *p,
                             void (*each)(void *user, const char *app, const char *owner,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/apps/ports.h"
 #include "node/apps/services/depends.h"
 #include "proto/model/cron.h"
 
@@ -52,7 +53,8 @@ __attribute__((format(printf, 4, 5))) static void describe(struct app_problem *p
         va_start(values, format);
         (void)vsnprintf(problem->text, sizeof problem->text, format, values);
         va_end(values);
-        (void)snprintf(problem->fix, sizeof problem->fix, "%s %s", command, argument);
+        (void)snprintf(problem->fix, sizeof problem->fix, "%s%s%s", command,
+                       argument[0] != '\0' ? " " : "", argument);
     }
 }
 
@@ -188,6 +190,65 @@ static void judge_requests(struct judge *j, const Fly__V1__AppFailingRequests *f
     }
 }
 
+static bool leads_to(const struct judge *j, const Fly__V1__AppBlockedPort *port,
+                     const Fly__V1__AppReplica *r)
+{
+    const Fly__V1__AppProcess *p = app_process_of(j->app, r->release, r->digest);
+    struct app_claim claims[APP_CLAIMS_MAX];
+    const size_t count = app_claims(j->app, claims);
+
+    if (p == NULL || app_is_stopped(j->app, p) || view_state(j->v, r) != APP_REPLICA_HEALTHY) {
+        return false;
+    }
+    for (size_t i = 0; i < count && !port->proxy; i++) {
+        if (claims[i].port == port->port && claims[i].udp == (port->udp != 0)) {
+            return app_claim_target(p, claims[i]) != 0;
+        }
+    }
+    return port->proxy && p->web;
+}
+
+static bool is_cut_off(const Fly__V1__AppReport *report, const Fly__V1__AppBlockedPort *port,
+                       uint32_t slice)
+{
+    for (size_t i = 0; i < report->n_blocked_ports; i++) {
+        const Fly__V1__AppBlockedPort *other = report->blocked_ports[i];
+        if (other->port == port->port && other->udp == port->udp &&
+            (other->slice == 0 || other->slice == slice)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A port without a healthy replica behind it adds nothing to the problem of the missing replica. */
+static void judge_port(struct judge *j, const Fly__V1__AppReport *report,
+                       const Fly__V1__AppBlockedPort *port)
+{
+    const char *protocol = port->udp ? "/udp" : "";
+    bool matters = false;
+    bool reaches_one = false;
+
+    for (size_t i = 0; i < j->v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = j->v->replicas[i];
+        if (leads_to(j, port, r)) {
+            matters = matters || port->slice == 0 || port->slice == r->slice;
+            reaches_one = reaches_one || !is_cut_off(report, port, r->slice);
+        }
+    }
+    /* A host's proxy accepts connections while it hangs, so the edges keep using it. */
+    struct app_problem *problem =
+        matters ? add(j, KIND(PATH), DEGRADED, !reaches_one || port->proxy) : NULL;
+    if (port->slice == 0 || port->proxy) {
+        describe(problem, port->fix, "", "%s %.63s cannot serve port %u%s: %s",
+                 port->slice == 0 ? "edge" : "host", port->node, port->port, protocol, port->cause);
+    } else {
+        describe(problem, port->fix, "",
+                 "edge %.63s cannot reach the replicas of port %u%s on %.63s: %s", port->node,
+                 port->port, protocol, view_host(j->v, port->slice)->name, port->cause);
+    }
+}
+
 static void judge_replica(struct judge *j, const Fly__V1__AppReplica *r)
 {
     const Fly__V1__Vm *vm = r->vm;
@@ -285,6 +346,9 @@ static void judge_release(struct judge *j, const enum app_replica_state *states)
     for (size_t i = 0; i < v->report_count && j->status->desired > 0; i++) {
         judge_edge(j, v->reports[i]);
         judge_requests(j, v->reports[i]->failing);
+        for (size_t k = 0; k < v->reports[i]->n_blocked_ports; k++) {
+            judge_port(j, v->reports[i], v->reports[i]->blocked_ports[k]);
+        }
     }
     for (size_t i = 0; i < release->n_schedules && j->status->processes[0]->desired > 0; i++) {
         judge_schedule(j, release->schedules[i]);

@@ -14,6 +14,7 @@
 #include "proto/model/software.h"
 
 enum { WARNINGS_MAX = 8, NAMES_MAX = 256 };
+enum { BLOCKED_MAX = 256 }; /* the finding names one, and counts the others */
 
 struct ports_view app_ports_view(const struct front *f, size_t more, struct pool *pool)
 {
@@ -220,4 +221,71 @@ void app_ports_hide_domains(Fly__V1__AppStatus *status, const struct gate_peer *
         }
     }
     address->n_names = kept;
+}
+
+/* --- ports that do not work --- */
+
+static Fly__V1__AppBlockedPort *add_blocked(const struct front *f, struct app_claim claim,
+                                            const char *cause, struct pool *pool,
+                                            Fly__V1__AppReport *report)
+{
+    Fly__V1__AppBlockedPort *one = pool_message(pool, &fly__v1__app_blocked_port__descriptor);
+
+    if (report->n_blocked_ports == 0) {
+        report->blocked_ports =
+            (Fly__V1__AppBlockedPort **)pool_take(pool, BLOCKED_MAX, sizeof(void *));
+    }
+    if (report->n_blocked_ports < BLOCKED_MAX) {
+        report->blocked_ports[report->n_blocked_ports++] = one;
+    }
+    one->node = pool_text(pool, f->config.node_name);
+    one->port = claim.port;
+    one->udp = claim.udp;
+    one->cause = pool_text(pool, cause);
+    return one;
+}
+
+static void report_proxy(const struct front *f, const Fly__V1__App *app, struct pool *pool,
+                         Fly__V1__AppReport *report)
+{
+    const struct ingress_fault fault = ingress_fault(f->config.ingress);
+    char fix[APP_TEXT_SIZE];
+
+    if (fault.port != 0 && app_release_is_public(app->current) &&
+        !app->current->processes[0]->tcp) {
+        Fly__V1__AppBlockedPort *one =
+            add_blocked(f, (struct app_claim){.port = fault.port}, fault.cause, pool, report);
+        (void)snprintf(fix, sizeof fix, "%s %.63s", fault.fix, f->config.node_name);
+        one->fix = pool_text(pool, fix);
+        one->proxy = true;
+        one->slice = fault.names ? 0 : f->config.tag;
+    }
+}
+
+void app_ports_report(const struct front *f, const Fly__V1__App *app, struct pool *pool,
+                      Fly__V1__AppReport *report)
+{
+    const struct paths *paths = ports_paths(f->config.ports);
+    struct app_claim claims[APP_CLAIMS_MAX];
+    const size_t count = app_claims(app, claims);
+    char cause[PORTS_CAUSE_SIZE];
+
+    report_proxy(f, app, pool, report);
+    for (size_t i = 0; i < count; i++) {
+        const bool served = ports_serves(f->config.ports, app, claims[i], cause);
+        if (cause[0] != '\0') {
+            add_blocked(f, claims[i], cause, pool, report)->fix = pool_text(
+                pool, claims[i].stable ? "free the port on that edge"
+                                       : "free the port on that edge, or publish another");
+        }
+        for (size_t k = 0; served && k < paths->count; k++) {
+            const struct path_fault *fault = paths_fault(paths, k);
+            if (fault != NULL && app_slots(app, NULL, fault->slice, SLOTS_RUNNING) > 0) {
+                Fly__V1__AppBlockedPort *one =
+                    add_blocked(f, claims[i], fault->cause, pool, report);
+                one->fix = pool_text(pool, fault->fix);
+                one->slice = fault->slice;
+            }
+        }
+    }
 }

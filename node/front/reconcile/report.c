@@ -214,6 +214,7 @@ static void add_health(const struct builder *b, const struct app_entry *entry,
     add_run_ages(b, report);
     add_failing_requests(b, release, report);
     add_blocked(b, report);
+    app_ports_report(r->f, entry->app, b->pool, report);
 }
 
 static void add_app(struct builder *b, const char *name, const char *owner, bool with_record)
