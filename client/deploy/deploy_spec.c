@@ -329,6 +329,10 @@ static Fly__V1__AppProcess *describe_process(struct deploy_target *t, struct dep
     }
     describe_checks(out, w);
     if (w->service != NULL) {
+        /* A stored workload does not tell `restart: "no"` from the default. */
+        const Fly__V1__AppProcess *before =
+            p->destroyed != NULL ? p->destroyed : deploy_target_live(t, p->name);
+        out->one_off = p->from_compose ? p->one_off : before != NULL && before->one_off;
         describe_service(out, w);
     }
     publishing_describe(w, out);

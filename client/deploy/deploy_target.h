@@ -36,6 +36,8 @@ struct deploy_process {
     uint32_t slice;    /* of the host that has its volumes; 0: none exists yet */
     bool volumes_held; /* a replica has one of them mounted */
     bool rests;        /* a completed service that does not run again unless it has changed */
+    bool from_compose; /* it was read from a Compose file just now, so `one_off` is valid */
+    bool one_off;      /* as in AppProcess */
     uint32_t refused_by[DEPLOY_REFUSALS_MAX]; /* slices whose hosts deny it the access it needs */
     size_t refusal_count;
     char **external; /* the volumes that its Compose file marks so; NULL: it is a stored process */

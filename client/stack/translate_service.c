@@ -137,7 +137,7 @@ static void take_dependencies(const struct stack_service *service, Fly__V1__Serv
 }
 
 /* deploy.restart_policy takes precedence over restart. */
-static void take_restart(const struct stack_service *service, Fly__V1__Service *out)
+static void take_restart(struct stack_service *service, Fly__V1__Service *out)
 {
     const struct stack_key policy = SERVICE_KEY(service, "deploy", "restart_policy");
     const struct stack_key key =
@@ -160,6 +160,7 @@ static void take_restart(const struct stack_service *service, Fly__V1__Service *
         w->restart = FLY__V1__RESTART__RESTART_ALWAYS;
     } else if (text[0] == '\0' || value_is_one_of(text, "no none false")) {
         w->restart = FLY__V1__RESTART__RESTART_NO;
+        service->process.one_off = text[0] != '\0';
     } else {
         stack_refuse(key, "'%.40s' is not no, always, unless-stopped or on-failure", text);
     }
@@ -181,6 +182,7 @@ void translate_service(struct stack_service *service)
     take_networks(service, out);
     take_links(service, out);
     take_dependencies(service, out);
+    service->process.from_compose = true;
     take_restart(service, out);
     if (service_check(out, &error) != FLY_OK) {
         stack_refuse(SERVICE_KEY(service, NULL), "%s", error.text);

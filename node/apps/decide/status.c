@@ -30,6 +30,14 @@ static enum app_replica_state explain_host(const Fly__V1__App *app, const struct
     return APP_REPLICA_STARTING;
 }
 
+static const char *advise_on_exit(const Fly__V1__App *app, const struct app_view *v,
+                                  const Fly__V1__AppProcess *p)
+{
+    return depends_has_quit(app, v, p) && !depends_must_keep_running(app->current, p)
+               ? "; set restart to always, or to \"no\" for a one-off"
+               : "";
+}
+
 /* Why the process has too few healthy replicas, although it does not wait. */
 static enum app_replica_state explain_replicas(const Fly__V1__App *app, const struct app_view *v,
                                                const Fly__V1__AppProcess *p, char *cause)
@@ -59,7 +67,7 @@ static enum app_replica_state explain_replicas(const Fly__V1__App *app, const st
                               first->vm->restarts > 0 &&
                               first->vm->reason == FLY__V1__VM_REASON__VM_REASON_NONE;
         (void)snprintf(cause, CAUSE_SIZE, "replica %s %s%s", first->vm->id, how,
-                       restarts ? " and is starting again" : "");
+                       restarts ? " and is starting again" : advise_on_exit(app, v, p));
         const bool has_quit = p->service != NULL && view_state(v, first) == APP_REPLICA_STOPPED &&
                               first->vm->want == FLY__V1__VM_WANT__VM_WANT_RUN;
         return has_quit ? APP_REPLICA_FAILED : view_state(v, first);
@@ -215,7 +223,7 @@ static bool is_completed(const Fly__V1__App *app, const struct app_view *v,
 {
     return p->service != NULL && !app_is_stopped(app, p) &&
            (p->completed || depends_has_completed(app, v, p)) &&
-           !depends_must_keep_running(app_release_of(app, p), p);
+           !depends_must_keep_running(app_release_of(app, p), p) && !depends_has_quit(app, v, p);
 }
 
 /* Returns the state of the process's most telling replica. */

@@ -12,6 +12,7 @@ void restart_log_note(struct restart_log *log, const Fly__V1__Vm *vm, bool count
     if (log->healthy_ms != 0 && (!healthy || vm->restarts > log->restarts)) {
         const int64_t period_ms = now_ms - log->healthy_ms;
         log->longest_ms = period_ms > log->longest_ms ? period_ms : log->longest_ms;
+        log->ran_long = log->ran_long || period_ms >= RUNS_LONG_MS;
         log->healthy_ms = 0;
     }
     if (vm->restarts > log->restarts) {
@@ -37,6 +38,8 @@ void restart_log_report(const struct restart_log *log, int64_t now_ms, Fly__V1__
     out->restart_loop = log->series >= APP_CRASH_LOOP_RESTARTS &&
                         log->last_ms - log->first_ms >= RESTARTS_LOOP_MS && !has_recovered;
     out->restarted_lately = log->series > 0 && now_ms - log->last_ms < RESTARTS_LATELY_MS;
+    out->ran_long =
+        log->ran_long || (log->healthy_ms != 0 && now_ms - log->healthy_ms >= RUNS_LONG_MS);
 }
 
 bool observe_shortage(const Fly__V1__App *app, const Fly__V1__AppProcess *p, uint32_t slice,

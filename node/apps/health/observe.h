@@ -12,6 +12,7 @@ enum {
     RESTARTS_LOOP_MS = 45000,   /* a shorter series is a start that waited for something */
     RESTARTS_PROOF_MS = 10000,  /* a loop ends after this, plus twice its longest healthy period */
     RESTARTS_LATELY_MS = 3600000,
+    RUNS_LONG_MS = 300000, /* a service that is healthy for longer is not taken for a one-off */
 };
 
 /* Of one replica. All zero: it has not been seen. */
@@ -24,6 +25,7 @@ struct restart_log {
     int64_t last_ms;
     int64_t healthy_ms; /* since when the replica has been healthy; 0: it is not */
     int64_t longest_ms; /* of its healthy periods within the series */
+    bool ran_long;      /* a healthy period of RUNS_LONG_MS has ended */
 };
 
 /* Call it after each change of the VM. `counts` false: a rollout judges this replica, so its

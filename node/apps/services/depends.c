@@ -231,6 +231,25 @@ bool depends_has_completed(const Fly__V1__App *app, const struct app_view *v,
     return p->count > 0 && count_all(app, v, p).completed >= p->count;
 }
 
+bool depends_ran_long(const struct app_view *v, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < v->replica_count; i++) {
+        const Fly__V1__AppReplica *r = v->replicas[i];
+        if (r->ran_long && app_process_is(p, r->release, r->digest)) {
+            return true;
+        }
+    }
+    return p->completed && p->ran_long;
+}
+
+bool depends_has_quit(const Fly__V1__App *app, const struct app_view *v,
+                      const Fly__V1__AppProcess *p)
+{
+    return p->service != NULL && app_release_of(app, p) == app->current && !p->one_off &&
+           (p->completed || depends_has_completed(app, v, p)) && !depends_is_job(app->current, p) &&
+           (p->n_publish > 0 || depends_ran_long(v, p));
+}
+
 const char *depends_goal(Fly__V1__ServiceCondition condition)
 {
     return condition == CONDITION(STARTED)   ? "start"

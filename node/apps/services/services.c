@@ -52,7 +52,7 @@ void services_keep(struct app_draft *d, const struct app_view *v, const bool *se
 
     for (size_t i = 0; i < d->next.pb.n_processes; i++) {
         Fly__V1__AppProcess *p = &d->next.processes[i];
-        p->waiting = p->completed = p->stopped = false;
+        p->waiting = p->completed = p->ran_long = p->stopped = false;
         changed[i] = find_same(d, p) == NULL || (recreate && selected[i]);
     }
     depends_add_restarted(&d->next.pb, changed);
@@ -87,6 +87,7 @@ void services_hand_over(struct app_draft *d)
         if (old != p) {
             p->waiting = old->waiting;
             p->completed = old->completed;
+            p->ran_long = old->ran_long;
             p->stopped = old->stopped || d->app.stopped;
         }
     }
@@ -177,6 +178,7 @@ static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
         }
     }
     d->changed = d->changed || completed != (p->completed != 0);
+    p->ran_long = completed && depends_ran_long(v, p); /* the host forgets it when it reboots */
     p->completed = completed;
     return interrupted;
 }

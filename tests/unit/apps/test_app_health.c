@@ -1,30 +1,7 @@
 /* The health of an app: time limits, what edges and hosts observe, and restart loops. */
-#include "node/apps/decide/status.h"
 #include "node/apps/health/flaps.h"
 #include "node/apps/health/requests.h"
-#include "tests/unit/apps/fixture.h"
-
-#define STATE(name) FLY__V1__VM_STATE__VM_STATE_##name
-#define REASON(name) FLY__V1__VM_REASON__VM_REASON_##name
-
-static struct app_status status;
-
-/* `text` must be part of the cause; NULL: the app must have no problem. */
-static void expect_health(const char *what, const char *state, const char *level, const char *text,
-                          bool alerts)
-{
-    app_status_fill(&status, x.app, &x.view);
-    const Fly__V1__AppHealth *health = status.pb.health;
-    const bool described = text == NULL
-                               ? health->n_problems == 0
-                               : health->n_problems > 0 && strstr(status.pb.cause, text) != NULL &&
-                                     (health->problems[0]->alerts != 0) == alerts;
-
-    if (strcmp(status.pb.state, state) != 0 || strcmp(health->level, level) != 0 || !described) {
-        fail_msg("%s: %s and %s, with %zu problems: %s", what, status.pb.state, health->level,
-                 health->n_problems, status.pb.cause);
-    }
-}
+#include "tests/unit/apps/health_fixture.h"
 
 static void set_wait(size_t replica, const char *process, uint32_t waited_ms)
 {
@@ -147,30 +124,55 @@ static void test_what_nodes_observe_of_running_replicas(void **state)
     assert_int_equal(status.pb.health->n_problems, 2);
 }
 
-static void test_services_that_exit_or_are_stopped(void **state)
+static void test_ports_that_an_edge_cannot_serve(void **state)
 {
-    static Fly__V1__Service services[2];
+    enum { STABLE = 20000, ALL = -1 };
+    static const struct {
+        const char *what;
+        const char *text;
+        uint32_t port;
+        int replica; /* whose host is cut off */
+        bool proxy;
+        bool alerts;
+    } rows[] = {
+        {"taken", "edge gate cannot serve port 20000: why", STABLE, ALL, false, true},
+        {"one host", "edge gate cannot reach the replicas of port 20000", STABLE, 0, false, false},
+        {"the edge's proxy", "edge gate cannot serve port 7480: why", 7480, ALL, true, true},
+        {"a host's proxy", "host gate cannot serve port 7406: why", 7406, 0, true, true},
+        {"a port that the app no longer has", NULL, 25, ALL, false, false},
+    };
+    Fly__V1__AppReport edge = FLY__V1__APP_REPORT__INIT;
+    const Fly__V1__AppReport *reports[] = {&edge};
+    Fly__V1__AppBlockedPort ports[2] = {
+        {.node = TEXT("gate"), .cause = TEXT("why"), .fix = TEXT("how")}};
+    Fly__V1__AppBlockedPort *pointers[] = {&ports[0], &ports[1]};
 
     (void)state;
     reset();
-    x.release.n_processes = 2;
-    for (size_t i = 0; i < 2; i++) {
-        fly__v1__service__init(x.processes[i]->service = &services[i]);
-        services[i].app = TEXT("shop");
-        services[i].process = x.processes[i]->name;
-    }
+    x.web.count = 2;
+    x.web.port = 8080;
     deploy();
-    const size_t web = strcmp(x.replicas[0].digest, x.web.digest) != 0;
-    x.app->current->processes[1]->stopped = true;
-    expect_health("a stopped service", "running", "warning", "worker is stopped", false);
-    x.app->current->processes[1]->stopped = false;
-    x.vms[1 - web].state = STATE(STOPPED);
-    expect_health("a one-shot service", "running", "healthy", NULL, false);
-    x.vms[web].state = STATE(STOPPED);
-    x.app->current->processes[0]->completed = true;
-    expect_health("the web service", "failed", "down", "exited with code 0", true);
-    x.app->stopped = true;
-    expect_health("a stopped app", "stopped", "idle", NULL, false);
+    x.app->port = STABLE;
+    x.view.reports = reports;
+    x.view.report_count = edge.n_blocked_ports = 1;
+    edge.blocked_ports = pointers;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        const bool well = rows[i].text == NULL;
+        ports[0].port = rows[i].port;
+        ports[0].proxy = rows[i].proxy;
+        ports[0].slice = rows[i].replica == ALL ? 0 : x.replicas[rows[i].replica].slice;
+        expect_health(rows[i].what, well ? "running" : "degraded", well ? "healthy" : "degraded",
+                      rows[i].text, rows[i].alerts);
+    }
+    ports[0].port = STABLE;
+    ports[0].slice = 6 - x.replicas[0].slice - x.replicas[1].slice;
+    expect_health("a host without replicas", "running", "healthy", NULL, false);
+    ports[1] = ports[0];
+    ports[0].slice = x.replicas[0].slice;
+    ports[1].slice = x.replicas[1].slice;
+    edge.n_blocked_ports = 2;
+    expect_health("both hosts", "degraded", "degraded", "(and 1 more)", true);
+    assert_string_equal(status.pb.health->problems[0]->fix, "how");
 }
 
 static void test_restart_loops(void **state)
@@ -382,7 +384,7 @@ int main(void)
         cmocka_unit_test(test_a_replica_that_waits_for_its_lease_says_so),
         cmocka_unit_test(test_a_deploy_is_a_problem_only_after_a_long_outage),
         cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
-        cmocka_unit_test(test_services_that_exit_or_are_stopped),
+        cmocka_unit_test(test_ports_that_an_edge_cannot_serve),
         cmocka_unit_test(test_restart_loops),
         cmocka_unit_test(test_flapping),
         cmocka_unit_test(test_failing_requests),
