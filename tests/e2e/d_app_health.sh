@@ -8,19 +8,22 @@
 needs skopeo umoci perl python3 curl
 shop=$tmp/shop
 
-# project WEB-COMMAND
+# project WEB-COMMAND [SERVICE]
 project() {
     cat >"$shop/compose.yaml" <<YAML
 services:
   web: {image: "$registry/tools:1", init: true, ports: ["80:8000"], command: $1}
   pool: {image: "$registry/tools:1", init: true, mem_limit: 40m, command: [sleep, "1000"]}
+  ${2:-}
 YAML
 }
 app_is() { flyrpc apps show shop --json >"$out" 2>"$err" </dev/null && jq -e "$1" "$out" >/dev/null; }
 
 step "a host, a registry and an image"
 cluster_init a --region SIN
-start_member a --host
+free_port
+http=127.0.0.1:$port
+start_member a --host --http "$http"
 use_edges regions,launch,run,read,destroy,exec,admin a
 free_port
 registry=127.0.0.1:$port
@@ -68,6 +71,19 @@ step "a stopped service is reported"
 expect_exit 0 flyrpc stop shop/pool --wait
 app_is '.cause == "the service pool is stopped"' || fail "the status hides the stopped service"
 
+step "a server that exits with 0 is reported, unless it is declared a one-off"
+free_port
+mail="mail: {image: '$registry/tools:1', ports: ['$port:25'], command: [sleep, '0']"
+project '[perl, /listen, "8000"]' "$mail}"
+expect_exit 0 flyrpc deploy "$shop"
+wait_for 60 "the finding" app_is '.health == "down" and (.cause | test("^mail: .*exited with code 0; set restart"))'
+project '[perl, /listen, "8000"]' "$mail, restart: 'no'}"
+expect_exit 0 flyrpc deploy "$shop"
+has_completed() { app_is '.health == "healthy" and any(.replicas[]; .state == "stopped")'; }
+wait_for 60 "the one-off to complete" has_completed
+expect_exit 0 flyrpc secrets set shop/mail KEY=1
+wait_for 60 "the declaration to outlast a release without the file" has_completed
+
 step "a heartbeat"
 free_port
 mkdir "$tmp/www"
@@ -83,3 +99,9 @@ expect_json ".heartbeat_origin == \"http://127.0.0.1:$port\" and .heartbeat.erro
 expect_text "$tmp/beats" "GET /beat"
 expect_exit 0 flyrpc notify heartbeat off --json
 expect_json '.heartbeat_origin == null and .heartbeat == null'
+beat() { curl -sS -m 60 -H "Authorization: Bearer $FLYRPC_TOKEN" -H "Content-Type: application/json" -X "$@" "http://$http/v1/heartbeat"; }
+expect_exit 22 beat PUT -f -d '{"url": "file:///beat"}'
+expect_exit 0 beat PUT -f -d "{\"url\": \"http://127.0.0.1:$port/beat\"}"
+expect_json ".heartbeat_origin == \"http://127.0.0.1:$port\" and .heartbeat != null and .heartbeat.error == null"
+expect_exit 0 beat DELETE -f
+expect_json '.heartbeat_origin == null'

@@ -1,4 +1,4 @@
-/* health - the routes for the cluster's checks and its notification webhook. */
+/* health - the routes for the cluster's checks, its webhook and its heartbeat. */
 #include "client/lib/output/shape.h"
 #include "client/lib/webhook.h"
 #include "dash/api/apps/input.h"
@@ -49,6 +49,16 @@ static void set_webhook(struct task *task, struct session *session)
     reading->result = task->status == FLY_OK ? webhook_json(task->reply.message) : NULL;
 }
 
+static void set_heartbeat(struct task *task, struct session *session)
+{
+    struct reading *reading = task->user;
+
+    task->once = true;
+    task->status = webhook_set_heartbeat(session, input_text(reading->body, "url"), &task->reply,
+                                         &task->failure);
+    reading->result = task->status == FLY_OK ? webhook_json(task->reply.message) : NULL;
+}
+
 static void test_webhook(struct task *task, struct session *session)
 {
     struct reading *reading = task->user;
@@ -58,19 +68,24 @@ static void test_webhook(struct task *task, struct session *session)
     reading->result = task->status == FLY_OK ? webhook_json(task->reply.message) : NULL;
 }
 
-void api_set_webhook(struct api *api, struct http_call *call, const char *rest)
+static void set_url(struct api *api, struct http_call *call, const char *rest, const char *hint,
+                    void (*work)(struct task *, struct session *))
 {
     static const struct input_field fields[] = {{"url", .type = INPUT_ANY_TEXT}};
     json_t *body =
         api_params(call, NULL, 0) ? input_body(call, fields, FLY_ARRAY_COUNT(fields)) : NULL;
 
     if (body != NULL && input_text(body, "url")[0] == '\0') {
-        api_refuse_input(call, "DELETE /v1/webhook turns notifications off",
-                         "the body must have the field url");
+        api_refuse_input(call, hint, "the body must have the field url");
     } else if (body != NULL) {
-        reading_start(api, call, rest, &(struct reading){.body = json_incref(body)}, set_webhook);
+        reading_start(api, call, rest, &(struct reading){.body = json_incref(body)}, work);
     }
     json_decref(body);
+}
+
+void api_set_webhook(struct api *api, struct http_call *call, const char *rest)
+{
+    set_url(api, call, rest, "DELETE /v1/webhook turns notifications off", set_webhook);
 }
 
 void api_delete_webhook(struct api *api, struct http_call *call, const char *rest)
@@ -84,5 +99,17 @@ void api_test_webhook(struct api *api, struct http_call *call, const char *rest)
 {
     if (api_params(call, NULL, 0)) {
         reading_start(api, call, rest, NULL, test_webhook);
+    }
+}
+
+void api_set_heartbeat(struct api *api, struct http_call *call, const char *rest)
+{
+    set_url(api, call, rest, "DELETE /v1/heartbeat turns the heartbeat off", set_heartbeat);
+}
+
+void api_delete_heartbeat(struct api *api, struct http_call *call, const char *rest)
+{
+    if (api_params(call, NULL, 0)) {
+        reading_start(api, call, rest, NULL, set_heartbeat);
     }
 }

@@ -221,6 +221,10 @@ try {
   await press('[data-test]')
   await shows('[data-delivery="Last test"]', 'delivered')
   check(received.some((event) => event.event === 'test'), 'the webhook was not called')
+  await press('[data-heartbeat-set]')
+  await fill('dialog[open] input', `http://127.0.0.1:${hook.address().port}/${SECRET}`)
+  await submit()
+  await shows('[data-delivery="Last heartbeat"]', 'delivered')
   await look('settings')
 
   step('the overview shows the traffic, and what flyrpc doctor finds')

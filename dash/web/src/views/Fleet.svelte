@@ -8,10 +8,12 @@
   import { stepFrom, type Step } from '../core/layout'
   import { FleetPainter } from '../core/paint'
   import { paletteOf } from '../core/palette'
+  import { Rises } from '../core/rises'
   import { CELL_MACHINE, type Detail, type Region } from '../core/types'
   import { detailText, exceptText, isCordoned, isUnreachable, takenText } from '../core/words'
   import { fleet } from '../lib/live.svelte'
   import { route } from '../lib/route.svelte'
+  import Highlight from '../parts/Highlight.svelte'
 
   interface Props {
     /** Of the region that is shown alone. */
@@ -25,6 +27,9 @@
   const SPEAK_MS = 1000
   const ZOOM_STEP = 1.5
   const DRAG_PX = 4 // less is a click
+  const LIT_MAX = 24 // at a time: a storm of launches must not cost frames
+  const LIT_MS = 1600 // as --highlight
+  const LIT_MIN_PX = 12
 
   let regions = $state.raw<readonly Region[]>([])
   let sums = $state.raw({ machines: 0, regions: 0, unreachable: 0, cordoned: 0, state: 'connecting' })
@@ -39,6 +44,7 @@
   let levels = $state.raw<readonly string[]>([])
   let cordonedColour = $state('')
   let spoken = $state('')
+  let lit = $state.raw<readonly { x: number; y: number; side: number; sinceMs: number }[]>([])
 
   let stage: HTMLDivElement
   let base: HTMLCanvasElement
@@ -89,6 +95,7 @@
     live.laidOut = () => {
       zoomed = live.zoomed()
       hovered = null
+      lit = []
       for (const index of [cursor, selected]) {
         if (index !== null && ((fleet.cells[index] ?? 0) & CELL_MACHINE) === 0) {
           // It is gone: the cursor stays nowhere rather than on another machine.
@@ -104,7 +111,9 @@
     live.start()
     summarise()
     const summary = setInterval(summarise, SUMMARY_MS)
+    const rises = new Rises(fleet.cells)
     const unsubscribe = [
+      fleet.subscribe(['cells'], () => light(live, rises.take(fleet.cells, fleet.dirty, LIT_MAX - lit.length))),
       fleet.subscribe(['details', 'cells'], readAbout),
       fleet.subscribe(['state', 'layout'], summarise),
     ]
@@ -131,7 +140,18 @@
     }
   })
 
+  function light(on: FleetPainter, indices: readonly number[]): void {
+    const side = Math.max(on.scale, LIT_MIN_PX)
+    const points = indices.flatMap((index) => on.pointOf(index) ?? [])
+    if (points.length > 0) {
+      lit = [...lit, ...points.map(({ x, y }) => ({ x: x - side / 2, y: y - side / 2, side, sinceMs: performance.now() }))]
+    }
+  }
+
   function summarise(): void {
+    if (lit.length > 0) {
+      lit = lit.filter((one) => performance.now() - one.sinceMs < LIT_MS)
+    }
     regions = fleet.regions
     let cordoned = 0
     let unreachable = 0
@@ -392,6 +412,9 @@
   >
     <canvas class="base" bind:this={base} aria-hidden="true"></canvas>
     <canvas class="over" bind:this={over} aria-hidden="true"></canvas>
+    {#each lit as one (one)}
+      <div class="lit" style:left="{one.x}px" style:top="{one.y}px" style:width="{one.side}px" style:height="{one.side}px"><Highlight cause="launch" /></div>
+    {/each}
     {#if sums.state !== 'connecting' && sums.machines === 0}
       <p class="none">No machines yet.</p>
     {/if}
@@ -482,6 +505,10 @@
     touch-action: pan-x pan-y;
     contain: strict;
     cursor: crosshair;
+  }
+  .lit {
+    position: absolute;
+    pointer-events: none;
   }
   .stage.zoomed {
     touch-action: none;

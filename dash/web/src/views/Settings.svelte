@@ -1,4 +1,4 @@
-<!-- Settings - the cluster's checks, and the webhook that is told when one of them fails. -->
+<!-- Settings - the cluster's checks, the webhook that is told when one of them fails, and the heartbeat. -->
 <script lang="ts">
   import { onMount } from 'svelte'
   import { ask, reasonOf, type Json } from '../lib/api'
@@ -23,14 +23,19 @@
     readonly last: Delivery | null
     readonly test: Delivery | null
     readonly check_error: string | null
+    readonly heartbeat_origin: string | null
+    readonly heartbeat: Delivery | null
   }
 
   const denied = $derived(denial(live.who, 'admin'))
   const webhook = new Resource<Webhook>(() => (denied === '' ? '/v1/webhook' : ''))
   const origin = $derived(webhook.value?.origin ?? null)
+  const beatOrigin = $derived(webhook.value?.heartbeat_origin ?? null)
   const findings = $derived([...(checks.findings ?? [])].sort((a, b) => Number(a.ok) - Number(b.ok)))
   let setting: Question
   let removing: Question
+  let settingBeat: Question
+  let removingBeat: Question
   let url = $state('')
   let testing = $state(false)
   let failed = $state('')
@@ -55,7 +60,7 @@
       <Shape tone={one.error === null ? 'ok' : 'bad'} />
       <div class="what">
         <span>{title}: {one.error ?? 'delivered'}</span>
-        <span class="muted small">{dayClock(Date.parse(one.time), true)}, “{one.summary}”</span>
+        <span class="muted small">{dayClock(Date.parse(one.time), true)}{one.summary === '' ? '' : `, “${one.summary}”`}</span>
       </div>
     </li>
   {/if}
@@ -99,6 +104,26 @@
   </ul>
 </section>
 
+<section class="sect" aria-labelledby="heartbeat-title">
+  <div class="bar">
+    <h2 id="heartbeat-title">Heartbeat</h2>
+    <span class="acts end">
+      {#if beatOrigin !== null}<Act class="slim" {denied} onpress={() => removingBeat.open()} data-heartbeat-off>Turn off…</Act>{/if}
+      <Act class="slim" {denied} onpress={() => settingBeat.open()} data-heartbeat-set>{beatOrigin === null ? 'Set a heartbeat…' : 'Change…'}</Act>
+    </span>
+  </div>
+  <p class="muted about">A cluster that is down cannot call a webhook. It requests this URL once a minute, so an outside service can alert you when the requests stop.</p>
+  <ul class="items" aria-live="polite">
+    <li data-heartbeat>
+      {#if denied !== ''}<span class="muted">Only admins can see and set the heartbeat.</span>
+      {:else if webhook.value === null}<span class="muted">{webhook.error === '' ? 'Loading…' : 'The state is unknown.'}</span>
+      {:else if beatOrigin === null}<span class="muted">The heartbeat is off.</span>
+      {:else}<div class="what"><strong>{beatOrigin}/…</strong><span class="muted small">the rest of the URL is secret</span></div>{/if}
+    </li>
+    {@render delivery('Last heartbeat', webhook.value?.heartbeat)}
+  </ul>
+</section>
+
 <section class="sect" aria-labelledby="checks-title">
   <div class="bar"><h2 id="checks-title">Checks</h2><span class="muted small">those of <code>flyrpc doctor</code>, run with your token</span></div>
   <ul class="items">
@@ -115,7 +140,7 @@
     {/each}
   </ul>
 </section>
-<p class="same">Command line: <code>flyrpc notify set URL</code>, <code>flyrpc doctor</code></p>
+<p class="same">Command line: <code>flyrpc notify set URL</code>, <code>flyrpc notify heartbeat URL</code>, <code>flyrpc doctor</code></p>
 
 <Question bind:this={setting} title="Set the webhook" verb="Save the webhook" submit={() => send('PUT', '/v1/webhook', { url: url.trim() })} onclose={() => (url = '')}>
   <label>URL <input class="field" type="url" required pattern="https?://.+" placeholder="https://chat.example/hooks/…" autocomplete="off" spellcheck="false" bind:value={url} /></label>
@@ -123,6 +148,13 @@
 </Question>
 <Question bind:this={removing} title="Turn notifications off?" verb="Turn off" danger submit={() => send('DELETE', '/v1/webhook')}>
   <p>The cluster forgets the URL, and reports no further failure or recovery.</p>
+</Question>
+<Question bind:this={settingBeat} title="Set the heartbeat" verb="Save the heartbeat" submit={() => send('PUT', '/v1/heartbeat', { url: url.trim() })} onclose={() => (url = '')}>
+  <label>URL <input class="field" type="url" required pattern="https?://.+" placeholder="https://ping.example/…" autocomplete="off" spellcheck="false" bind:value={url} /></label>
+  <p class="muted small">Allow at least three minutes between requests at the service.</p>
+</Question>
+<Question bind:this={removingBeat} title="Turn the heartbeat off?" verb="Turn off" danger submit={() => send('DELETE', '/v1/heartbeat')}>
+  <p>The cluster forgets the URL. The outside service will report the missing requests.</p>
 </Question>
 
 <style>
