@@ -9,7 +9,7 @@
 enum { APP_OBSERVE_MS = 1000 }; /* new replicas must stay healthy for this long */
 
 /* The coordinator's own timers for one app, all zero at first. They are not replicated: a new
- * coordinator gives a phase its whole time again. */
+ * coordinator gives a phase its whole time again, but one that restarts goes on counting. */
 struct app_timers {
     uint64_t generation; /* these four identify the phase */
     int64_t destroyed_ms;

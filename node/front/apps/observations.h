@@ -1,9 +1,10 @@
 /*
  * observations - what a host remembers of one app for its health (node/apps/health/observe.h).
- * Nothing is stored, so the times begin again when the node restarts.
  */
 #ifndef FLY_NODE_FRONT_APPS_OBSERVATIONS_H
 #define FLY_NODE_FRONT_APPS_OBSERVATIONS_H
+
+#include <jansson.h>
 
 #include "node/apps/decide/host.h"
 #include "node/front/core/pool.h"
@@ -21,6 +22,10 @@ void observations_note(struct observations *o, const struct app_share *share, in
 /* Adds the waits to the report, and the restarts to its replicas. */
 void observations_report(const struct observations *o, int64_t now_ms, struct pool *pool,
                          Fly__V1__AppReport *report);
+/* What should outlast a restart of the node (stored_times.h). NULL: nothing. */
+json_t *observations_encode(const struct observations *o);
+/* `o` is empty. Skips what is malformed. */
+void observations_decode(struct observations *o, json_t *stored);
 void observations_fini(struct observations *o);
 
 #endif

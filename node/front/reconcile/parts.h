@@ -81,6 +81,7 @@ struct reconciler {
     struct front *f;
     reconcile_dispatch *dispatch;
     struct app_table table;
+    struct stored_times *times;
     struct app_draft *draft; /* scratch */
     bool closed;
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/apps/stored_times.h"
 #include "node/front/reconcile/actions.h"
 #include "node/front/reconcile/describe.h"
 #include "node/front/reconcile/local.h"
@@ -20,6 +21,8 @@ enum { CHECK_MS = 3000, CHECK_POLL_MS = 20, ABSENCE_POLL_MS = 250 };
 void reconciler_create(struct front *f, reconcile_dispatch *dispatch)
 {
     const struct identity *identity = f->config.identity;
+    const struct folder *folder =
+        identity != NULL && identity->folder.fd > 0 ? &identity->folder : NULL;
     struct reconciler *r = calloc(1, sizeof *r);
 
     FLY_CHECK(r != NULL);
@@ -34,8 +37,14 @@ void reconciler_create(struct front *f, reconcile_dispatch *dispatch)
     fly_list_init(&r->gathers);
     fly_list_init(&r->operations);
     fly_list_init(&r->watches);
-    table_open(&r->table, identity != NULL && identity->folder.fd > 0 ? &identity->folder : NULL,
-               f->config.tag);
+    table_open(&r->table, folder, f->config.tag);
+    r->times = times_open(folder);
+    for (size_t i = 0; i < r->table.count; i++) {
+        json_t *stored = times_get(r->times, r->table.entries[i]->app, "host");
+        if (stored != NULL) {
+            observations_decode(&progress_of(r->table.entries[i])->observations, stored);
+        }
+    }
     f->reconciler = r;
 }
 
@@ -61,6 +70,7 @@ void reconciler_destroy(struct front *f)
         progress_free(r->table.entries[i]);
     }
     table_close(&r->table);
+    times_close(r->times);
     free(r->hosts);
     free(r->draft);
     free(r);
@@ -81,6 +91,7 @@ void reconciler_turn(struct front *f, struct owner_now now)
         shares_turn(r, now);
         watch_turn(r, now.boot_ms);
         summary_turn(r, now.boot_ms);
+        times_turn(r->times, now.boot_ms);
     }
 }
 
@@ -100,6 +111,7 @@ int64_t reconciler_deadline(const struct front *f)
     }
     int64_t due_ms =
         earlier_ms(earlier_ms(r->shares_ms, r->watches_ms), f->open ? r->sync_ms : INT64_MAX);
+    due_ms = earlier_ms(due_ms, times_deadline(r->times));
     for (size_t i = 0; i < r->host_count && r->table.count > 0; i++) {
         if (r->hosts[i].away_since_ms != 0 &&
             r->members_ms - r->hosts[i].away_since_ms < APP_HEAL_MS + 1000) {

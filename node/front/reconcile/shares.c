@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/apps/adopt.h"
+#include "node/front/apps/stored_times.h"
 #include "node/front/reconcile/actions.h"
 #include "node/front/reconcile/local.h"
 #include "node/front/reconcile/progress.h"
@@ -116,6 +117,8 @@ static bool step(struct pass *pass, struct app_entry *entry, const struct led_sl
     if (own && (entry->progress != NULL || share.replica_count > 0 ||
                 app_slots(entry->app, NULL, share.slice, SLOTS_ACTIVE) > 0)) {
         observations_note(&progress_of(entry)->observations, &share, pass->now.boot_ms);
+        times_put(r->times, entry->app, "host",
+                  observations_encode(&entry->progress->observations));
     }
     if (own) {
         probe_both(pass, entry, slice, &share);

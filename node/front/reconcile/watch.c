@@ -6,6 +6,7 @@
 #include "node/apps/adopt.h"
 #include "node/apps/decide/plan.h"
 #include "node/apps/services/services.h"
+#include "node/front/apps/stored_times.h"
 #include "node/front/reconcile/members.h"
 #include "node/front/reconcile/operation.h"
 #include "node/front/reconcile/store.h"
@@ -60,6 +61,9 @@ static struct app_watch *watch_of(struct reconciler *r, const char *name, const 
         w->changed_ms = w->due_ms = now_ms;
         fly_list_append(&r->watches, &w->link);
         r->watches_ms = now_ms;
+        if (entry != NULL) {
+            times_get_rollout(r->times, entry->app, now_ms, &w->timers);
+        }
     }
     if (w != NULL && entry != NULL) {
         w->entry = entry;
@@ -110,6 +114,9 @@ static void on_planned(struct reconciler *r, void *user, bool changed)
     const int64_t now_ms = fly_clock_boot_ms();
 
     w->planning = false;
+    if (entry != NULL) {
+        times_put_rollout(r->times, entry->app, &w->timers);
+    }
     w->changed_ms = changed ? now_ms : w->changed_ms;
     if (!changed && w->due_ms == INT64_MAX && w->attention_ms <= now_ms &&
         (entry == NULL || is_steady(r, entry->app, now_ms))) {
