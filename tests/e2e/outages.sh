@@ -22,17 +22,7 @@ step "two hosts, a webhook, and an app that sleeps"
 app_hosts_up 2
 expect_exit 0 at 1 flyrpc invite root --scope regions,launch,run,read,destroy,watch,exec,admin
 expect_exit 0 fly login "$(cat "$out")"
-: >"$tmp/events"
-nsenter --net="/run/netns/$(space "$laptop")" python3 -c 'import http.server, sys
-class Hook(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        with open(sys.argv[1], "ab") as file:
-            file.write(self.rfile.read(int(self.headers["Content-Length"])) + b"\n")
-        self.send_response(204)
-        self.end_headers()
-http.server.HTTPServer(("", 9000), Hook).serve_forever()' "$tmp/events" >"$tmp/hook.log" 2>&1 </dev/null &
-disown
-expect_exit 0 fly notify set "http://10.74.0.$laptop:9000/"
+start_webhook
 mkdir "$tmp/shop" "$tmp/nap"
 echo hello >"$tmp/nap/index.html"
 expect_exit 0 fly deploy "$tmp/nap" --sleep 10s

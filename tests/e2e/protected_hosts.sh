@@ -8,20 +8,26 @@
 #           power      the host loses power
 #           loss       two primaries are lost for good, and each is replaced by a new host
 #           local      `flyrpc store local`, and then `flyrpc store together`
+#           outage     the primary and the standby lose power together, for longer than a minute
+#           deploy     an ordinary deploy, while another app sleeps
 #   ROLE    idle, standby or primary; by default the first five events strike all three hosts
 #
 # Without arguments, all events happen. Nobody types a repair command. An event on a host that runs none of the app
-# fails no request, a planned event loses no write, no row names a missing upload, and no edge answers 404. The script
-# prints figures for each event, and fails at the end. `tests/run --long` runs it.
+# fails no request, a planned event loses no write, no row names a missing upload, and no edge answers 404.
+#
+# Whenever orders have failed for a minute, doctor exits 1 and names the app, and the webhook hears of the outage once
+# and of the recovery once. An event that fails no order, a deploy and a sleeping app cause no alert about an app.
+#
+# The script prints figures for each event, and fails at the end. `tests/run --long` runs it.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 . "$root/tests/e2e/compose/stack.sh"
 . "$root/tests/e2e/compose/shop_images.sh"
 . "$root/tests/e2e/standby/verbs.sh"
 
 events=("$@")
-[ $# -gt 0 ] || events=(restart shutdown drain cut power local loss)
+[ $# -gt 0 ] || events=(restart shutdown drain cut power local outage deploy loss)
 for event in "${events[@]}"; do
-    [[ $event =~ ^((restart|shutdown|drain|cut|power)(:(idle|standby|primary))?|loss|local)$ ]] ||
+    [[ $event =~ ^((restart|shutdown|drain|cut|power)(:(idle|standby|primary))?|loss|local|outage|deploy)$ ]] ||
         fail "no event $event"
 done
 shutdown_s=120
@@ -68,15 +74,31 @@ acknowledged() { grep -c '"status": "200"' "$tmp/requests"; }
 has_acknowledged() { [ "$(acknowledged)" -ge "$1" ]; }
 more_orders() { wait_for 120 "more orders" has_acknowledged $(($(acknowledged) + ${1:-15})); }
 
+# order_through [HOST...] - without a host, the customers wait
+order_through() {
+    printf '%s\n' "$@" >"$tmp/edges.new"
+    mv "$tmp/edges.new" "$tmp/edges"
+}
+
 # use_edges_but [HOST] - customers learn from their DNS that this host is going away
 use_edges_but() {
-    printf '%s\n' "${hosts[@]}" | grep -vx "${1:-none}" >"$tmp/edges.new"
-    mv "$tmp/edges.new" "$tmp/edges"
+    order_through "$(printf '%s\n' "${hosts[@]}" | grep -vx "${1:-none}")"
     more_orders
 }
 
 state_through() {
     at "$laptop" curl -fsS -m 30 -H 'Host: shop.localhost' "http://10.74.0.$1:7480/state" >"$tmp/state" 2>"$err"
+}
+
+# app_alerts - prints the webhook's calls about apps since the event began. A repeated call has the same id.
+app_alerts() {
+    jq -sr --argjson heard "$heard" '.[$heard:] | map(select(.event == "app_down")) |
+        reduce .[] as $call ([]; if any(.id == $call.id) then . else . + [$call] end) |
+        map("\(.key[4:]) \(.status)") | join(", ")' "$tmp/events"
+}
+has_no_app_alert() {
+    fly notify show --json >"$out" 2>"$err" </dev/null &&
+        jq -e '.alerts | all(.key | startswith("app:") | not)' "$out" >/dev/null
 }
 
 # begin WHAT [HOST]
@@ -86,10 +108,26 @@ begin() {
     bystander=
     [ -z "${2:-}" ] || [[ $before == *"\"host$2"* ]] || bystander=yes
     began=$EPOCHREALTIME
-    echo "$began $1" >>"$tmp/events"
+    heard=$(wc -l <"$tmp/events")
+    echo "$began $1" >>"$tmp/timeline"
 }
 
 require() { jq -e "$1" "$tmp/verdict" >/dev/null || faults+=("$now_at: $2"); }
+
+# An outage of less than a minute may be reported too.
+judge_alerts() {
+    local alerts once="ada/shop firing, ada/shop resolved"
+    wait_for 120 "the recovery to be delivered" has_no_app_alert
+    alerts=$(app_alerts)
+    [ -z "$alerts" ] || echo "$script:     alerts: $alerts"
+    require '.unreported == 0' "doctor did not report the outage: $(jq -sr 'map(select(.reported | not))[-1].output' \
+        "$tmp/diagnoses")"
+    case $alerts in
+    "") require '.diagnoses == 0' "the webhook did not hear of the outage" ;;
+    "$once") require '.failed != {} or .outage_s > 10' "an alert without an outage" ;;
+    *) faults+=("$now_at: the webhook heard: $alerts") ;;
+    esac
+}
 
 # judge planned|sudden [harmless] - ends an event. A harmless one, like any on a bystander, leaves the replicas alone.
 judge() {
@@ -107,6 +145,7 @@ judge() {
     [ "$1" != planned ] || require '.lost == 0' "acknowledged writes were lost"
     [ -z "$bystander" ] || require '.failed == {} and .lost == 0' "requests failed, or writes were lost"
     [ -z "$bystander${2:-}" ] || [ "$(replicas)" = "$before" ] || faults+=("$now_at: replicas restarted")
+    judge_alerts
 }
 
 # --- events ---
@@ -214,6 +253,40 @@ event_local() {
     judge planned harmless
 }
 
+has_diagnoses() { [ "$(wc -l <"$tmp/diagnoses")" -ge "$1" ]; }
+
+event_outage() {
+    local off=("$primary" "$standby") diagnosed i
+    begin "hosts $primary and $standby, the primary and the standby, lose power"
+    diagnosed=$(wc -l <"$tmp/diagnoses")
+    order_through "$idle"
+    for i in "${off[@]}"; do power_off "$i"; done
+    wait_for 240 "the observer to run doctor three times" has_diagnoses $((diagnosed + 3))
+    [ "$(app_alerts)" = "ada/shop firing" ] || faults+=("$now_at: during the outage, the webhook heard: $(app_alerts)")
+    for i in "${off[@]}"; do boot "$i"; done
+    judge sudden
+}
+
+nap_sleeps() { fly ps nap --json >"$out" 2>"$err" </dev/null && jq -e '.[0].state == "sleeping"' "$out" >/dev/null; }
+
+event_deploy() {
+    begin "an ordinary deploy, while another app sleeps"
+    mkdir -p "$tmp/nap"
+    echo hello >"$tmp/nap/index.html"
+    expect_exit 0 fly deploy "$tmp/nap" --sleep 5s
+    wait_for 120 "the other app to sleep" nap_sleeps
+    echo "# $began" >>"$tmp/shop/app.py"
+    stack_deploy "$tmp/shop" --file compose.yaml --json
+    expect_json '.started > 0'
+    stay_off 90 # longer than a replica's time limit and the next check
+    nap_sleeps || faults+=("$now_at: the other app has woken")
+    run fly doctor
+    ! grep "^WRONG *apps " "$out" || faults+=("$now_at: doctor reports an app")
+    expect_exit 0 fly apps destroy nap
+    judge planned
+    [ -z "$(app_alerts)" ] || faults+=("$now_at: the webhook heard: $(app_alerts)")
+}
+
 # strike EVENT [ROLE] - the primary comes last, so that each host has kept its role when its turn comes
 strike() {
     local role
@@ -243,14 +316,15 @@ step "one command protects the app"
 wait_for 300 "a quorum" store_is '.summary == "Any one node may die."'
 expect_exit 0 fly protect shop
 await_protection
-printf '%s\n' "${hosts[@]}" >"$tmp/edges"
-touch "$tmp/requests"
+start_webhook
+order_through "${hosts[@]}"
+touch "$tmp/requests" "$tmp/diagnoses"
 call_s=86400 at "$laptop" python3 "$load" write "$tmp" &
 more_orders 50
 
 for event in "${events[@]}"; do
     case $event in
-    loss | local) "event_$event" ;;
+    loss | local | outage | deploy) "event_$event" ;;
     *:*) strike "${event%:*}" "${event#*:}" ;;
     *) strike "$event" ;;
     esac
