@@ -60,6 +60,14 @@ __attribute__((format(printf, 4, 5))) static void describe(struct app_problem *p
 
 /* --- missing replicas --- */
 
+/* A host counts a wait from its return. If the wait began then, the absence is a part of it. */
+static int64_t with_absence(const struct app_host *host, int64_t waited_ms)
+{
+    enum { FIRST_LOOK_MS = 3000 };
+
+    return waited_ms + (waited_ms + FIRST_LOOK_MS >= host->back_ms ? host->absence_ms : 0);
+}
+
 /* -1: the host has what it should have, or does not measure waits. */
 static int64_t wait_on(const struct judge *j, const struct app_host *host,
                        const Fly__V1__AppProcess *p)
@@ -71,7 +79,7 @@ static int64_t wait_on(const struct judge *j, const struct app_host *host,
     }
     for (size_t i = 0; host->report != NULL && i < host->report->n_waits; i++) {
         if (strcmp(host->report->waits[i]->process, p->name) == 0) {
-            return host->report->waits[i]->waited_ms;
+            return with_absence(host, host->report->waits[i]->waited_ms);
         }
     }
     return -1;

@@ -79,6 +79,10 @@ static void look_at(struct reconciler *r, struct known_host *host, int64_t now_m
     }
     r->members_version += host->listed != (m != NULL || dev);
     host->listed = m != NULL || dev;
+    if (serves && host->away_since_ms != 0) {
+        host->absence_ms = now_ms - host->away_since_ms;
+        host->returned_ms = now_ms;
+    }
     host->away_since_ms = serves ? 0 : host->away_since_ms != 0 ? host->away_since_ms : now_ms;
     while (!serves && stage < FLY_ARRAY_COUNT(stages_ms) &&
            now_ms - host->away_since_ms >= stages_ms[stage]) {
@@ -201,6 +205,8 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .name = copies[*count].name,
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
+                                              .absence_ms = host->absence_ms,
+                                              .back_ms = now_ms - host->returned_ms,
                                               .forgotten = host->forgotten,
                                               .departed = !host->listed};
             ++*count;

@@ -24,6 +24,8 @@ struct known_host {
     char name[FLY_NAME_SIZE];
     char region[FLY_REGION_SIZE];
     int64_t away_since_ms; /* 0: it serves */
+    int64_t absence_ms;    /* how long its last absence took, … */
+    int64_t returned_ms;   /* … which ended then */
     uint32_t stage;        /* how many deadlines for an absent host have passed */
     bool listed;           /* membership still knows it */
     bool forgotten;

@@ -51,6 +51,21 @@ static void test_every_start_has_a_time_limit(void **state)
     }
 }
 
+static void test_an_outage_outlasts_the_return_of_its_host(void **state)
+{
+    (void)state;
+    reset();
+    deploy();
+    struct app_host *host = &x.hosts[x.replicas[0].slice - 1];
+    x.vms[0].state = STATE(CREATING);
+    host->absence_ms = 80000;
+    host->back_ms = 5000;
+    set_wait(0, "web", 4000);
+    expect_health("since the return", "unhealthy", "down", "down for more than 40 s", true);
+    host->back_ms = 60000;
+    expect_health("a later restart", "starting", "pending", NULL, false);
+}
+
 static void test_a_replica_that_waits_for_its_lease_says_so(void **state)
 {
     (void)state;
@@ -381,6 +396,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_start_has_a_time_limit),
+        cmocka_unit_test(test_an_outage_outlasts_the_return_of_its_host),
         cmocka_unit_test(test_a_replica_that_waits_for_its_lease_says_so),
         cmocka_unit_test(test_a_deploy_is_a_problem_only_after_a_long_outage),
         cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
