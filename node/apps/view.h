@@ -14,8 +14,6 @@ struct app_host {
     const char *name;   /* for messages */
     const char *region; /* as membership knows it; NULL: not known */
     int64_t away_ms;    /* how long membership has not seen the host serve; 0: it serves */
-    int64_t absence_ms; /* how long its last absence took, … */
-    int64_t back_ms;    /* … and how long ago that ended */
     bool forgotten;     /* an admin declared its slice lost */
     bool departed;      /* its node is not a member, as after a revocation */
     const Fly__V1__AppHostReport *up; /* NULL: it did not answer, or runs no programs now */

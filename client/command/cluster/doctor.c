@@ -269,6 +269,62 @@ static void look_at_apps(struct doctor *d)
     app_list_fini(&list);
 }
 
+static bool has_failover(const Fly__V1__App *app)
+{
+    for (size_t i = 0; i < app->n_standbys; i++) {
+        if (app->standbys[i]->failover_s != 0 && !app->standbys[i]->suspended) {
+            return true;
+        }
+    }
+    return app->current != NULL &&
+           app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_LEASE;
+}
+
+static bool has_live_host(const Fly__V1__AppStatus *status, const Fly__V1__MembersReply *all)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        for (size_t k = 0; k < status->n_unreachable; k++) {
+            if (all->members[i]->state == FLY__V1__MEMBER_STATE__MEMBER_ALIVE &&
+                strcmp(all->members[i]->name, status->unreachable[k]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Without a quorum no host reports its replicas. An app is still known to be down if its lease has
+ * ended, or if its hosts are down. */
+static void look_at_apps_without_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
+{
+    struct app_list list = {0};
+    struct failure failure = {0};
+    const char *viewer = "the responding node"; /* it may be the one that is cut off */
+
+    for (size_t i = 0; i < all->n_members; i++) {
+        viewer = all->members[i]->self ? all->members[i]->name : viewer;
+    }
+    (void)app_list_records(d->command, &list, &failure); /* the missing quorum is reported */
+    for (size_t i = 0; i < list.count; i++) {
+        const Fly__V1__AppStatus *status = list.apps[i];
+        const Fly__V1__AppHealth *health = status->health;
+        const bool leased = has_failover(status->app);
+        if (health == NULL || health->n_problems == 0 || !health->problems[0]->overdue ||
+            (!leased && has_live_host(status, all))) {
+            continue;
+        }
+        doctor_put(d, "apps",
+                   doctor_text(d, "%s is down, as %s sees it: %s", status->app->name, viewer,
+                               leased ? "it has failover, and etcd has no quorum"
+                                      : "its hosts are unreachable, and etcd has no quorum"),
+                   "start the unreachable nodes, or repair the network between the nodes");
+        doctor_alert(d, "app:%s/%s", status->app->owner, status->app->name);
+        doctor_mark_overdue(d);
+    }
+    failure_fini(&failure);
+    app_list_fini(&list);
+}
+
 static void look_at_disk(struct doctor *d)
 {
     char folder[SETTINGS_PATH_SIZE];
@@ -313,6 +369,7 @@ static void look_at_all(struct doctor *d, const Fly__V1__MembersReply *all)
     key_findings(d->command, put_key_finding, d);
     doctor_check_versions(d, all);
     if (doctor_lacks_quorum(all)) { /* without it, no host reports its runtime or its replicas */
+        look_at_apps_without_quorum(d, all);
         leave_apps_unknown(d);
         doctor_unknown(d, "disk:");
         doctor_unknown(d, "backup:");
