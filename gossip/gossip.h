@@ -96,9 +96,10 @@ struct gossip_meta {
     bool member_fails;  /* that keeps ending, or is stopped */
     bool hands_over;    /* it is about to stop: others are to lead what it leads */
     bool member_learns; /* or is not known to have its vote yet */
-    bool log_at_home;   /* though it says that it shares: that is told before the log moves */
+    bool log_at_home;   /* though it says that it shares: the log will move, or it only stands in */
     bool suspends;      /* failover is to be suspended: the root slice's leader decides */
     struct gossip_keys keys;
+    uint16_t store_choice; /* the latest `flyrpc store local` or `together`; 0: none */
 };
 
 enum gossip_state {

@@ -59,3 +59,40 @@ void suspension_warn(struct command *command, const char *node_or_slice)
     }
     rpc_reply_fini(&reply);
 }
+
+/* NULL: besides `leaver`, no member or several members are up. */
+static const char *last_member(const Fly__V1__ReplicasReply *store, const char *leaver)
+{
+    const char *last = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < store->n_replicas; i++) {
+        if (store->replicas[i]->up && strcmp(store->replicas[i]->node, leaver) != 0) {
+            last = store->replicas[i]->node;
+            count++;
+        }
+    }
+    return count == 1 ? last : NULL;
+}
+
+void suspension_warn_of_shutdown(struct command *command, const char *slice)
+{
+    const Fly__V1__ReplicasRequest request = FLY__V1__REPLICAS_REQUEST__INIT;
+    struct rpc_reply reply = {0};
+    const Fly__V1__ReplicasReply *store =
+        command_try(command, &rpc_council_replicas, &request.base, &reply, NULL) == FLY_OK
+            ? (const Fly__V1__ReplicasReply *)reply.message
+            : NULL;
+
+    for (size_t i = 0; store != NULL && store->n_failover_apps > 0 && i < store->n_slices; i++) {
+        const char *node = store->slices[i]->node;
+        const char *last = last_member(store, node);
+        if (strcmp(store->slices[i]->slice, slice) == 0 && last != NULL) {
+            command_say(command,
+                        "once %s is off, only %s stores the slices: if %s stops too, no other node "
+                        "serves until it is back",
+                        node, last, last);
+        }
+    }
+    rpc_reply_fini(&reply);
+}

@@ -29,7 +29,8 @@ static bool root_is_orphan(const struct seating *s)
     const struct gossip_member *host = directory_host(s->config.directory, s->config.root_tag);
     const struct gossip_member *leader = directory_owner(s->config.directory, s->config.root_tag);
 
-    return (host == NULL || host->state == GOSSIP_DEAD) && leader != NULL && leader != host;
+    return !seats_lack_root(s) && (host == NULL || host->state == GOSSIP_DEAD) && leader != NULL &&
+           leader != host;
 }
 
 static struct council_view look(struct seating *s, int64_t now_ms)
@@ -38,7 +39,7 @@ static struct council_view look(struct seating *s, int64_t now_ms)
                                  .node_count = seats_gather(s),
                                  .members = s->members,
                                  .member_count = s->member_count,
-                                 .wanted = member_home(s->member) ? 0 : s->config.members,
+                                 .wanted = council_is_local(s->choice) ? 0 : s->config.members,
                                  .absent = absent(s->config.directory),
                                  .now_ms = now_ms,
                                  .began_ms = s->began_ms,
@@ -117,7 +118,8 @@ static void decide(struct seating *s, int64_t now_ms)
 
 void chair_inherit(struct seating *s, int64_t now_ms)
 {
-    if (!s->together && !s->leaves && s->config.tag == s->config.root_tag) {
+    if (!s->together && !s->leaves &&
+        (s->config.tag == s->config.root_tag || (seats_lack_root(s) && seats_is_chair(s)))) {
         const struct council_view v = look(s, now_ms);
         s->together = council_inherits(&v);
     }
@@ -179,6 +181,19 @@ void chair_decide(struct seating *s, int64_t now_ms)
 
 /* --- the end --- */
 
+static void warn_of_last_member(const struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+
+    for (uint32_t i = 0; i < d->member_count && s->member_count == 1 && s->hands_over; i++) {
+        if (council_is_node(&s->members[0].node, &d->members[i].credential.id)) {
+            fly_log_warn("council.last_member", F_STR("node", d->members[i].credential.name),
+                         F_STR("effect", "only that node stores the slices in etcd now: if it "
+                                         "stops too, those slices wait until it is back"));
+        }
+    }
+}
+
 /* Whether its member is still one, or was the last: that waits for this node's return. */
 static bool gives_up(struct seating *s, int64_t now_ms)
 {
@@ -200,6 +215,7 @@ static bool gives_up(struct seating *s, int64_t now_ms)
     if (now_ms < s->left_ms + HEARD_MS) {
         return true;
     }
+    warn_of_last_member(s);
     (void)member_sit(s->member, 0, "", false, &error);
     return false;
 }

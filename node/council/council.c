@@ -340,6 +340,42 @@ bool council_follows(bool was, enum council_leases leases, bool together, bool s
     return together || (was && leases != COUNCIL_NO_LEASES && !suspends);
 }
 
+/* --- an admin's choice --- */
+
+bool council_is_local(uint16_t choice)
+{
+    return choice % 2 == 1;
+}
+
+uint16_t council_choose(uint16_t previous, bool local)
+{
+    const uint16_t next = (uint16_t)(previous + (council_is_local(previous) == local ? 2 : 1));
+
+    return next != 0 ? next : 2;
+}
+
+uint16_t council_later_choice(uint16_t own, uint16_t heard)
+{
+    return own == 0 || (heard != 0 && (uint16_t)(heard - own) <= INT16_MAX) ? heard : own;
+}
+
+enum council_verdict council_judge(const struct council_request *q)
+{
+    if (q->all_upgraded) {
+        return q->root_is_led ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_LEADER;
+    }
+    if (q->local && q->leases == COUNCIL_VOLUME_LEASES) {
+        return COUNCIL_CANNOT_SUSPEND;
+    }
+    return q->is_first ? COUNCIL_ACCEPTS : COUNCIL_NEEDS_FIRST;
+}
+
+/* After `store together` too: the root slice's leader brings the logs together again. */
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members)
+{
+    return choice != 0 && root_is_away && has_members;
+}
+
 /* --- disks --- */
 
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count)

@@ -12,6 +12,10 @@
  * While an app has failover, its hosts need etcd to keep running it. A node that stops then leaves
  * its slice in etcd and keeps its member, and logs go home only after failover is suspended.
  *
+ * An admin can choose to keep logs at home. Any peer takes that choice, and gossip spreads it. If
+ * the root slice's own node is away then, that slice stays in etcd, and the other peers lead it
+ * there.
+ *
  * A seat is a node's right to have a member. Its number is never given twice, and begins with an
  * era: a cluster that had to begin anew has a higher one, and nobody asks members of older eras.
  * Pure.
@@ -119,6 +123,32 @@ bool council_inherits(const struct council_view *v);
 /* The same for a node that hears what the root slice's leader has decided. A leader before 0.14.0
  * knows nothing of leases, and never says `suspends`. */
 bool council_follows(bool was, enum council_leases leases, bool together, bool suspends);
+
+/* A choice is a serial number, odd for `flyrpc store local`. 0: no admin has chosen. */
+uint16_t council_choose(uint16_t previous, bool local);
+uint16_t council_later_choice(uint16_t own, uint16_t heard);
+bool council_is_local(uint16_t choice);
+
+struct council_request {
+    bool local;
+    enum council_leases leases;
+    bool all_upgraded; /* every node runs 0.14.0 or later */
+    bool is_first;     /* this is the root slice's own node, and leads that slice */
+    bool root_is_led;
+};
+
+enum council_verdict {
+    COUNCIL_ACCEPTS,
+    COUNCIL_CANNOT_SUSPEND, /* an older node would lose a lease */
+    COUNCIL_NEEDS_FIRST,    /* an older node would not hear of the choice */
+    COUNCIL_NEEDS_LEADER,   /* no node would carry the choice out */
+};
+
+/* Whether this node takes an admin's choice. */
+enum council_verdict council_judge(const struct council_request *q);
+/* Whether a node offers to lead the root slice even while its own log is at home. `root_is_away`:
+ * that slice's own node is down, and is not known to have its log at home. */
+bool council_stands_in(uint16_t choice, bool root_is_away, bool has_members);
 
 /* How slow the disks are that an entry waits for: the slowest of the quickest majority of seats. */
 uint32_t council_sync_ms(const struct council_node *nodes, size_t count);

@@ -22,7 +22,6 @@
 
 #define SEAT_FILE "seat"
 #define FOUNDED_FILE "founded"
-#define HOME_FILE "home"
 
 enum {
     PAUSE_MIN_MS = 200, /* before it is started again; then twice as long */
@@ -268,6 +267,11 @@ int member_dir(const struct member *m)
     return m->folder.fd;
 }
 
+const struct folder *member_folder(const struct member *m)
+{
+    return &m->folder;
+}
+
 uint32_t member_sync_ms(const struct member *m)
 {
     return m->probe.sync_ms;
@@ -319,17 +323,6 @@ bool member_fails(const struct member *m)
 bool member_founded(const struct member *m)
 {
     return folder_has(&m->folder, FOUNDED_FILE);
-}
-
-bool member_home(const struct member *m)
-{
-    return folder_has(&m->folder, HOME_FILE);
-}
-
-enum fly_status member_set_home(struct member *m, bool home, struct fly_error *error)
-{
-    return home ? folder_write(&m->folder, HOME_FILE, "", 0, error)
-                : folder_remove(&m->folder, HOME_FILE, error);
 }
 
 static enum fly_status write_seat(struct member *m, uint32_t seat, const char *members,

@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "node/council/wires.h"
+#include "node/folder/folder.h"
 #include "proto/base/status.h"
 
 struct member;
@@ -41,9 +42,6 @@ uint32_t member_seat(const struct member *m);
 bool member_fails(const struct member *m);
 /* This node founds the etcd, or did so ever: only once. */
 bool member_founded(const struct member *m);
-/* Logs are to stay at home, whatever the number of nodes: a person's word, kept in a file. */
-bool member_home(const struct member *m);
-enum fly_status member_set_home(struct member *m, bool home, struct fly_error *error);
 /* Begins anew with this seat; `members`: roster_text. `founds`: it is the only one. 0: its data
  * goes, and no process runs. */
 enum fly_status member_sit(struct member *m, uint32_t seat, const char *members, bool founds,
@@ -56,6 +54,7 @@ bool member_rescued(const struct member *m);
 enum fly_status member_settled(struct member *m, struct fly_error *error);
 /* The descriptor of STATE/etcd; borrowed. */
 int member_dir(const struct member *m);
+const struct folder *member_folder(const struct member *m);
 /* Finds out anew how slow the disk is, in some seconds. */
 void member_measure(struct member *m);
 /* What was found last; 0: it is quick. */

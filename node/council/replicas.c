@@ -1,6 +1,6 @@
 /*
  * node_replicas - what people ask about copies of slices: who keeps them, and what may die. Any
- * node answers from what gossip tells; who leads the root slice takes a person's word.
+ * node answers from what gossip tells.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #include "proto/base/check.h"
 #include "proto/model/software.h"
 
-enum { NAMES_SIZE = 200, APPS_MAX = 64 };
+enum { NAMES_SIZE = REPLICAS_NAMES_SIZE, APPS_MAX = REPLICAS_APPS_MAX };
 
 struct replicas_message {
     Fly__V1__ReplicasReply pb;
@@ -30,14 +30,16 @@ struct replicas_message {
     char old[NAMES_SIZE];     /* nodes whose version has none */
     char alone[NAMES_SIZE];   /* living nodes whose slices have no copy */
     char unready[NAMES_SIZE]; /* living nodes whose members have no vote yet */
+    char off[NAMES_SIZE];     /* nodes that are shut down or missing */
+    bool has_guest;           /* a node whose own slice is local leads another one */
     char summary[SEATING_SUMMARY_SIZE];
 };
 
-static void add_name(char out[static NAMES_SIZE], const char *name)
+void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name)
 {
-    const size_t used = strlen(out);
+    const size_t used = strlen(list);
 
-    (void)snprintf(out + used, NAMES_SIZE - used, "%s%s", used > 0 ? ", " : "", name);
+    (void)snprintf(list + used, NAMES_SIZE - used, "%s%s", used > 0 ? ", " : "", name);
 }
 
 static void add_member(struct replicas_message *m, const struct gossip_member *from, uint32_t era)
@@ -45,7 +47,8 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     const bool up = seats_lives(from) && !from->meta.member_fails;
 
     if (seats_count(from) && up && !from->meta.may_sit) {
-        add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without, from->credential.name);
+        replicas_add_name(from->meta.software < SOFTWARE_SEATS ? m->old : m->without,
+                          from->credential.name);
     }
     if (from->meta.seat == 0 || council_era(from->meta.seat) != era || from->state == GOSSIP_LEFT ||
         m->pb.n_replicas > COUNCIL_SEATS_MAX) {
@@ -59,9 +62,9 @@ static void add_member(struct replicas_message *m, const struct gossip_member *f
     m->up += up;
     m->replica_pointers[m->pb.n_replicas++] = r;
     if (!up) {
-        add_name(m->silent, from->credential.name);
+        replicas_add_name(m->silent, from->credential.name);
     } else if (from->meta.member_learns) {
-        add_name(m->unready, from->credential.name);
+        replicas_add_name(m->unready, from->credential.name);
     }
 }
 
@@ -84,8 +87,13 @@ static void add_slice(struct replicas_message *m, const struct gossip_member *fr
     s->together = slice_has_copies(from);
     m->together += slice_has_copies(from);
     if (!s->together && seats_lives(from)) {
-        add_name(m->alone, from->credential.name);
+        replicas_add_name(m->alone, from->credential.name);
     }
+    if (from->state == GOSSIP_LEFT) {
+        replicas_add_name(m->off, from->credential.name);
+    }
+    m->has_guest =
+        m->has_guest || (!s->together && seats_lives(from) && from->meta.slice_count > 1);
     m->led += from->meta.shares && seats_lives(from) ? from->meta.slice_count : 0;
     m->slice_pointers[m->pb.n_slices++] = s;
 }
@@ -141,13 +149,33 @@ static void sum_up(struct replicas_message *m)
     }
 }
 
+/* Nodes that stop in turn leave etcd to the last one, so that its apps keep their leases. */
+static void name_last_member(struct replicas_message *m)
+{
+    const size_t used = strlen(m->summary);
+    char *end = m->summary + used;
+    const size_t room = sizeof m->summary - used;
+
+    if (m->together == 0 && m->has_guest) {
+        (void)snprintf(end, room, " The first node is gone, so its slice stays in etcd.");
+    } else if (m->together > 0 && m->led == 0 && m->silent[0] == '\0' && m->off[0] != '\0') {
+        (void)snprintf(end, room, " Start %s: the node that stopped last has the current slices.",
+                       m->off);
+    } else if (m->together > 0 && m->pb.n_replicas == 1 && m->up == 1 && m->led > 1) {
+        (void)snprintf(end, room,
+                       " Only %s stores the slices: if it stops, the other nodes wait for it.",
+                       m->replicas[0].node);
+    }
+}
+
 /* To be freed. */
-static struct replicas_message *gather(const struct directory *directory)
+static struct replicas_message *gather(const struct directory *directory, const char *missing)
 {
     struct replicas_message *m = calloc(1, sizeof *m);
 
     FLY_CHECK(m != NULL);
     m->pb = (Fly__V1__ReplicasReply)FLY__V1__REPLICAS_REPLY__INIT;
+    (void)fly_copy_string(m->off, sizeof m->off, missing);
     m->pb.replicas = m->replica_pointers;
     m->pb.slices = m->slice_pointers;
     for (uint32_t i = 0; i < directory->member_count; i++) {
@@ -155,6 +183,7 @@ static struct replicas_message *gather(const struct directory *directory)
         add_slice(m, &directory->members[i]);
     }
     sum_up(m);
+    name_last_member(m);
     m->pb.summary = m->summary;
     return m;
 }
@@ -181,10 +210,15 @@ static size_t name_apps(const struct app_source *apps, bool together, unsigned s
     return count;
 }
 
-void replicas_show(const struct directory *directory, const struct app_source *apps,
-                   struct rpc_call *call)
+size_t replicas_name_apps(const struct app_source *apps, char *out[static REPLICAS_APPS_MAX])
 {
-    struct replicas_message *m = gather(directory);
+    return name_apps(apps, true, ACTIVE | SUSPENDED, out);
+}
+
+void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call)
+{
+    const struct app_source *apps = cluster->apps;
+    struct replicas_message *m = gather(cluster->directory, cluster->missing);
     char *active[APPS_MAX];
     char *suspended[APPS_MAX];
 
@@ -196,9 +230,10 @@ void replicas_show(const struct directory *directory, const struct app_source *a
     free(m);
 }
 
-void seating_summary(const struct directory *directory, char out[static SEATING_SUMMARY_SIZE])
+void seating_summary(const struct directory *directory, const char *missing,
+                     char out[static SEATING_SUMMARY_SIZE])
 {
-    struct replicas_message *m = gather(directory);
+    struct replicas_message *m = gather(directory, missing);
 
     (void)fly_copy_string(out, SEATING_SUMMARY_SIZE,
                           m->pb.n_slices > 1 || m->together > 0 ? m->summary : "");
@@ -216,46 +251,6 @@ const char *seating_note(const struct gossip_member *m)
     return m->meta.seat == 0                         ? "slice is replicated on other nodes"
            : seats_lives(m) && !m->meta.member_fails ? "runs an etcd member"
                                                      : "etcd member is down";
-}
-
-void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call)
-{
-    const Fly__V1__SettleRequest *q = (const Fly__V1__SettleRequest *)rpc_call_request(call);
-    Fly__V1__SettleReply reply = FLY__V1__SETTLE_REPLY__INIT;
-    char *names[APPS_MAX];
-    char url[DIRECTORY_URL_SIZE] = "";
-    struct fly_error error;
-    struct refusal r;
-
-    if (s != NULL && s->member != NULL && s->config.tag == s->config.root_tag &&
-        s->config.leads_root(s->config.user)) {
-        if (q->home && seats_leases(s) == COUNCIL_VOLUME_LEASES &&
-            !s->config.all_know(s->config.user, SOFTWARE_PROTECTION)) {
-            refusal_set(&r, FLY_UNAVAILABLE, FLY__V1__REASON__REASON_OWNER_UNREACHABLE, false,
-                        "upgrade all nodes, or run `flyrpc volume standby NAME --no-failover`",
-                        "a volume has failover, which needs etcd; nodes before 0.14.0 cannot "
-                        "suspend it");
-        } else if (member_set_home(s->member, q->home, &error) == FLY_OK) {
-            reply.failover_apps = names;
-            reply.n_failover_apps =
-                name_apps(&s->config.apps, s->together, ACTIVE | SUSPENDED, names);
-            rpc_call_reply(call, &reply.base);
-            return;
-        } else {
-            refusal_set(&r, error.status, FLY__V1__REASON__REASON_NONE, true, NULL, "%s",
-                        error.text);
-        }
-    } else {
-        if (root != NULL) {
-            directory_rpc_url(root, url);
-        }
-        refusal_set(&r, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE, false,
-                    root != NULL ? "run the command again with --addr set to that node's address"
-                                 : NULL,
-                    "node %s manages the etcd members%s%s",
-                    root != NULL ? root->credential.name : "?", url[0] != '\0' ? ", at " : "", url);
-    }
-    refusal_turn_away(call, &r);
 }
 
 /* Those that are not heard count no more, also when they come back. A node that has started
@@ -278,7 +273,7 @@ void replicas_rescue(struct seating *s, struct rpc_call *call)
             up += there;
             silent += !there;
             if (!there) {
-                add_name(lost, m->credential.name);
+                replicas_add_name(lost, m->credential.name);
             }
         }
     }

@@ -7,10 +7,13 @@
 #include <unistd.h>
 
 #include "fly/v1/council.rpc.h"
+#include "node/council/choice.h"
 #include "node/council/seating_parts.h"
 #include "node/council/upkeep.h"
 #include "node/links/answer.h"
 #include "proto/base/check.h"
+#include "proto/base/log.h"
+#include "proto/model/software.h"
 
 enum {
     TELL_MS = 2000,      /* until all have heard what a node says of itself */
@@ -114,6 +117,7 @@ enum fly_status seating_create(struct seating **out, const struct seating_config
         free(s);
         return status;
     }
+    s->choice = choice_read(member_folder(s->member));
     s->wires = wires_create(&wires);
     s->upkeep = upkeep_create(&(struct upkeep_config){.loop = config->loop,
                                                       .member = s->member,
@@ -161,13 +165,35 @@ void seating_begin(struct seating *s)
 /* What who leads the root slice says; unknown: as it was. */
 static void hear(struct seating *s)
 {
-    const struct gossip_member *root = directory_owner(s->config.directory, s->config.root_tag);
+    const struct gossip_member *root = seats_chair(s);
 
     if (root != NULL && !root->self && seats_lives(root) && root->meta.serving) {
         s->suspends = root->meta.suspends;
         s->together =
             council_follows(s->together, seats_leases(s), root->meta.logs_together, s->suspends);
     }
+}
+
+static void follow_choice(struct seating *s)
+{
+    const struct directory *d = s->config.directory;
+    const struct gossip_member *first = directory_host(d, s->config.root_tag);
+    const bool is_away = s->config.tag != s->config.root_tag && !seats_lack_root(s) &&
+                         (first == NULL || (!seats_lives(first) && directory_shares_slice(first)));
+    const uint16_t before = s->choice;
+    struct fly_error error;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (seats_count(&d->members[i])) {
+            s->choice = council_later_choice(s->choice, d->members[i].meta.store_choice);
+        }
+    }
+    if (s->choice != before &&
+        choice_write(member_folder(s->member), s->choice, &error) != FLY_OK) {
+        fly_log_warn("council.refused", F_STR("error", error.text));
+    }
+    s->stands_in = council_stands_in(s->choice, is_away, seats_era(d) != 0) &&
+                   s->config.all_know(s->config.user, SOFTWARE_PROTECTION);
 }
 
 /* As etcd has last listed it. */
@@ -223,6 +249,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
         s->may_sit = etcd_is_installed();
     }
     know_members(s);
+    follow_choice(s);
     pace_turn(s, now_ms);
     if (!s->leaves) {
         upkeep_turn(s->upkeep);
@@ -239,7 +266,7 @@ void seating_turn(struct seating *s, bool serving, int64_t now_ms)
     if (!serving || chair_settles(s, now_ms)) {
         return;
     }
-    if (s->config.leads_root(s->config.user)) {
+    if (seats_is_chair(s)) {
         chair_decide(s, now_ms);
     } else {
         hear(s);
@@ -273,8 +300,9 @@ void seating_tell(const struct seating *s, struct gossip_meta *meta)
         meta->seat = member_seat(s->member);
         meta->logs_together = s->together;
         meta->suspends = s->suspends;
-        meta->shares = meta->shares || s->together;
-        meta->log_at_home = s->together && host != NULL && !host_shares(host);
+        meta->shares = meta->shares || s->together || s->stands_in;
+        meta->store_choice = s->choice;
+        meta->log_at_home = (s->together || s->stands_in) && host != NULL && !host_shares(host);
     }
 }
 
@@ -306,15 +334,14 @@ static void sit(struct seating *s, struct rpc_call *call)
     }
 }
 
-bool seating_call(struct seating *s, const struct directory *directory, uint32_t root_tag,
-                  const struct app_source *apps, struct rpc_call *call)
+bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call)
 {
     const struct rpc_method *method = rpc_call_method(call);
 
     if (method == &rpc_council_replicas) {
-        replicas_show(directory, apps, call);
+        replicas_show(cluster, call);
     } else if (method == &rpc_council_settle) {
-        replicas_settle(s, directory_host(directory, root_tag), call);
+        settle_choose(s, cluster, call);
     } else if (method == &rpc_council_rescue) {
         replicas_rescue(s, call);
     } else if (method != &rpc_council_carry && method != &rpc_council_sit) {

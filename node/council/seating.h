@@ -50,14 +50,22 @@ void seating_begin(struct seating *s);
 /* Often; `serving`: the node does, so it may decide and move. */
 void seating_turn(struct seating *s, bool serving, int64_t now_ms);
 void seating_rung(struct seating *s);
+/* What every node knows, also one without a seating. */
+struct seating_cluster {
+    const struct directory *directory;
+    uint32_t root_tag;
+    const struct app_source *apps;
+    const char *missing; /* the names of former members that gossip no longer lists */
+};
+
 /* NULL: this node has no part in it. False: not one of its methods. */
-bool seating_call(struct seating *s, const struct directory *directory, uint32_t root_tag,
-                  const struct app_source *apps, struct rpc_call *call);
+bool seating_call(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 /* What it says of itself. */
 void seating_tell(const struct seating *s, struct gossip_meta *meta);
 /* For people: what may die, and what is in the way; empty with only one peer. */
 enum { SEATING_SUMMARY_SIZE = 512 };
-void seating_summary(const struct directory *directory, char out[static SEATING_SUMMARY_SIZE]);
+void seating_summary(const struct directory *directory, const char *missing,
+                     char out[static SEATING_SUMMARY_SIZE]);
 /* The same of one node. */
 const char *seating_note(const struct gossip_member *m);
 /* It has a member. NULL is fine. */

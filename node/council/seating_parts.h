@@ -1,7 +1,7 @@
 /*
  * seating_parts - the insides of a seating: seating.c (this node's part), chair.c (who decides
  * about all), ask.c (etcd and other nodes are asked), seats.c (what nodes say of theirs),
- * pace.c (slow disks), replicas.c (what people ask).
+ * pace.c (slow disks), replicas.c and settle.c (what people ask).
  */
 #ifndef FLY_COUNCIL_SEATING_PARTS_H
 #define FLY_COUNCIL_SEATING_PARTS_H
@@ -28,6 +28,8 @@ struct seating {
     bool together;       /* logs belong there: decided here, or heard */
     int64_t together_ms; /* since then; 0: they do not */
     bool suspends;       /* failover is to be suspended: decided here, or heard */
+    uint16_t choice;     /* the latest that this node knows */
+    bool stands_in;      /* as council_stands_in says */
     /* seats.c */
     uint64_t apps_version; /* plus 1, of the next two */
     bool volume_leases;
@@ -63,6 +65,13 @@ uint32_t seats_era(const struct directory *d);
  * there are not so many. */
 const struct gossip_member *seats_at(const struct directory *d, unsigned at);
 
+/* An admin has declared the root slice lost. */
+bool seats_lack_root(const struct seating *s);
+/* The node that decides for all, as gossip tells. May be dead, or NULL. */
+const struct gossip_member *seats_chair(const struct seating *s);
+/* Whether this node decides. */
+bool seats_is_chair(const struct seating *s);
+
 /* All that may have a seat, into s->nodes. */
 size_t seats_gather(struct seating *s);
 /* By this node's app records. */
@@ -86,11 +95,13 @@ void chair_inherit(struct seating *s, int64_t now_ms);
 /* The next step for all. */
 void chair_decide(struct seating *s, int64_t now_ms);
 
-/* replicas.c: what people ask. */
-void replicas_show(const struct directory *directory, const struct app_source *apps,
-                   struct rpc_call *call);
-/* `root`: the node whose slice is the root; NULL: nobody knows. */
-void replicas_settle(struct seating *s, const struct gossip_member *root, struct rpc_call *call);
+/* replicas.c and settle.c: what people ask. */
+enum { REPLICAS_NAMES_SIZE = 200, REPLICAS_APPS_MAX = 64 };
+void replicas_add_name(char list[static REPLICAS_NAMES_SIZE], const char *name);
+/* Names the apps that have failover, whether or not it is suspended. */
+size_t replicas_name_apps(const struct app_source *apps, char *out[static REPLICAS_APPS_MAX]);
+void replicas_show(const struct seating_cluster *cluster, struct rpc_call *call);
 void replicas_rescue(struct seating *s, struct rpc_call *call);
+void settle_choose(struct seating *s, const struct seating_cluster *cluster, struct rpc_call *call);
 
 #endif

@@ -41,6 +41,27 @@ const struct gossip_member *seats_at(const struct directory *d, unsigned at)
     return NULL;
 }
 
+bool seats_lack_root(const struct seating *s)
+{
+    bool forgotten = false;
+
+    (void)seen_find(s->config.seen, s->config.root_tag, NULL, NULL, &forgotten);
+    return forgotten;
+}
+
+const struct gossip_member *seats_chair(const struct seating *s)
+{
+    return seats_lack_root(s) ? directory_acting_chair(s->config.directory)
+                              : directory_owner(s->config.directory, s->config.root_tag);
+}
+
+bool seats_is_chair(const struct seating *s)
+{
+    const struct gossip_member *chair = seats_chair(s);
+
+    return seats_lack_root(s) ? chair != NULL && chair->self : s->config.leads_root(s->config.user);
+}
+
 size_t seats_gather(struct seating *s)
 {
     const struct directory *d = s->config.directory;

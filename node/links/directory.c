@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/model/software.h"
 
 void directory_init(struct directory *d)
 {
@@ -25,11 +26,16 @@ static bool names(const struct gossip_member *m, uint32_t tag)
     return (m->credential.roles & NODE_ROLE_PEER) != 0 && m->credential.slice_tag == tag;
 }
 
+bool directory_shares_slice(const struct gossip_member *m)
+{
+    return m->meta.shares && (m->meta.logs_together || !m->meta.log_at_home);
+}
+
 static bool may_lead(const struct directory *d, const struct gossip_member *m, uint32_t tag)
 {
     const struct gossip_member *host = names(m, tag) ? m : directory_host(d, tag);
 
-    return host == m || (m->meta.shares && (host == NULL || host->meta.shares));
+    return host == m || (m->meta.shares && (host == NULL || directory_shares_slice(host)));
 }
 
 /* Somebody was believed while the slice's host was not known, or shared it. */
@@ -38,7 +44,7 @@ static bool may_not_any_more(const struct directory *d, const struct gossip_memb
 {
     const struct gossip_member *owner = NULL;
 
-    return names(host, at->tag) && !host->meta.shares &&
+    return names(host, at->tag) && !directory_shares_slice(host) &&
            !node_id_equal(&at->owner, &host->credential.id) &&
            (owner = directory_member(d, &at->owner)) != NULL && !names(owner, at->tag);
 }
@@ -231,6 +237,25 @@ bool directory_led_by_another(const struct directory *d, uint32_t tag)
 bool directory_serves(const struct gossip_member *m)
 {
     return m->state == GOSSIP_ALIVE && m->meta.serving;
+}
+
+const struct gossip_member *directory_acting_chair(const struct directory *d)
+{
+    const struct gossip_member *chair = NULL;
+
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        const struct gossip_member *m = &d->members[i];
+        const bool lives = m->state == GOSSIP_ALIVE || m->state == GOSSIP_SUSPECT;
+        if (lives && m->meta.software < SOFTWARE_PROTECTION) {
+            return NULL;
+        }
+        if (lives && m->meta.serving && m->meta.may_sit && m->credential.slice_tag != 0 &&
+            names(m, m->credential.slice_tag) &&
+            (chair == NULL || m->credential.slice_tag < chair->credential.slice_tag)) {
+            chair = m;
+        }
+    }
+    return chair;
 }
 
 void directory_host_text(const struct gossip_member *m, char *out, size_t max)

@@ -67,6 +67,11 @@ const struct gossip_member *directory_leader(const struct directory *d, uint32_t
 bool directory_led_by_another(const struct directory *d, uint32_t tag);
 /* The one that it belongs to. */
 const struct gossip_member *directory_host(const struct directory *d, uint32_t tag);
+/* The peer that decides about etcd once the root slice is forgotten: the serving one with the
+ * lowest slice. NULL: none can, or a node before 0.14.0 would not follow it. */
+const struct gossip_member *directory_acting_chair(const struct directory *d);
+/* Whether other nodes may lead the member's slice: its log is in etcd, or may be at any moment. */
+bool directory_shares_slice(const struct gossip_member *m);
 /* Alive and its loop runs: new work may go there. */
 bool directory_serves(const struct gossip_member *m);
 

@@ -110,7 +110,8 @@ static void fill_leader(struct member_message *m, const struct directory *d,
     const struct gossip_member *leader =
         from->credential.slice_tag != 0 ? directory_owner(d, from->credential.slice_tag) : NULL;
 
-    if (leader != NULL && leader != from && from->meta.shares && directory_serves(leader)) {
+    if (leader != NULL && leader != from && directory_shares_slice(from) &&
+        directory_serves(leader)) {
         (void)snprintf(m->leader, sizeof m->leader, "slice is currently led by %s",
                        leader->credential.name);
     }
@@ -227,7 +228,11 @@ static void members(struct node *n, struct rpc_call *call, struct owner_now now)
         pointers[i] = &order[i]->pb;
     }
     char copies[SEATING_SUMMARY_SIZE];
-    seating_summary(&n->directory, copies);
+    char missing[MISSING_TEXT_SIZE] = "";
+    if (n->gossip != NULL) {
+        missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
+    }
+    seating_summary(&n->directory, missing, copies);
     reply.copies = copies;
     reply.n_members = count;
     reply.members = pointers;

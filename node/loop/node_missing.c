@@ -1,5 +1,6 @@
 #include "node/loop/node_missing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -114,4 +115,20 @@ size_t missing_names(const struct forgotten_members *f, const struct peers *peer
         }
     }
     return count;
+}
+
+void missing_text(const struct forgotten_members *f, const struct peers *peers,
+                  const struct directory *d, struct key_store *keys,
+                  char out[static MISSING_TEXT_SIZE])
+{
+    char **names = (char **)calloc((size_t)peers_count(peers) + 1, sizeof *names);
+
+    FLY_CHECK(names != NULL);
+    const size_t count = missing_names(f, peers, d, keys, names);
+    out[0] = '\0';
+    for (size_t i = 0; i < count; i++) {
+        const size_t used = strlen(out);
+        (void)snprintf(out + used, MISSING_TEXT_SIZE - used, "%s%s", i > 0 ? ", " : "", names[i]);
+    }
+    free((void *)names);
 }

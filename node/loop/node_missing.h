@@ -32,5 +32,10 @@ void forgotten_drop(struct forgotten_members *f, const struct node_id *id);
 /* Writes up to peers_count distinct names, which are borrowed from `peers`. Returns how many. */
 size_t missing_names(const struct forgotten_members *f, const struct peers *peers,
                      const struct directory *d, struct key_store *keys, char **out);
+/* The same names as a list for people, cut to fit. */
+enum { MISSING_TEXT_SIZE = 200 };
+void missing_text(const struct forgotten_members *f, const struct peers *peers,
+                  const struct directory *d, struct key_store *keys,
+                  char out[static MISSING_TEXT_SIZE]);
 
 #endif

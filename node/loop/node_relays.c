@@ -8,8 +8,14 @@ static void store(struct front *f, const struct front_request *in)
 {
     struct node *n = f->config.agent_user;
     const struct app_source apps = node_app_source(n);
+    char missing[MISSING_TEXT_SIZE] = "";
+    const struct seating_cluster cluster = {&n->directory, n->identity.record.root_tag, &apps,
+                                            missing};
 
-    (void)seating_call(n->seating, &n->directory, n->identity.record.root_tag, &apps, in->call);
+    if (n->gossip != NULL) {
+        missing_text(&n->forgotten_members, n->peers, &n->directory, n->keys.store, missing);
+    }
+    (void)seating_call(n->seating, &cluster, in->call);
 }
 
 static void dial(struct front *f, const struct front_request *in)

@@ -237,8 +237,10 @@ static void look_at(struct node *n, uint32_t tag, int64_t now_ms)
     const struct gossip_member *host = directory_host(&n->directory, tag);
     const uint32_t place = rank(n, tag);
     struct standby *s = find(n, tag);
-    const bool may = n->told.shares && !streams_find(n->streams, tag)->forgotten;
-    const bool follows = may && place < EACH && (host == NULL || host->meta.shares);
+    const bool only_root = n->told.log_at_home && !n->told.logs_together;
+    const bool may = n->told.shares && (!only_root || tag == n->identity.record.root_tag) &&
+                     !streams_find(n->streams, tag)->forgotten;
+    const bool follows = may && place < EACH && (host == NULL || directory_shares_slice(host));
 
     if (s == NULL && follows) {
         (void)follow(n, tag);

@@ -21,16 +21,20 @@ app_hosts_end() {
     hosts_end
 }
 
-start_host() {
-    local starts
-    wait_for 60 "the previous node of host $1 to exit" node_stopped "h$1"
-    starts=$(grep -cs node.serving "$tmp/h$1/log")
+launch_host() {
     env -i PATH="$PATH" HOME="$tmp/home$1" ASAN_OPTIONS="$ASAN_OPTIONS" LSAN_OPTIONS="$LSAN_OPTIONS" \
         setsid nsenter --net="/run/netns/$(space "$1")" unshare --uts "$tmp/named" "host$1" \
         flynode run </dev/null >>"$tmp/h$1/log" 2>&1 &
     node_pid[h$1]=$!
     disown
     node_port[h$1]=7401
+}
+
+start_host() {
+    local starts
+    wait_for 60 "the previous node of host $1 to exit" node_stopped "h$1"
+    starts=$(grep -cs node.serving "$tmp/h$1/log")
+    launch_host "$1"
     wait_for "$((2 * ready_s))" "host $1 to serve" serves "$1" "$((${starts:-0} + 1))"
 }
 

@@ -69,13 +69,29 @@ bool doctor_lacks_quorum(const Fly__V1__MembersReply *all)
     return strncmp(all->copies, start, strlen(start)) == 0;
 }
 
+static bool has_absent(const Fly__V1__MembersReply *all)
+{
+    for (size_t i = 0; i < all->n_members; i++) {
+        if (!lives(all->members[i])) {
+            return true;
+        }
+    }
+    return all->n_missing > 0;
+}
+
 static void look_at_quorum(struct doctor *d, const Fly__V1__MembersReply *all)
 {
+    const char *alone = strstr(all->copies, " Only ");
+
     if (doctor_lacks_quorum(all)) {
         doctor_put(
             d, "store", doctor_text(d, "etcd has no quorum. %s", all->copies),
             "start the unreachable nodes; running programs continue, unless they have a failover "
-            "time; if those nodes are permanently lost: flyrpc store rescue");
+            "time; if those nodes are permanently lost: flyrpc store rescue --addr ADDRESS, with "
+            "the address of a member that flyrpc store lists");
+    } else if (alone != NULL && has_absent(all)) {
+        doctor_put(d, "store", alone + 1,
+                   "start the other nodes; if you shut this one down too, start it first");
     }
 }
 

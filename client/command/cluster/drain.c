@@ -19,6 +19,7 @@
 #include "client/lib/app_groups.h"
 #include "client/lib/launching.h"
 #include "client/lib/output/text.h"
+#include "client/standby/suspension.h"
 #include "client/standby/vacate.h"
 #include "fly/v1/admin.rpc.h"
 #include "fly/v1/edge.rpc.h"
@@ -278,6 +279,9 @@ COMMAND_MAIN(command_drain)
         }
         command_say(&command, "%s is cordoned; %zu of its %zu VMs moved", command.words[0],
                     count - d.stay, count);
+    }
+    if (code == EXIT_DONE) {
+        suspension_warn_of_shutdown(&command, d.slice);
     }
     if (d.ready) {
         session_fini(&d.session);

@@ -84,6 +84,9 @@ static void put_settled(const struct command *command, const Fly__V1__SettleRepl
                          : "the failover of %s resumes once the slices are replicated",
                     names);
     }
+    if (reply->warning[0] != '\0') {
+        command_say(command, "%s", reply->warning);
+    }
     if (command->json) {
         command_put_json(json_pack("{s:b}", "together", !home));
     } else {
@@ -124,7 +127,9 @@ static bool confirmed(struct command *command)
     char line[64] = "";
 
     command_say(command, "this permanently removes the etcd members that are unreachable now");
-    (void)fputs("Changes that only those members have are lost: at most their last writes.\n"
+    (void)fputs("Changes that only those members have are lost: their last writes, or all\n"
+                "since this node stopped, if it stopped before them. Apps with failover then\n"
+                "continue from the copies on the remaining hosts, which may be as old.\n"
                 "If one of those members may come back, wait for it instead.\n"
                 "Type rescue to continue: ",
                 stderr);

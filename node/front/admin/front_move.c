@@ -56,7 +56,8 @@ static const struct gossip_member *look_up(const struct front *f, struct rpc_cal
     if (to == NULL || (to->credential.roles & to->meta.roles & NODE_ROLE_PEER) == 0) {
         refuse(call, FLY_NOT_FOUND, "list nodes with 'flyrpc members'",
                "no peer of that name is alive");
-    } else if (to != host && (!to->meta.shares || (host != NULL && !host->meta.shares))) {
+    } else if (to != host &&
+               (!directory_shares_slice(to) || (host != NULL && !directory_shares_slice(host)))) {
         refuse(call, FLY_FAILED_PRECONDITION, "'flyrpc store' shows what replication requires",
                "a slice can only move between peers that store their logs in etcd");
     } else {

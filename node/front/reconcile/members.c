@@ -228,7 +228,7 @@ void members_describe(const struct reconciler *r, struct app_view *view)
         const bool votes = alive && !m->meta.member_fails && !m->meta.member_learns;
         voters += m->meta.seat != 0 && votes;
         absent += m->meta.seat != 0 && !votes;
-        shared = shared || (alive && m->meta.shares);
+        shared = shared || (alive && directory_shares_slice(m));
     }
     view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;

@@ -23,24 +23,34 @@ bool store_is_used(const struct reconciler *r)
     return etcd_of(r) != NULL && r->f->host != NULL && host_shares(r->f->host);
 }
 
-bool store_guards(const struct reconciler *r, const Fly__V1__App *app)
+static bool has_seats(const struct directory *d)
 {
-    const struct directory *d = r->f->config.directory;
-    bool guards = store_is_used(r);
-
-    if (!guards && etcd_of(r) != NULL && leases_on_volumes(app)) {
-        for (uint32_t i = 0; i < d->member_count; i++) {
-            guards = guards || d->members[i].meta.seat != 0;
+    for (uint32_t i = 0; i < d->member_count; i++) {
+        if (d->members[i].meta.seat != 0) {
+            return true;
         }
     }
-    return guards;
+    return false;
+}
+
+bool store_guards(const struct reconciler *r, const Fly__V1__App *app)
+{
+    return store_is_used(r) ||
+           (etcd_of(r) != NULL && leases_on_volumes(app) && has_seats(r->f->config.directory));
 }
 
 static enum entry_store cluster_outlook(const struct reconciler *r)
 {
     const struct front *f = r->f;
-    const struct gossip_member *root = directory_leader(f->config.directory, f->config.root_tag);
+    bool forgotten = false;
 
+    if (f->config.seen != NULL) {
+        (void)seen_find(f->config.seen, f->config.root_tag, NULL, NULL, &forgotten);
+    }
+    const struct gossip_member *root =
+        forgotten && has_seats(f->config.directory)
+            ? directory_acting_chair(f->config.directory)
+            : directory_leader(f->config.directory, f->config.root_tag);
     if (root == NULL || !directory_serves(root)) {
         return ENTRY_STORE_UNDECIDED;
     }
@@ -48,7 +58,9 @@ static enum entry_store cluster_outlook(const struct reconciler *r)
         return front_older_than(f, SOFTWARE_PROTECTION) == NULL ? ENTRY_STORE_ENDS
                                                                 : ENTRY_STORE_UNDECIDED;
     }
-    return root->meta.shares ? ENTRY_STORE_LASTS : ENTRY_STORE_UNDECIDED;
+    /* The leader's slice may be about to leave the managed etcd. An external etcd has no seats. */
+    const bool stays = root->meta.logs_together || !has_seats(f->config.directory);
+    return root->meta.shares && stays ? ENTRY_STORE_LASTS : ENTRY_STORE_UNDECIDED;
 }
 
 enum entry_store store_outlook(const struct reconciler *r, const Fly__V1__App *app)

@@ -195,6 +195,13 @@ static void test_seat(void **state)
         assert_int_equal(back.meta.log_at_home, full == 1);
         assert_int_equal(back.meta.suspends, full == 1);
         assert_int_equal(back.meta.member_learns, full == 1);
+        assert_int_equal(back.meta.store_choice, 0);
+        claim.meta.store_choice = 0x1235;
+        claim.meta.keys.trust = (uint32_t)full;
+        size = packet_claim_encode(&claim, &f.peers[1].keys, CLUSTER, bytes);
+        assert_true(packet_claim_decode((struct fly_bytes){bytes, size}, &back));
+        assert_int_equal(back.meta.store_choice, 0x1235);
+        assert_int_equal(back.meta.keys.trust, full);
     }
 }
 

@@ -417,12 +417,67 @@ static void test_what_an_entry_waits_for(void **state)
     assert_int_equal(council_sync_ms(nodes + 3, 2), 0);
 }
 
+static void test_the_later_choice_wins(void **state)
+{
+    uint16_t choice = 0;
+
+    (void)state;
+    assert_false(council_is_local(choice));
+    for (unsigned i = 0; i < 3 * UINT16_MAX; i++) { /* the number wraps around */
+        const bool local = i % 5 < 2;
+        const uint16_t next = council_choose(choice, local);
+        assert_int_not_equal(next, 0);
+        assert_int_equal(council_is_local(next), local);
+        assert_int_equal(council_later_choice(choice, next), next);
+        assert_int_equal(council_later_choice(next, choice), next);
+        assert_int_equal(council_later_choice(0, next), next);
+        assert_int_equal(council_later_choice(next, 0), next);
+        choice = next;
+    }
+}
+
+static void test_who_takes_a_choice(void **state)
+{
+    static const struct {
+        const char *what;
+        struct council_request request;
+        enum council_verdict verdict;
+    } rows[] = {
+        {"any peer", {true, COUNCIL_VOLUME_LEASES, true, false, true}, COUNCIL_ACCEPTS},
+        {"no leader", {true, COUNCIL_NO_LEASES, true, false, false}, COUNCIL_NEEDS_LEADER},
+        {"a protected app and an older node",
+         {true, COUNCIL_VOLUME_LEASES, false, true, true},
+         COUNCIL_CANNOT_SUSPEND},
+        {"the same, and the first node may be the older one",
+         {true, COUNCIL_VOLUME_LEASES, false, false, true},
+         COUNCIL_CANNOT_SUSPEND},
+        {"`together` suspends nothing",
+         {false, COUNCIL_VOLUME_LEASES, false, true, true},
+         COUNCIL_ACCEPTS},
+        {"an older node, at the first node",
+         {true, COUNCIL_REPLICA_LEASES, false, true, true},
+         COUNCIL_ACCEPTS},
+        {"an older node, at another one",
+         {true, COUNCIL_NO_LEASES, false, false, true},
+         COUNCIL_NEEDS_FIRST},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (council_judge(&rows[i].request) != rows[i].verdict) {
+            fail_msg("%s", rows[i].what);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_names),
                                        cmocka_unit_test(test_switched_off),
                                        cmocka_unit_test(test_switched_off_with_leases),
                                        cmocka_unit_test(test_who_follows_home),
+                                       cmocka_unit_test(test_the_later_choice_wins),
+                                       cmocka_unit_test(test_who_takes_a_choice),
                                        cmocka_unit_test(test_dead_then_off),
                                        cmocka_unit_test(test_clusters),
                                        cmocka_unit_test(test_alive_without_a_member),
