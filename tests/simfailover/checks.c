@@ -14,9 +14,12 @@ void check_leases(struct cluster *c)
     for (int i = 0; i < HOSTS_MAX && !c->excused; i++) {
         const struct machine *m = &c->w.hosts[i].machine;
         const int64_t replica_ms = c->peers[i].proved_ms + failover_lease_ms(FAILOVER_S);
-        const bool ends = (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
-                          (replicas_serve(c, i, WORKER) && replica_ms <= c->w.now_ms + TICK_MS);
-        check(&c->w, !ends || !is_healthy(c, i), "n%d is healthy, and loses its lease", i);
+        const bool ends =
+            (m->tracked && m->vm_runs && m->lease_ms <= c->w.now_ms) ||
+            (replicas_serve(c, i, WORKER, MAIN) && replica_ms <= c->w.now_ms + TICK_MS);
+        const bool could_renew = c->w.now_ms >= c->peers[i].mended_ms + SECOND;
+        check(&c->w, !ends || !is_healthy(c, i) || !could_renew,
+              "n%d is healthy, and loses its lease", i);
     }
 }
 
@@ -63,15 +66,33 @@ static bool worker_is_owed(const struct cluster *c)
     return false;
 }
 
+/* The main service must be on the same side of a partition as the others. */
+static bool app_serves(const struct cluster *c, int app)
+{
+    const int services = app == SHOP && c->is_whole ? SERVICES : 1;
+
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        bool serves = replicas_serve(c, i, app, MAIN);
+        for (int service = MAIN + 1; serves && service < services; service++) {
+            serves = false;
+            for (int k = 0; k < HOSTS_MAX; k++) {
+                serves = serves || (replicas_serve(c, k, app, service) &&
+                                    (k == i || (is_healthy(c, i) && is_healthy(c, k))));
+            }
+        }
+        if (serves) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void check_apps(struct cluster *c)
 {
     int workers = 0;
 
     for (int app = 0; app < APPS; app++) {
-        bool serves = false;
-        for (int i = 0; i < HOSTS_MAX; i++) {
-            serves = serves || replicas_serve(c, i, app);
-        }
+        const bool serves = app_serves(c, app);
         if (serves || c->event_ms == c->w.now_ms ||
             !(app == SHOP ? shop_is_owed(c) : worker_is_owed(c))) {
             c->owed_ms[app] = c->w.now_ms;
@@ -97,27 +118,30 @@ static bool store_is_whole(const struct cluster *c)
     }
     for (int i = 0; i < HOSTS_MAX; i++) {
         const struct peer *p = &c->peers[i];
-        whole = whole && (!p->member || (p->m.phase == SERVING && p->shares && p->leader == i));
+        whole = whole && (!p->member || (p->m.phase == SERVING && p->shares && p->leader == i &&
+                                         !council_is_local(p->choice)));
     }
     return whole;
 }
 
-bool is_protected(const struct cluster *c)
+bool has_current_standby(const struct cluster *c)
 {
     const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
+    const struct disk *d = &c->w.hosts[e->standby - 1].disk;
+
+    check(&c->w, c->stored[SHOP]->n_standbys == 1 && e->n_volumes == (c->is_whole ? 2U : 1U),
+          "the shop's volumes are not in one group");
+    return e->armed && e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member &&
+           d->has_copy && d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
+}
+
+bool is_protected(const struct cluster *c)
+{
     bool protected = store_is_whole(c);
 
     for (int app = 0; app < APPS; app++) {
-        bool serves = false;
-        for (int i = 0; i < HOSTS_MAX; i++) {
-            serves = serves || replicas_serve(c, i, app);
-        }
+        const bool serves = app_serves(c, app);
         protected = protected && (!c->has[app] || (serves && c->stored[app]->rollout == NULL));
     }
-    if (protected && e != NULL) {
-        const struct disk *d = &c->w.hosts[e->standby - 1].disk;
-        return e->armed && e->fence == 0 && e->move == 0 && c->peers[e->standby - 1].member &&
-               d->has_copy && d->copy.epoch == e->epoch && copy_is_complete(&d->copy);
-    }
-    return protected;
+    return protected && (entry_of(c->stored[SHOP]) == NULL || has_current_standby(c));
 }

@@ -183,6 +183,7 @@ void merge_record(struct cluster *c, int node, int app, const Fly__V1__App *inco
         return;
     }
     *own = *own == NULL || draft.app.n_superseded == 0 ? incoming : keep_record(c, &draft.app);
+    c->peers[node].m.records_ms = c->w.now_ms;
     if (app == SHOP) {
         c->w.hosts[node].disk.record = record_of(c, *own);
     }

@@ -1,6 +1,7 @@
 /*
  * cluster - three or four hosts with the etcd that they run themselves, and two protected apps:
- * "shop" has a volume with a standby, and "worker" has a replica with a lease.
+ * "shop" has a volume with a standby, and "worker" has a replica with a lease. In some runs the
+ * shop is protected as a whole, and has a second volume and a service without one.
  *
  * node/council, node/standby and node/apps decide. Gossip, etcd, the slices' logs and the shells
  * around those cores are models. The volume, its tracker and the node's duty are sim_standby's.
@@ -16,7 +17,8 @@
 #include "tests/simstandby/world.h"
 
 enum { SHOP, WORKER, APPS };
-enum { NOBODY = -1, VMS_MAX = 6, VERSIONS_MAX = 4096, SECOND = 1000, FAILOVER_S = 15 };
+enum { MAIN, FILES, CACHE, SERVICES }; /* of the shop */
+enum { NOBODY = -1, VMS_MAX = 10, VERSIONS_MAX = 4096, SECOND = 1000, FAILOVER_S = 15 };
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define VM_MEMORY UINT64_C(100000000)
@@ -29,6 +31,7 @@ struct rumor {
     bool shares;
     bool suspends;
     bool leads_root;
+    uint16_t choice;
     int64_t heard_ms;
     int64_t served_ms; /* when it was last seen to serve */
 };
@@ -43,16 +46,19 @@ struct memory {
     bool together;
     int64_t together_ms;
     bool suspends;
+    bool stands_in;
     int64_t step_ms; /* of the council's next step */
     bool is_old;     /* it stops as 0.13.0 does, which knows nothing of leases */
     bool hands_over;
     int64_t leaving_ms;
     int64_t evacuating_ms; /* 0: its host is not shutting down */
+    int64_t records_ms;    /* when one of its records last changed */
     struct app_timers timers[APPS];
 };
 
 struct sim_vm {
     int app;
+    int service;
     Fly__V1__Vm logged;
     Fly__V1__AppReplica replica;
     char id[12];
@@ -65,9 +71,11 @@ struct peer {
     bool member; /* it has joined, and is not revoked */
     bool left;   /* its node said good-bye */
     bool isolated;
+    int64_t mended_ms;  /* when its isolation ended */
     bool halts;         /* its host powers off once the node has stopped */
     int64_t start_ms;   /* when its node starts; 0: not by itself */
     int64_t silence_ms; /* after which the others declare it dead */
+    uint16_t choice;
     uint32_t seat;
     int64_t seated_ms; /* when its etcd member started */
     const Fly__V1__App *records[APPS];
@@ -83,7 +91,8 @@ struct peer {
 };
 
 struct tally {
-    uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions;
+    uint64_t episodes, kept, shrunk, inherited, homes, suspensions, successions, stand_ins,
+        roots_lost, replacements;
 };
 
 struct cluster {
@@ -92,7 +101,7 @@ struct cluster {
     struct fly_arena arena;
     struct peer peers[HOSTS_MAX];
     unsigned rotation; /* of the order in which nodes coordinate */
-    bool home;         /* `flyrpc store local` */
+    bool is_whole;     /* the shop has all services, and `flyrpc protect` */
     struct council_member members[COUNCIL_SEATS_MAX + 1];
     size_t member_count;
     int64_t members_ms;  /* when they last changed */
@@ -132,7 +141,8 @@ void merge_record(struct cluster *c, int node, int app, const Fly__V1__App *inco
 /* --- gossip.c --- */
 
 void gossip_turn(struct cluster *c, int node);
-/* The live node that says it leads the root slice; NULL: none. */
+/* The live node that says it leads the root slice, or the first serving one once that slice is
+ * forgotten; NULL: none. */
 const struct rumor *gossip_root(const struct cluster *c, int node);
 
 /* --- seats.c --- */
@@ -140,6 +150,8 @@ const struct rumor *gossip_root(const struct cluster *c, int node);
 void seats_turn(struct cluster *c, int node);
 /* False: the node may stop now. */
 bool seats_leaving(struct cluster *c, int node);
+/* `flyrpc store local` or `together`. False: the node refuses. */
+bool seats_choose(struct cluster *c, int node, bool local);
 void slice_turn(struct cluster *c, int host);
 
 /* --- replicas.c --- */
@@ -147,7 +159,7 @@ void slice_turn(struct cluster *c, int host);
 /* Returns whether the node has more to do for the app in the slice of `host`. */
 bool replicas_reconcile(struct cluster *c, int node, int host, int app, bool acts);
 void replicas_run(struct cluster *c, int host);
-bool replicas_serve(const struct cluster *c, int host, int app);
+bool replicas_serve(const struct cluster *c, int host, int app, int service);
 
 /* --- coordinator.c --- */
 
@@ -160,6 +172,7 @@ bool coordinator_change(struct cluster *c, int app, Fly__V1__ChangeAppRequest *r
 /* Before the machines take their turn. */
 void check_leases(struct cluster *c);
 void check_apps(struct cluster *c);
+bool has_current_standby(const struct cluster *c);
 /* Whether any one host may fail. */
 bool is_protected(const struct cluster *c);
 
@@ -169,6 +182,10 @@ void start_node(struct cluster *c, int node);
 void tick(struct cluster *c);
 /* One to three events, and then the recovery from them. */
 void play_episode(struct cluster *c);
+/* The host of the shop's standby stays off until the cluster has chosen another one. */
+void play_long_absence(struct cluster *c);
+/* The first node is removed while the slices are local. */
+void play_lost_root(struct cluster *c);
 void await_protection(struct cluster *c);
 
 #endif

@@ -40,7 +40,7 @@ static enum entry_store outlook(const struct cluster *c, int node, int app)
     return !guarded(c, node, app) ? ENTRY_STORE_ABSENT
            : root == NULL         ? ENTRY_STORE_UNDECIDED
            : root->suspends       ? ENTRY_STORE_ENDS
-           : root->shares         ? ENTRY_STORE_LASTS
+           : root->node.together  ? ENTRY_STORE_LASTS
                                   : ENTRY_STORE_UNDECIDED;
 }
 
@@ -95,6 +95,8 @@ static const struct app_view *gather(struct cluster *c, int node, int app)
     g.view = (struct app_view){.hosts = g.hosts,
                                .replicas = g.replicas,
                                .store = outlook(c, node, app),
+                               .has_store = c->peers[node].shares,
+                               .may_regroup = true,
                                .wall_ms = c->w.now_ms,
                                .boot_ms = c->w.now_ms,
                                .step_id = random_id(&c->w)};

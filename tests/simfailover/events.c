@@ -1,5 +1,6 @@
 /* events - the life of each node, and what admins and failures do to the hosts. */
 #include "node/apps/standby/groups.h"
+#include "node/apps/standby/standbys.h"
 #include "tests/simfailover/cluster.h"
 
 enum {
@@ -53,6 +54,7 @@ static bool is_evacuated(const struct cluster *c, int node)
 {
     const struct peer *p = &c->peers[node];
     const int64_t waited_ms = c->w.now_ms - p->m.evacuating_ms;
+    const bool undecided = waited_ms < DECISION_MS || c->w.now_ms - p->m.records_ms < DECISION_MS;
     const uint32_t slice = (uint32_t)node + 1;
     const Fly__V1__App *worker = p->records[WORKER];
 
@@ -60,9 +62,9 @@ static bool is_evacuated(const struct cluster *c, int node)
         return true;
     }
     return (p->records[SHOP] == NULL ||
-            !groups_delay_shutdown(p->records[SHOP], slice, waited_ms < DECISION_MS)) &&
+            !groups_delay_shutdown(p->records[SHOP], slice, undecided)) &&
            (worker == NULL ||
-            app_slots(worker, NULL, slice, waited_ms < DECISION_MS ? SLOTS_ALL : SLOTS_LOST) == 0);
+            app_slots(worker, NULL, slice, undecided ? SLOTS_ALL : SLOTS_LOST) == 0);
 }
 
 static void peer_turn(struct cluster *c, int node)
@@ -129,7 +131,8 @@ static bool has_volume(const struct cluster *c, int node)
     return false;
 }
 
-/* The admin shuts the host down, revokes it, and forgets its slice unless it is the first one. */
+/* The admin shuts the host down, revokes it, and forgets its slice unless that is the root slice
+ * and another peer leads it. */
 static void remove_host(struct cluster *c, int node)
 {
     struct peer *p = &c->peers[node];
@@ -138,10 +141,16 @@ static void remove_host(struct cluster *c, int node)
         tick(c);
     }
     wait_ms(c, between(c, 0, 40 * SECOND));
-    if (!has_volume(c, node) && p->shares && c->member_count > 1) {
+    for (size_t i = 0; i < c->w.count; i++) {
+        if (!c->peers[i].member) { /* there is only one spare host */
+            return;
+        }
+    }
+    if (!has_volume(c, node) && (p->shares ? c->member_count > 1 : node == 0 && p->seat == 0)) {
         trace(c, "== n%d is revoked", node);
         p->member = false;
-        p->forgotten = node != 0;
+        p->forgotten = node != 0 || !p->shares;
+        c->tally->roots_lost += node == 0 && p->forgotten;
         c->event_ms = c->w.now_ms;
     }
 }
@@ -162,7 +171,7 @@ static void happen(struct cluster *c, enum event event, int node)
         p->halts = true;
         p->m.evacuating_ms = c->w.now_ms;
     } else if (event == STORE_LOCAL) {
-        c->home = true;
+        (void)seats_choose(c, node, true);
     } else if (event == ISOLATE) {
         p->isolated = true;
         c->election_ms = c->w.now_ms + between(c, 0, SECOND);
@@ -187,21 +196,6 @@ static bool any_is_down(const struct cluster *c)
 
 /* --- recovery --- */
 
-static void replace_standby(struct cluster *c)
-{
-    const Fly__V1__AppStandby *e = entry_of(c->stored[SHOP]);
-    Fly__V1__ChangeAppRequest q = FLY__V1__CHANGE_APP_REQUEST__INIT;
-    Fly__V1__StandbyChange change = FLY__V1__STANDBY_CHANGE__INIT;
-
-    if (e != NULL && !c->peers[e->standby - 1].member && chance(c, 20)) {
-        q.change = FLY__V1__APP_CHANGE__APP_CHANGE_STANDBY;
-        q.standby = &change;
-        change.action = FLY__V1__STANDBY_ACTION__STANDBY_ACTION_ON;
-        change.volume = TEXT("data");
-        (void)coordinator_change(c, SHOP, &q);
-    }
-}
-
 static void heal(struct cluster *c)
 {
     int members = 0;
@@ -211,7 +205,13 @@ static void heal(struct cluster *c)
         if (p->member && (p->isolated || (p->m.phase == OFF && p->start_ms == 0))) {
             trace(c, "== n%d returns", i);
             p->start_ms = p->m.phase == OFF ? c->w.now_ms + between(c, 0, 5 * SECOND) : 0;
+            p->mended_ms = p->isolated ? c->w.now_ms : p->mended_ms;
             p->isolated = false;
+            c->event_ms = c->w.now_ms;
+        }
+        if (p->m.phase == SERVING && council_is_local(p->choice) && chance(c, 100) &&
+            seats_choose(c, i, false)) {
+            trace(c, "== n%d gets `store together`", i);
             c->event_ms = c->w.now_ms;
         }
         members += p->member;
@@ -219,7 +219,6 @@ static void heal(struct cluster *c)
     if (members < COUNCIL_LEAST) {
         start_node(c, (int)c->w.count++);
     }
-    c->home = false;
 }
 
 void await_protection(struct cluster *c)
@@ -228,7 +227,6 @@ void await_protection(struct cluster *c)
 
     for (int64_t since_ms = c->w.now_ms; c->w.now_ms < since_ms + NOTICED_MS; tick(c)) {
         heal(c);
-        replace_standby(c);
         since_ms = is_protected(c) ? since_ms : c->w.now_ms;
         check(&c->w, c->w.now_ms < until_ms, "protection does not come back");
     }
@@ -246,7 +244,7 @@ void play_episode(struct cluster *c)
     c->tally->episodes++;
     for (int i = 0; i < count; i++) {
         const enum event event = (enum event)between(c, 0, EVENTS - 1);
-        const int node = event == STORE_LOCAL ? 0 : between(c, 0, (int)c->w.count - 1);
+        const int node = between(c, 0, (int)c->w.count - 1);
         const struct peer *p = &c->peers[node];
         if (p->m.phase != SERVING || p->m.evacuating_ms != 0 || p->isolated) {
             continue;
@@ -260,5 +258,28 @@ void play_episode(struct cluster *c)
     }
     check(&c->w, count > 1 || sudden || c->w.counts->failovers == failovers,
           "a planned event has lost writes in a failover");
+    await_protection(c);
+}
+
+void play_long_absence(struct cluster *c)
+{
+    const uint32_t lost = entry_of(c->stored[SHOP])->standby;
+
+    happen(c, chance(c, 500) ? CUT_POWER : SHUT_DOWN, (int)lost - 1);
+    wait_ms(c, STANDBYS_LOST_MS - SECOND);
+    check(&c->w, entry_of(c->stored[SHOP])->standby == lost, "the standby is replaced too early");
+    wait_ms(c, EVACUATE_MS);
+    check(&c->w, entry_of(c->stored[SHOP])->standby != lost && has_current_standby(c),
+          "the standby's host has been gone for ten minutes, and is not replaced");
+    c->tally->replacements++;
+    await_protection(c);
+}
+
+void play_lost_root(struct cluster *c)
+{
+    happen(c, STORE_LOCAL, between(c, 0, (int)c->w.count - 1));
+    wait_ms(c, NOTICED_MS);
+    happen(c, REMOVE, 0);
+    wait_ms(c, between(c, 0, 60 * SECOND));
     await_protection(c);
 }

@@ -20,6 +20,7 @@ static void hear(struct cluster *c, struct rumor *r, int node)
     r->shares = p->shares || p->m.together;
     r->suspends = p->m.suspends;
     r->leads_root = c->peers[0].leader == node;
+    r->choice = p->choice;
     r->heard_ms = now_ms;
 }
 
@@ -71,7 +72,7 @@ const struct rumor *gossip_root(const struct cluster *c, int node)
 {
     for (int i = 0; i < HOSTS_MAX; i++) {
         const struct rumor *r = &c->peers[node].m.rumors[i];
-        if (r->leads_root && r->serving) {
+        if ((r->leads_root || c->peers[0].forgotten) && r->serving) {
             return r;
         }
     }

@@ -1,5 +1,6 @@
 /* replicas - the shell around app_host_step, and the agent and keepers of each host. */
 #include <stdio.h>
+#include <string.h>
 
 #include "node/apps/decide/host.h"
 #include "proto/model/failover.h"
@@ -39,6 +40,9 @@ static void launch(struct cluster *c, int host, int app, const Fly__V1__AppProce
     *vm = (struct sim_vm){
         .app = app, .logged = FLY__V1__VM__INIT, .replica = FLY__V1__APP_REPLICA__INIT};
     (void)snprintf(vm->id, sizeof vm->id, "vm%u", ++c->serial);
+    vm->service = strcmp(process->name, "main") == 0 ? MAIN
+                  : process->n_volumes > 0           ? FILES
+                                                     : CACHE;
     app_labels(p->records[app], process, vm->labels);
     vm->logged.id = vm->id;
     vm->logged.labels = vm->labels;
@@ -122,7 +126,8 @@ static bool has_right(const struct cluster *c, int host, const struct sim_vm *vm
     if (vm->app == WORKER) {
         return h->powered && c->w.now_ms < c->peers[host].proved_ms + failover_lease_ms(FAILOVER_S);
     }
-    return h->powered && (h->machine.vm_runs || entry_of(c->peers[host].records[SHOP]) == NULL);
+    return h->powered && (vm->service == CACHE || h->machine.vm_runs ||
+                          entry_of(c->peers[host].records[SHOP]) == NULL);
 }
 
 static void follow_log(struct cluster *c, int host, struct sim_vm *vm)
@@ -167,13 +172,14 @@ void replicas_run(struct cluster *c, int host)
     }
 }
 
-bool replicas_serve(const struct cluster *c, int host, int app)
+bool replicas_serve(const struct cluster *c, int host, int app, int service)
 {
     const struct peer *p = &c->peers[host];
 
     for (size_t i = 0; i < p->vm_count; i++) {
         const struct sim_vm *vm = &p->vms[i];
-        if (vm->app == app && vm->started_ms != 0 && c->w.now_ms >= vm->started_ms + START_MS) {
+        if (vm->app == app && vm->service == service && vm->started_ms != 0 &&
+            c->w.now_ms >= vm->started_ms + START_MS) {
             return true;
         }
     }

@@ -30,7 +30,7 @@ static struct council_view look(const struct cluster *c, int node)
     struct council_view v = {.nodes = nodes,
                              .members = c->members,
                              .member_count = c->member_count,
-                             .wanted = node == 0 && c->home ? 0 : COUNCIL_LEAST,
+                             .wanted = council_is_local(c->peers[node].choice) ? 0 : COUNCIL_LEAST,
                              .now_ms = c->w.now_ms,
                              .began_ms = m->began_ms,
                              .strange_ms =
@@ -148,7 +148,40 @@ static void share(struct cluster *c, int node, bool together)
               together || p->m.is_old || p->m.suspends || !leases_on_volumes(p->records[SHOP]),
               "n%d takes its slice out of etcd while a volume has failover", node);
         p->shares = together;
+        c->tally->stand_ins += !together && node != 0 && c->peers[0].leader == node;
     }
+}
+
+static void follow_choice(struct cluster *c, int node)
+{
+    struct peer *p = &c->peers[node];
+    const struct rumor *first = &p->m.rumors[0];
+    bool has_members = false;
+
+    for (int i = 0; i < HOSTS_MAX; i++) {
+        const struct rumor *r = &p->m.rumors[i];
+        p->choice = council_later_choice(p->choice, r->known ? r->choice : 0);
+        has_members = has_members || (r->known && r->node.seat != 0);
+    }
+    p->m.stands_in = council_stands_in(p->choice,
+                                       node != 0 && !c->peers[0].forgotten &&
+                                           (!first->known || (!first->node.lives && first->shares)),
+                                       has_members);
+}
+
+bool seats_choose(struct cluster *c, int node, bool local)
+{
+    struct peer *p = &c->peers[node];
+    const struct council_request q = {.local = local,
+                                      .leases = leases_of(c, node),
+                                      .all_upgraded = true,
+                                      .root_is_led = gossip_root(c, node) != NULL};
+
+    if (council_judge(&q) != COUNCIL_ACCEPTS) {
+        return false;
+    }
+    p->choice = council_choose(p->choice, local);
+    return true;
 }
 
 void seats_turn(struct cluster *c, int node)
@@ -156,7 +189,9 @@ void seats_turn(struct cluster *c, int node)
     struct memory *m = &c->peers[node].m;
     const struct rumor *root = gossip_root(c, node);
 
-    if (node == 0 && !m->together && m->phase != LEAVING) {
+    follow_choice(c, node);
+    const bool acts = c->peers[0].forgotten && root == &m->rumors[node];
+    if ((node == 0 || acts) && !m->together && m->phase != LEAVING) {
         const struct council_view v = look(c, node);
         m->together = council_inherits(&v);
         c->tally->inherited += m->together;
@@ -164,7 +199,7 @@ void seats_turn(struct cluster *c, int node)
     if (m->phase != SERVING) {
         return;
     }
-    if (c->peers[0].leader == node) {
+    if (c->peers[0].leader == node || acts) {
         if (c->w.now_ms >= m->step_ms) {
             decide(c, node);
         }
@@ -215,6 +250,11 @@ bool seats_leaving(struct cluster *c, int node)
 
 /* --- who leads a slice --- */
 
+static bool may_stand_in(const struct peer *p, int host)
+{
+    return p->shares || (host == 0 && p->m.stands_in);
+}
+
 static bool wants_lead(const struct cluster *c, int node, int host)
 {
     const struct peer *p = &c->peers[node];
@@ -223,8 +263,8 @@ static bool wants_lead(const struct cluster *c, int node, int host)
     if (node == host) {
         return p->m.phase != OFF && (!p->shares || (!p->m.hands_over && quorate(c, node)));
     }
-    return c->peers[host].shares && p->shares && p->m.phase == SERVING && quorate(c, node) &&
-           (!r->known || !r->node.lives || r->node.stops);
+    return c->peers[host].shares && may_stand_in(p, host) && p->m.phase == SERVING &&
+           quorate(c, node) && (!r->known || !r->node.lives || r->node.stops);
 }
 
 /* A leader stays until another node takes the log. It acts only after it has read the records. */
@@ -234,7 +274,7 @@ void slice_turn(struct cluster *c, int host)
     const int node = chance(c, 500) ? host : between(c, 0, HOSTS_MAX - 1);
 
     if (p->leader != NOBODY && (p->forgotten || c->peers[p->leader].m.phase == OFF ||
-                                (p->leader != host && !c->peers[p->leader].shares) ||
+                                (p->leader != host && !may_stand_in(&c->peers[p->leader], host)) ||
                                 (p->shares && !quorate(c, p->leader)))) {
         p->leader = NOBODY;
     }

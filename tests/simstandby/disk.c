@@ -45,8 +45,8 @@ static void create_copy(struct disk *d, Fly__V1__StandbyRole role, uint64_t epoc
 {
     d->has_copy = true;
     d->copy = (Fly__V1__StandbyCopy)FLY__V1__STANDBY_COPY__INIT;
-    d->copy.volumes = volumes;
-    d->copy.n_volumes = 1;
+    d->copy.volumes = d->record.entry.n_volumes > 1 ? d->record.entry.volumes : volumes;
+    d->copy.n_volumes = d->record.entry.n_volumes > 1 ? d->record.entry.n_volumes : 1;
     d->copy.role = role;
     d->copy.epoch = epoch;
     d->copy.origin = origin;
@@ -209,7 +209,7 @@ bool cut_round(struct world *w, struct host *h, struct host *standby)
     round->pb.id = random_id(w);
     round->pb.last = !h->disk.live;
     round->pb.time_ms = w->now_ms;
-    round->cursor.volume = next == BLOCKS;
+    round->cursor.volume = next == BLOCKS ? (uint32_t)h->disk.copy.n_volumes : 0;
     round->cursor.offset = next % BLOCKS;
     round->moment = h->disk.image;
     h->machine.bitmaps[0] = since != NULL ? *since : (struct bitmap){0};
