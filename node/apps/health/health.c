@@ -60,12 +60,24 @@ __attribute__((format(printf, 4, 5))) static void describe(struct app_problem *p
 
 /* --- missing replicas --- */
 
-/* A host counts a wait from its return. If the wait began then, the absence is a part of it. */
-static int64_t with_absence(const struct app_host *host, int64_t waited_ms)
+/* A host counts a wait from its return. If the wait began then, the absence is a part of it. Only
+ * the nodes that stayed know how long that took. */
+static int64_t with_absence(const struct app_view *v, uint32_t slice, int64_t waited_ms)
 {
-    enum { FIRST_LOOK_MS = 3000 };
+    enum { SLACK_MS = 5000 };
+    int64_t absence_ms = 0;
 
-    return waited_ms + (waited_ms + FIRST_LOOK_MS >= host->back_ms ? host->absence_ms : 0);
+    for (size_t i = 0; i < v->report_count; i++) {
+        for (size_t k = 0; k < v->reports[i]->n_returns; k++) {
+            const Fly__V1__AppHostReturn *seen = v->reports[i]->returns[k];
+            const int64_t gap_ms = waited_ms - seen->back_ms;
+            if (seen->slice == slice && gap_ms >= -SLACK_MS && gap_ms <= SLACK_MS &&
+                seen->absence_ms > absence_ms) {
+                absence_ms = seen->absence_ms;
+            }
+        }
+    }
+    return waited_ms + absence_ms;
 }
 
 /* -1: the host has what it should have, or does not measure waits. */
@@ -79,7 +91,7 @@ static int64_t wait_on(const struct judge *j, const struct app_host *host,
     }
     for (size_t i = 0; host->report != NULL && i < host->report->n_waits; i++) {
         if (strcmp(host->report->waits[i]->process, p->name) == 0) {
-            return with_absence(host, host->report->waits[i]->waited_ms);
+            return with_absence(j->v, host->slice, host->report->waits[i]->waited_ms);
         }
     }
     return -1;

@@ -205,8 +205,6 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
                                               .name = copies[*count].name,
                                               .region = copies[*count].region,
                                               .away_ms = away_ms_of(host, now_ms),
-                                              .absence_ms = host->absence_ms,
-                                              .back_ms = now_ms - host->returned_ms,
                                               .forgotten = host->forgotten,
                                               .departed = !host->listed};
             ++*count;

@@ -18,7 +18,8 @@
 #include "proto/base/clock.h"
 
 enum { OWNERS_MAX = 16 /* of one name */, ATTENTION_MAX = 256, STARTING_MS = 5000 };
-enum { SAMPLE_MS = 5000 }; /* an older sample of a start is not reported */
+enum { SAMPLE_MS = 5000 };                         /* an older sample of a start is not reported */
+enum { ABSENCE_MIN_MS = 5000, RETURN_MS = 60000 }; /* after that, a host's own wait is overdue */
 
 struct builder {
     struct reconciler *r;
@@ -195,6 +196,26 @@ static void add_run_ages(const struct builder *b, Fly__V1__AppReport *report)
     }
 }
 
+static void add_returns(const struct builder *b, Fly__V1__AppReport *report)
+{
+    const struct reconciler *r = b->r;
+
+    for (size_t i = 0; i < r->host_count; i++) {
+        const struct known_host *host = &r->hosts[i];
+        if (host->absence_ms < ABSENCE_MIN_MS || b->now_ms - host->returned_ms > RETURN_MS) {
+            continue;
+        }
+        if (report->returns == NULL) {
+            report->returns = pool_take(b->pool, r->host_count, sizeof(void *));
+        }
+        Fly__V1__AppHostReturn *one = pool_message(b->pool, &fly__v1__app_host_return__descriptor);
+        one->slice = host->slice;
+        one->absence_ms = (uint32_t)earlier_ms(host->absence_ms, UINT32_MAX);
+        one->back_ms = time_since(b, host->returned_ms);
+        report->returns[report->n_returns++] = one;
+    }
+}
+
 static void add_health(const struct builder *b, const struct app_entry *entry,
                        Fly__V1__AppReport *report)
 {
@@ -211,6 +232,7 @@ static void add_health(const struct builder *b, const struct app_entry *entry,
             schedule_runs_report(slice_work(owner_state(owner)), r->led[i].tag, b->pool, report);
         }
     }
+    add_returns(b, report);
     add_run_ages(b, report);
     add_failing_requests(b, release, report);
     add_blocked(b, report);

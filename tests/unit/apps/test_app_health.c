@@ -53,16 +53,27 @@ static void test_every_start_has_a_time_limit(void **state)
 
 static void test_an_outage_outlasts_the_return_of_its_host(void **state)
 {
+    Fly__V1__AppHostReturn seen = FLY__V1__APP_HOST_RETURN__INIT;
+    Fly__V1__AppHostReturn *returns[] = {&seen};
+    Fly__V1__AppReport witness = FLY__V1__APP_REPORT__INIT;
+    const Fly__V1__AppReport *reports[] = {&witness};
+
     (void)state;
     reset();
     deploy();
-    struct app_host *host = &x.hosts[x.replicas[0].slice - 1];
+    witness.returns = returns;
+    witness.n_returns = 1;
+    x.view.reports = reports;
+    x.view.report_count = 1;
     x.vms[0].state = STATE(CREATING);
-    host->absence_ms = 80000;
-    host->back_ms = 5000;
+    seen.slice = x.replicas[0].slice;
+    seen.absence_ms = 80000;
+    seen.back_ms = 5000;
     set_wait(0, "web", 4000);
     expect_health("since the return", "unhealthy", "down", "down for more than 40 s", true);
-    host->back_ms = 60000;
+    set_wait(0, "web", 20000);
+    expect_health("the witness was cut off", "starting", "pending", NULL, false);
+    seen.back_ms = 50000;
     expect_health("a later restart", "starting", "pending", NULL, false);
 }
 
