@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/backup/restore.h"
+#include "proto/model/app_cron.h"
 #include "proto/model/container/host_access.h"
 #include "proto/model/volume/copy_names.h"
 
@@ -120,6 +121,19 @@ static void isolate_container(struct copying *c, Fly__V1__Container *container)
     container->privileged = container->host_network = false;
 }
 
+/* Each later release of the copy would get its schedules from these variables. */
+static void drop_schedule_variables(Fly__V1__Workload *w)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < w->n_env; i++) {
+        if (strncmp(w->env[i]->name, APP_CRON_VARIABLE, strlen(APP_CRON_VARIABLE)) != 0) {
+            w->env[kept++] = w->env[i];
+        }
+    }
+    w->n_env = kept;
+}
+
 static void isolate_workload(struct copying *c, Fly__V1__Workload *w)
 {
     struct backup_job *job = c->r->job;
@@ -138,6 +152,7 @@ static void isolate_workload(struct copying *c, Fly__V1__Workload *w)
     }
     w->n_publish = w->n_links = 0;
     w->open = false;
+    drop_schedule_variables(w);
     if (w->service != NULL) {
         isolate_service(c, w->service);
     }
