@@ -1,6 +1,7 @@
 #include "node/apps/decide/host.h"
 
 #include "node/apps/adopt.h"
+#include "node/apps/services/depends.h"
 #include "node/apps/services/stop_order.h"
 #include "node/apps/snapshots.h"
 #include "node/apps/standby/groups.h"
@@ -246,6 +247,8 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
     if (stock == APP_STOCK_UNKNOWN) {
         (void)add(out, APP_FETCH, p, NULL);
     }
+    out->attention = out->attention || (present < slots && p->completed &&
+                                        depends_must_keep_running(app_release_of(s->app, p), p));
     const bool failed =
         app_rollout_has_failed(s->app) && app_release_of(s->app, p) != s->app->current;
     if (present >= slots || p->waiting || p->completed || failed) {

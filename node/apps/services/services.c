@@ -151,6 +151,20 @@ void services_start(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
 
 /* --- the coordinator's steps --- */
 
+/* The replica that exited has been destroyed, and the service is not one that may stay down. */
+static bool needs_replacement(const Fly__V1__App *app, const struct app_view *v,
+                              const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; p->completed && i < v->host_count; i++) {
+        const uint32_t slice = v->hosts[i].slice;
+        if (host_acts(&v->hosts[i], app) &&
+            view_replicas(v, p, slice) < app_slots(app, p, slice, SLOTS_RUNNING)) {
+            return depends_must_keep_running(app_release_of(app, p), p);
+        }
+    }
+    return false;
+}
+
 /* Returns whether a restart of its host has ended one of the service's replicas. */
 static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppProcess *p)
 {
@@ -158,7 +172,8 @@ static bool observe(struct app_draft *d, const struct app_view *v, Fly__V1__AppP
     /* The verdict on a rollout skips completed services. */
     const bool fails = d->app.rollout != NULL && app_release_of(&d->app, p) == &d->next.pb &&
                        depends_must_keep_running(&d->next.pb, p);
-    bool completed = !fails && (p->completed || depends_has_completed(&d->app, v, p));
+    bool completed = !fails && !needs_replacement(&d->app, v, p) &&
+                     (p->completed || depends_has_completed(&d->app, v, p));
 
     for (size_t i = 0; i < v->replica_count; i++) {
         const Fly__V1__AppReplica *r = v->replicas[i];

@@ -137,6 +137,24 @@ static void test_deploy_of_one_service_leaves_a_stopped_one(void **state)
     assert_ptr_equal(app_process_stored(x.app, 2, "bb"), x.app->current->processes[1]);
 }
 
+static void test_a_destroyed_replica_of_an_exited_web_service_is_replaced(void **state)
+{
+    (void)state;
+    for (int is_web = 0; is_web < 2; is_web++) {
+        reset();
+        prepare_services();
+        x.web.web = is_web;
+        services[0].n_depends_on = 0;
+        deploy();
+        x.vms[0].state = FLY__V1__VM_STATE__VM_STATE_STOPPED;
+        (void)plan();
+        assert_true(x.app->current->processes[0]->completed);
+        x.replicas[0].digest = TEXT("gone");
+        (void)plan();
+        assert_int_equal(x.app->current->processes[0]->completed, !is_web);
+    }
+}
+
 static void test_no_restart_during_a_shutdown(void **state)
 {
     (void)state;
@@ -183,6 +201,7 @@ int main(void)
         cmocka_unit_test(test_status_names_the_dependency),
         cmocka_unit_test(test_host_access),
         cmocka_unit_test(test_stop_order_needs_reachable_and_new_nodes),
+        cmocka_unit_test(test_a_destroyed_replica_of_an_exited_web_service_is_replaced),
         cmocka_unit_test(test_no_restart_during_a_shutdown),
         cmocka_unit_test(test_group_goes_where_all_of_it_fits),
         cmocka_unit_test(test_services_stay_together_but_leave_room),
