@@ -381,7 +381,8 @@ void place_explain_absence(const Fly__V1__App *app, const struct app_view *v,
 
     if (host->report != NULL) {
         (void)snprintf(out, size,
-                       "host %s answers, but cannot manage its replicas: etcd may lack a quorum",
+                       "host %s answers, but cannot manage its replicas: its flyagent may be down, "
+                       "or etcd may lack a quorum",
                        host->name);
         return;
     }

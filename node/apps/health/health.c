@@ -125,6 +125,18 @@ static int64_t limit_of(const Fly__V1__App *app, const Fly__V1__AppProcess *p, b
     return app->rollout != NULL ? -1 : APP_START_LIMIT_MS + (int64_t)p->start_period_ms;
 }
 
+/* The restart that follows failed health checks continues the outage, and is no new start. */
+static bool is_failing(const struct judge *j, const Fly__V1__AppProcess *p)
+{
+    for (size_t i = 0; i < j->v->replica_count && j->app->rollout == NULL; i++) {
+        const Fly__V1__AppReplica *r = j->v->replicas[i];
+        if (r->failed_check && app_process_is(p, r->release, r->digest)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_process(struct judge *j, const Fly__V1__AppProcess *p,
                           Fly__V1__AppProcessStatus *seen, enum app_replica_state state)
 {
@@ -135,14 +147,15 @@ static void judge_process(struct judge *j, const Fly__V1__AppProcess *p,
     const bool has_no_host = app_slots(j->app, p, 0, SLOTS_ACTIVE) < p->count && !p->waiting;
     const bool waits = j->app->rollout != NULL || (state == APP_REPLICA_STARTING && !has_no_host) ||
                        state == APP_REPLICA_STOPPING;
+    const bool fails = outage && is_failing(j, p);
 
-    if (waits && !overdue) {
+    if (waits && !overdue && !fails) {
         lower(j, PENDING);
         return;
     }
     const enum level level = !outage ? DEGRADED : state == APP_REPLICA_UNKNOWN ? UNKNOWN : DOWN;
     struct app_problem *problem = add(j, KIND(REPLICAS), level, outage);
-    if (waits) {
+    if (waits && overdue) {
         describe(problem, "flyrpc apps show", j->app->name, "%s; %s has %s for more than %lld s",
                  j->status->cause, p->name, outage ? "been down" : "lacked a replica",
                  (long long)limit_ms / 1000);
@@ -152,7 +165,7 @@ static void judge_process(struct judge *j, const Fly__V1__AppProcess *p,
     } else {
         describe(problem, "flyrpc apps show", j->app->name, "%s", j->status->cause);
     }
-    if (outage && overdue) {
+    if ((outage && overdue) || (fails && waited_ms >= APP_FAILING_LIMIT_MS)) {
         j->out->problems[KIND(REPLICAS) - 1].pb.overdue = true;
     }
 }
@@ -207,6 +220,7 @@ static void judge_requests(struct judge *j, const Fly__V1__AppFailingRequests *f
             "%llu of the last %llu requests through edge %.63s got a 5xx status or no response",
             (unsigned long long)failing->failed, (unsigned long long)failing->requests,
             failing->edge);
+        j->out->problems[KIND(REQUESTS) - 1].pb.overdue = true;
     }
 }
 

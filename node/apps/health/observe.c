@@ -25,6 +25,8 @@ void restart_log_note(struct restart_log *log, const Fly__V1__Vm *vm, bool count
         log->restarts = vm->restarts;
         log->last_ms = now_ms;
     }
+    log->failed_check =
+        !healthy && (log->failed_check || app_vm_state(vm) == APP_REPLICA_UNHEALTHY);
     log->healthy_ms = healthy && log->healthy_ms == 0 ? now_ms : log->healthy_ms;
 }
 
@@ -35,6 +37,7 @@ void restart_log_report(const struct restart_log *log, int64_t now_ms, Fly__V1__
         (log->healthy_ms != 0 &&
          now_ms - log->healthy_ms >= 2 * log->longest_ms + RESTARTS_PROOF_MS);
 
+    out->failed_check = log->failed_check;
     out->restart_loop = log->series >= APP_CRASH_LOOP_RESTARTS &&
                         log->last_ms - log->first_ms >= RESTARTS_LOOP_MS && !has_recovered;
     out->restarted_lately = log->series > 0 && now_ms - log->last_ms < RESTARTS_LATELY_MS;

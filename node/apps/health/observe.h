@@ -18,6 +18,7 @@ enum {
 /* Of one replica. All zero: it has not been seen. */
 struct restart_log {
     bool seen;
+    bool failed_check; /* and has passed none since */
     uint32_t turn;
     uint32_t restarts; /* the VM's own count */
     uint32_t series;   /* restarts in the latest series */

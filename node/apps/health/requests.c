@@ -32,11 +32,15 @@ void request_log_note(struct request_log *log, const struct request_sample *samp
     log->requests += sample->requests;
     log->failed += failed;
     log->last_was_good = is_good;
+    if (now_ms - log->last_bad_ms >= REQUESTS_PAUSE_MS) {
+        log->down_samples = 0;
+    }
+    log->down_samples = failed >= sample->requests ? log->down_samples + 1 : 0;
     if (!is_good) {
         log->bad_samples++;
         log->last_bad_ms = now_ms;
     }
-    log->confirmed = log->confirmed ||
+    log->confirmed = log->confirmed || log->down_samples >= REQUESTS_DOWN_SAMPLES ||
                      (log->bad_samples >= REQUESTS_BAD_SAMPLES && 2 * log->failed >= log->requests);
 }
 

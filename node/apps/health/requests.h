@@ -9,7 +9,9 @@
 #include <stdint.h>
 
 enum {
-    REQUESTS_BAD_SAMPLES = 6,   /* in each of which at least half of the requests have failed */
+    REQUESTS_BAD_SAMPLES = 6,  /* in each of which at least half of the requests have failed */
+    REQUESTS_DOWN_SAMPLES = 3, /* without a pause, in which all requests have failed */
+    REQUESTS_PAUSE_MS = 15000,
     REQUESTS_PROOF_MS = 30000,  /* a good sample this long after the last bad one ends a series */
     REQUESTS_QUIET_MS = 900000, /* so does this time without a bad sample */
 };
@@ -28,6 +30,7 @@ struct request_log {
     uint64_t failed;
     int64_t last_bad_ms;
     uint32_t bad_samples;
+    uint32_t down_samples; /* the latest ones */
     uint32_t release;
     bool confirmed; /* the series is a problem until it ends */
     bool last_was_good;

@@ -77,6 +77,34 @@ static void test_an_outage_outlasts_the_return_of_its_host(void **state)
     expect_health("a later restart", "starting", "pending", NULL, false);
 }
 
+static void test_a_restart_after_failed_checks_continues_the_outage(void **state)
+{
+    struct restart_log log = {.seen = false};
+
+    (void)state;
+    reset();
+    deploy();
+    x.vms[0].healthy = false;
+    restart_log_note(&log, &x.vms[0], true, 1000);
+    x.vms[0].state = STATE(CREATING);
+    x.vms[0].restarts = 1;
+    restart_log_note(&log, &x.vms[0], true, 2000);
+    restart_log_report(&log, 2000, &x.replicas[0]);
+    for (uint32_t ms = APP_FAILING_LIMIT_MS - 1; ms <= APP_FAILING_LIMIT_MS; ms++) {
+        set_wait(0, "web", ms);
+        expect_health("it starts again", "unhealthy", "down", "1 restart", true);
+        assert_int_equal(status.pb.health->problems[0]->overdue, ms == APP_FAILING_LIMIT_MS);
+    }
+    x.vms[0].state = STATE(STARTED);
+    x.vms[0].healthy = true;
+    restart_log_note(&log, &x.vms[0], true, 3000);
+    x.vms[0].state = STATE(CREATING);
+    x.vms[0].restarts = 2;
+    restart_log_note(&log, &x.vms[0], true, 4000);
+    restart_log_report(&log, 4000, &x.replicas[0]);
+    expect_health("a later crash", "starting", "pending", NULL, false);
+}
+
 static void test_a_replica_that_waits_for_its_lease_says_so(void **state)
 {
     (void)state;
@@ -288,7 +316,10 @@ static void test_failing_requests(void **state)
         bool failing;
     } rows[] = {
         {"a minute of errors", "eeeeee", true},
-        {"less than a minute", "ggeeeee", false},
+        {"less than a minute", "gghhhhh", false},
+        {"30 s without a success", "ggeee", true},
+        {"20 s without a success", "gghee", false},
+        {"single failures with pauses", "e.e.e.e.e", false},
         {"one of two replicas fails", "hhhhhh", true},
         {"a few errors", "ffffffffff", false},
         {"errors in a third of the time", "eggeggeggeggeggegg", false},
@@ -408,6 +439,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_start_has_a_time_limit),
         cmocka_unit_test(test_an_outage_outlasts_the_return_of_its_host),
+        cmocka_unit_test(test_a_restart_after_failed_checks_continues_the_outage),
         cmocka_unit_test(test_a_replica_that_waits_for_its_lease_says_so),
         cmocka_unit_test(test_a_deploy_is_a_problem_only_after_a_long_outage),
         cmocka_unit_test(test_what_nodes_observe_of_running_replicas),
