@@ -97,11 +97,13 @@ class Prober:
                 stated[target_of(entry)] = name, entry, (entry["process"] or shown["processes"][0]["name"]) in running
         return stated
 
-    def check(self, model):
+    def check(self, model, sleepers=()):
         """Edges and hosts follow a change after its command has returned, so a difference raises NotYet."""
         stated, listening = self.read_statements(model), listeners()
         names = {f"{name}.{suffix}" for name in self.owners for suffix in ("localhost", "local", DOMAIN)}
-        for target in sorted({*stated, *listening, *names}, key=str):
+        spared = {target_of(entry) for name in sleepers  # a probe would wake them
+                  for entry in self.driver.get("admin", f"apps/{name}")["audiences"]}
+        for target in sorted({*stated, *listening, *names} - spared, key=str):
             answers = self.probe(target, listening)
             name, entry, runs = stated.get(target, (None, None, False))
             if name is None and any(answers):

@@ -5,6 +5,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 from audiences import DOMAIN
 from failure import NotYet, Violation, eventually
@@ -13,7 +14,8 @@ from registry import Registry, output_of
 USERS = ("ada", "bob")
 SCOPES = "regions,launch,run,read,destroy,exec,watch"
 DASHBOARD = ("127.0.0.1", 7403)
-ADDRESSES = {"host": "10.9.0.1", "edge": "10.9.0.2"}  # not loopback addresses, so that ports have two audiences
+# Not loopback addresses, so that ports have two audiences.
+ADDRESSES = {"host": "10.9.0.1", "edge": "10.9.0.2", "spare": "10.9.0.3"}
 
 # While the file "trap" names a volume, the second reading of that volume, which follows the verification, kills the
 # restore.
@@ -26,22 +28,29 @@ exec {1} "$@"
 
 
 class Cluster:
-    """A host, and with `separate_edge` a second node through which the users reach it."""
+    """A host, and with `separate_edge` a second node through which the users reach it. With three hosts,
+    the edge is one of them."""
 
-    def __init__(self, directory, separate_edge):
+    def __init__(self, directory, separate_edge, variant):
         self.directory = directory
-        self.names = ["host", "edge"] if separate_edge else ["host"]
+        self.names = ["host", "spare", "edge"] if variant.hosts == 3 else ["host", "edge"][:1 + separate_edge]
+        self.hosts = self.names[:variant.hosts]
         self.edge = ADDRESSES[self.names[-1]]
         self.processes = {}
+        self.user = "nobody" if variant.has_agent else "root"  # of the nodes
         self.restarted = False
+        self.restarted_at = 0  # when a process was last killed or returned
         self.prepare_machine()
         self.registry = Registry(directory)
         founded = output_of("flynode", "init", *self.identity("host"), "--advertise", ADDRESSES["host"], "--region",
-                            "SIN", "--roles-for-join", "peer,edge,dash", "--json")
+                            "SIN", "--roles-for-join", "peer,edge,dash" + ",admit" * variant.edge_holds_keys,
+                            "--json")
+        if variant.has_agent:
+            self.start_agent()
         self.start("host")
-        if separate_edge:
-            output_of("flynode", "join", *self.identity("edge"), json.loads(founded)["join_token"])
-            self.start("edge")
+        for name in self.names[1:]:
+            output_of("flynode", "join", *self.identity(name), json.loads(founded)["join_token"])
+            self.start(name)
         self.tokens = {user: self.make_token(user, SCOPES) for user in USERS}
         self.tokens["admin"] = self.make_token("admin", SCOPES + ",admin")
         os.environ.update(FLYRPC_EDGE=self.edge, FLYRPC_CA=str(directory / "host/tls-ca.pem"))
@@ -56,9 +65,11 @@ class Cluster:
         tools.mkdir()
         (tools / "restic").write_text(RESTIC.format(self.directory, shutil.which("restic")))
         (tools / "restic").chmod(0o755)
+        if len(self.hosts) == 3:
+            (tools / "etcd").symlink_to(os.environ["FLY_ETCD"])
         os.environ.update(PATH=f"{os.environ['FLY_BIN']}:{tools}:/usr/sbin:/usr/bin", HOME=str(self.directory),
-                          XDG_CONFIG_HOME=str(self.directory / "config"), LC_ALL="C", FLYNODE_MEMBERS="0",
-                          FLYNODE_GRPC="off", FLYNODE_NNG="off")
+                          XDG_CONFIG_HOME=str(self.directory / "config"), LC_ALL="C", FLYNODE_GRPC="off",
+                          FLYNODE_NNG="off", FLYNODE_MEMBERS="3" if len(self.hosts) == 3 else "0")
 
     def identity(self, name):
         return "--state", self.directory / name, "--name", name
@@ -70,8 +81,30 @@ class Cluster:
     def log(self, name):
         return (self.directory / f"{name}.log").read_text(errors="replace")
 
+    def hand_over(self, path):
+        output_of("chown", "-R", self.user, path)
+
+    def start_agent(self):
+        with open(self.directory / "agent.log", "a") as log:
+            starts = self.log("agent").count(" agent.listens ")
+            self.processes["agent"] = subprocess.Popen(
+                ["flyagent", "--user", self.user, "--state", self.directory / "agent"], stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, start_new_session=True)
+        self.await_log("agent", " agent.listens ", starts)
+
+    def await_log(self, name, text, earlier):
+        def is_logged():
+            self.check()
+            if self.log(name).count(text) == earlier:
+                raise NotYet("a node does not start", self.log(name)[-2000:])
+        eventually(is_logged, 60)
+
     def start(self, name):
-        options = ["--host", "--host-cores", "64"] if name == "host" else []
+        if name not in self.processes:
+            self.hand_over(self.directory / name)
+        ports = 20000 + 1000 * self.names.index(name)
+        options = ["--host", "--host-cores", "64", "--region", "SIN", "--vm-ports", f"{ports}-{ports + 999}"]
+        options *= name in self.hosts
         if name == self.names[-1]:
             options += ["--http", "http://%s:%d" % DASHBOARD, "--launches-per-minute", "10000", "--domain", DOMAIN]
         else:
@@ -80,21 +113,18 @@ class Cluster:
             starts = self.log(name).count(" node.serving ")
             self.processes[name] = subprocess.Popen(
                 ["flynode", "run", "--state", self.directory / name, "--rpc", ADDRESSES[name], "--beacon=off",
-                 "--mdns=off", *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-
-        def serves():
-            self.check()
-            if self.log(name).count(" node.serving ") == starts:
-                raise NotYet("a node does not start", self.log(name)[-2000:])
-        eventually(serves, 60)
+                 "--mdns=off", *options], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
+                user=self.user)
+        self.await_log(name, " node.serving ", starts)
 
     def restart(self, name, how):
+        self.restarted_at = time.monotonic()
         self.processes[name].send_signal(signal.Signals[how])
         code = self.processes[name].wait()
         if how == "SIGTERM" and code != 0:
             raise Violation("a node does not stop cleanly", f"exit code {code}", self.log(name)[-2000:])
-        self.start(name)
-        self.restarted = True
+        self.start_agent() if name == "agent" else self.start(name)
+        self.restarted, self.restarted_at = True, time.monotonic()
 
     def check(self):
         for name, process in self.processes.items():

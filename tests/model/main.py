@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from shrink import shrink
+from variants import VARIANTS
 
 HERE = Path(__file__).resolve().parent
 ISOLATE = HERE.parent / "runner/isolate"
@@ -23,6 +24,8 @@ def parse_arguments():
     parser.add_argument("--seed", type=int, default=1, help="the first seed (default: 1)")
     parser.add_argument("--seeds", type=int, default=1, help="how many seeds to play (default: 1)")
     parser.add_argument("--length", type=int, default=40, help="operations for each seed (default: 40)")
+    parser.add_argument("--variant", choices=VARIANTS, default="plain",
+                        help="outages: faults that last a minute; hosts: three hosts with etcd (default: plain)")
     parser.add_argument("--jobs", type=int, default=4, help="sequences at a time (default: 4)")
     parser.add_argument("--shrink", type=int, default=60, metavar="N",
                         help="shorten the first failure with at most N replays (default: 60)")
@@ -32,10 +35,20 @@ def parse_arguments():
     return parser.parse_args()
 
 
-def missing_requirement():
+def find_etcd():
+    """As the end-to-end scripts do, because Debian's package would start a service."""
+    script = 'root=$0; skip() { exit 1; }; fail() { exit 1; }; . "$root/tests/unpacked.sh"; unpacked etcd etcd-server'
+    return subprocess.run(["bash", "-c", script + '; printf %s "$program"', HERE.parents[1]], text=True,
+                          capture_output=True).stdout
+
+
+def missing_requirement(variants):
     if os.geteuid() != 0:
         return "root"
-    for program in "crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl":
+    if "hosts" in variants and not os.environ.setdefault("FLY_ETCD", find_etcd()):
+        return "etcd"
+    for program in ["crun", "slirp4netns", "mke2fs", "skopeo", "restic", "openssl", "perl", "haproxy", "curl",
+                    *["nft"] * ("outages" in variants), *["qemu-storage-daemon"] * ("hosts" in variants)]:
         if not shutil.which(program, path="/usr/sbin:/usr/bin"):
             return program
     with tempfile.TemporaryDirectory() as directory:
@@ -47,14 +60,14 @@ def play(order):
     played = subprocess.run([ISOLATE, sys.executable, "-B", HERE / "player.py", json.dumps(order)], text=True,
                             capture_output=True)
     if played.returncode != 0:
-        return {"seed": order["seed"], "steps": [], "lines": [], "operations": [], "summaries": 0,
+        return {"variant": "plain", **order, "steps": [], "lines": [], "operations": [], "summaries": 0,
                 "rule": "the cluster has not started", "details": [played.stderr]}
     return json.loads(played.stdout)
 
 
 def as_file(report):
     lines = ",\n".join("  " + json.dumps(step) for step in report["steps"])
-    return f'{{"seed": {report["seed"]}, "steps": [\n{lines}\n]}}\n'
+    return f'{{"seed": {report["seed"]}, "variant": "{report["variant"]}", "steps": [\n{lines}\n]}}\n'
 
 
 def show(report, title):
@@ -69,7 +82,7 @@ def explain(report, arguments, shortens):
     def replay_all(sequences):
         for first in range(0, len(sequences), arguments.jobs):
             with ThreadPoolExecutor(arguments.jobs) as pool:
-                yield from pool.map(play, [{"seed": report["seed"], "steps": steps}
+                yield from pool.map(play, [{"seed": report["seed"], "variant": report["variant"], "steps": steps}
                                            for steps in sequences[first:first + arguments.jobs]])
     short = shrink(report, replay_all, arguments.shrink) if shortens and arguments.shrink else report
     show(short, f"{len(short['steps'])} of {len(report['steps'])} steps")
@@ -81,19 +94,21 @@ def explain(report, arguments, shortens):
     else:
         print("as a file for --replay:", as_file(short), sep="\n")
     if not arguments.replay:
-        print(f"the whole sequence: tests/model/run --seed {report['seed']} --length {arguments.length}")
+        print(f"the whole sequence: tests/model/run --seed {report['seed']} --length {arguments.length}",
+              f"--variant {arguments.variant}")
 
 
 def main():
     arguments = parse_arguments()
     os.environ["FLY_BIN"] = os.path.abspath(os.environ.get("FLY_BIN", HERE.parents[1] / "build/release/bin"))
     os.environ.pop("FLY_CPU_LOG", None)
-    missing = missing_requirement()
+    orders = [json.loads(file.read_text()) for file in arguments.replay or ()] or [
+        {"seed": arguments.seed + i, "length": arguments.length, "variant": arguments.variant}
+        for i in range(arguments.seeds)]
+    missing = missing_requirement({order.get("variant") for order in orders})
     if missing:
         print(f"model: skipped: needs {missing}")
         return SKIPPED
-    orders = [json.loads(file.read_text()) for file in arguments.replay or ()] or [
-        {"seed": arguments.seed + i, "length": arguments.length} for i in range(arguments.seeds)]
     reports = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
         for report in pool.map(play, orders):

@@ -74,6 +74,7 @@ class App:
     schedules: dict = empty()
     public: bool = False
     collaborators: set = empty(set)
+    protection_s: int = 0  # the interval; 0: off
 
     @property
     def services(self):
@@ -242,6 +243,8 @@ class Model:
             facts.update({("setting", app.name, "", "public"): True} if app.public else {})
             facts.update({("access", app.name, "", user): True for user in {app.owner, *app.collaborators}})
             facts.update({("schedule", app.name, "", name): times for name, times in app.schedules.items()})
+            if app.protection_s:
+                facts["protection", app.name, "", "interval"] = app.protection_s
             for name, service in app.services.items():
                 own = {("service", "image"): service.image, ("setting", "replicas"): app.counts[name],
                        ("setting", "memory"): app.memory.get(name), ("setting", "running"): app.runs(name)}

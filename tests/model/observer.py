@@ -36,7 +36,7 @@ def answer_at(address, port):
 
 
 def program(app):
-    return ["perl", "service.pl" if app == "site" else "/service.pl"]
+    return ["perl", "service.pl" if app.startswith("site") else "/service.pl"]
 
 
 class Observer:
@@ -90,6 +90,8 @@ class Observer:
         if config is None or "hush" in json.dumps([app, config]):
             raise Violation("the settings are hidden from the owner, or show a secret", json.dumps([app, config]))
         seen.facts.update({("schedule", name, "", each["name"]): each["times"] for each in config["schedules"]})
+        if app["protection"]:
+            seen.facts["protection", name, "", "interval"] = app["protection"]["interval_ms"] // 1000
         settings = {each["name"]: each for each in config["processes"]}
         for process in app["processes"]:
             own = self.read_service(seen, name, process, settings[process["name"]])
@@ -125,12 +127,12 @@ class Observer:
                 raise Violation("a service gets secrets that are not its own", f"{app}/{service}: {name}={value}")
         return found["variable"], found["file"]
 
-    def read_volumes(self, seen):
+    def read_volumes(self, seen, ignored=()):
         for volume in json.loads(self.driver.output("admin", "volume", "list", "--json")):
             name = volume["name"]
             if volume["busy"] or volume["growing_to_bytes"]:
                 raise NotYet("a volume stays busy", json.dumps(volume))
-            if volume["size_bytes"] == 0:  # no replica has created it yet
+            if name in ignored or volume["size_bytes"] == 0:  # no replica has created it yet
                 continue
             seen.facts["volume", name, "", "size"] = (volume["user"], 0 if volume["thin"] else
                                                       round(volume["size_bytes"] / 10**6))
@@ -142,8 +144,8 @@ class Observer:
     def export(self, owner, name):
         """An export is costly, so it is repeated only after a write to the volume's disk on the host."""
         def disk_state():
-            status = (self.driver.cluster.directory / "host/volumes" / owner / name / "disk").stat()
-            return status.st_ino, status.st_mtime_ns
+            disks = sorted(self.driver.cluster.directory.glob(f"*/volumes/{owner}/{name}/disk"))
+            return [(disk.stat().st_ino, disk.stat().st_mtime_ns) for disk in disks]
         if name not in self.exports or self.exports[name][0] != disk_state():
             with tarfile.open(fileobj=io.BytesIO(self.driver.output(owner, "volume", "export", name))) as archive:
                 files = {each.name.removeprefix("./"): archive.extractfile(each).read().decode()

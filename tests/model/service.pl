@@ -1,10 +1,37 @@
 # service.pl - the program of every app in the model test. It uses no module, so an image needs only perl itself.
 #
 #   serve               answers HTTP on port 8080 with "APP/$WHO"; exits 1 at once if CRASH is set
+#                       After a request for /fault/KIND, the replica has that fault, also when it restarts:
+#                       exit0, exit1, deaf (does not listen), hang (does not accept), loop (exits after 2 s),
+#                       errors (answers 500)
 #   dump                prints the variables, and the files below /m, as KIND NUL NAME NUL VALUE NUL
 #   write PATH TEXT
 #   delete PATH
 my ($action, $path, $text) = @ARGV;
+
+my $status = '200 OK';
+my @fault_files = ('/data/fault', '/fault');    # the first that can be written
+
+sub obey_fault {
+    my ($server) = @_;
+    for my $name (@fault_files) {
+        open(my $file, '<', $name) or next;
+        my $fault = <$file>;
+        return $status = '500 Broken' if $fault eq 'errors';
+        exit $1 if $fault =~ /^exit(\d)/;
+        close $server if $fault eq 'deaf';
+        $SIG{ALRM} = sub { exit 1 };
+        $fault eq 'loop' ? alarm 2 : sleep;
+    }
+}
+
+sub keep_fault {
+    my ($fault) = @_;
+    for my $name (@fault_files) {
+        open(my $file, '>', $name) or next;
+        return print $file $fault;
+    }
+}
 
 sub serve {
     exit 1 if $ENV{CRASH};
@@ -14,10 +41,13 @@ sub serve {
     socket(my $server, $inet, $stream, 0) or die $!;
     setsockopt($server, $sol_socket, $reuse_address, 1);
     bind($server, pack('S n N x8', $inet, 8080, 0)) && listen($server, 16) or die $!;
+    obey_fault($server);
     while (1) {
         accept(my $client, $server) or next;
         sysread($client, my $request, 4096) or next;
-        syswrite($client, "HTTP/1.0 200 OK\r\n\r\n$ENV{FLY_NAME}/$ENV{WHO}");
+        syswrite($client, "HTTP/1.0 $status\r\n\r\n$ENV{FLY_NAME}/$ENV{WHO}");
+        close $client;
+        obey_fault($server) if $request =~ m{^GET /fault/(\w+)} && keep_fault($1);
     }
 }
 

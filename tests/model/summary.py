@@ -67,6 +67,8 @@ class Summary:
             becomes_the_other = ({"secret": "variable", "variable": "secret"}[kind], *key[1:]) in {**self.before,
                                                                                                    **self.after}
             return self.has(["secret", "variable"], [service], [name], None if becomes_the_other else actions)
+        if kind == "protection":  # it comes and goes with the app
+            return not all(any(key[:2] == ("service", scope) for key in facts) for facts in (self.before, self.after))
         if kind == "access" and name == self.app.owner:
             return True
         return self.has([kind], [service], [f"{name}/tcp" if kind == "port" else name], actions)
@@ -112,7 +114,7 @@ def beyond_plan(plan):
 
 def check_summaries(t, after, events):
     """`events` are those that the step has added to the app's history. Returns whether the step has a summary."""
-    if t.explicit or t.refused or t.app is None:
+    if t.explicit or t.only_waits or t.refused or t.app is None:
         return False
 
     def summary(where, entries):

@@ -11,7 +11,7 @@ OPERATIONS = {}  # (function, weight) by name
 
 
 def operation(weight):
-    """Registers a function of a Turn. Sequences choose it in proportion to its weight."""
+    """Registers a function of a Turn. Sequences choose it in proportion to its weight, or to that in variants.py."""
     def register(function):
         OPERATIONS[function.__name__] = function, weight
         return function
@@ -31,11 +31,13 @@ class Turn:
     def __init__(self, player, step, random):
         self.driver, self.cluster, self.log = player.driver, player.cluster, player.log
         self.wait_for_cluster = player.wait_for_cluster
+        self.alarms, self.operations, self.last_checks = player.alarms, player.operations, player.last_checks
         self.step, self.random = step, random
         self.before, self.model, self.sources = player.model, deepcopy(player.model), deepcopy(player.sources)
         self.outcomes = [self.model]  # the states that are right after this step
         self.app, self.user = None, None
         self.result = None  # of the last command
+        self.only_waits = False  # the step has no command, and the model must still hold
         self.refused = False
         self.unfinished = False  # a rollout has failed or was interrupted
         self.explicit = False  # the command has no summary, and its arguments name all that it changes
@@ -73,7 +75,10 @@ class Turn:
 
     def pick_app(self, *names):
         """Chooses one of the apps that exist, and who acts on it."""
-        self.app = self.model.apps[self.pick("app", [name for name in self.model.apps if name in names or not names])]
+        options = [name for name in self.model.apps if name in names or not names]
+        if self.alarms.outage:
+            options = [name for name in options if name == self.alarms.outage.app]
+        self.app = self.model.apps[self.pick("app", options)]
         self.pick_user(self.app.owner, bool(self.app.collaborators))
         return self.app
 

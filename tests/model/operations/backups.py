@@ -23,6 +23,7 @@ def set_up_backups(t):
     names_repository = is_first or t.chance("names_repository", 2)
     if is_first:
         output_of(sys.executable, Path(__file__).parents[2] / "e2e/quick_repository.py", repository, "hush-restic")
+        t.cluster.hand_over(repository)
     t.send(["backup", "setup", *[repository] * names_repository, f"--{option}", value])
     if is_first:  # otherwise the schedule would begin one in the middle of a later step
         save(t)
@@ -89,6 +90,7 @@ def restore_app(t):
         t.model.replace_data(name, backup.volumes[name])
     if live:  # access and stops are today's decisions
         app.collaborators, app.releases, app.public = live.collaborators, live.releases, live.public
+        app.protection_s = live.protection_s
         app.stopped = live.stopped & app.services.keys()
         if live.stopped == live.services.keys():  # the user has stopped either the app or each service
             t.may_stay_stopped = app.services.keys() - app.stopped
@@ -96,7 +98,7 @@ def restore_app(t):
         t.outcomes.append(deepcopy(t.model))
         t.outcomes[-1].apps[app.name].collaborators = set()
     words = ["backup", "restore", "--app", app.name, "--from", backup.id]
-    if len(volumes) > 1 and t.chance("break_off", 3):
+    if len(volumes) > 1 and t.cluster.user == "root" and t.chance("break_off", 3):
         t.plan, t.only_plan = t.command([*words, "--dry-run"]), True
         planned = [each.split()[1] for each in t.plan.value["planned"] if each.startswith("volume ")]
         break_off(t, [*words, "--yes"], planned[-1])

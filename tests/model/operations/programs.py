@@ -47,9 +47,9 @@ def fits_replicas(app):
     return app.is_project or app.counts["web"] < 2 or not app.mounts("web")
 
 
-def deploy_program(t, source, body, files, services):
+def deploy_program(t, source, body, files, services, options=()):
     """Keeps the mounts and ports, and drops the variables of --env."""
-    app, words = t.app, [source]
+    app, words = t.app, [source, *options]
     web = services["web"]
     if app.services:
         live = deepcopy(app.services["web"])
@@ -66,26 +66,40 @@ def deploy_program(t, source, body, files, services):
             service.environment = dict(body["env"])
     app.replace_release(Release(services))
     add_secret(t, words, body)
-    finish_deploy(t, words, body if option in (None, "volume") else None, files, crashes, fits_replicas(app))
+    finish_deploy(t, words, body if option in (None, "volume") and not options else None, files, crashes,
+                  fits_replicas(app))
 
 
 @operation(weight=8)
-def deploy_image(t):
+def deploy_image(t, options=()):
     begin_deploy(t, "cache")
     image = "store:" + t.pick("tag", TAGS)
     web = Service(image, mounts={IMAGE_VOLUME: derived_volume("cache" + IMAGE_VOLUME)})
-    deploy_program(t, f"{ADDRESS}/{image}", {"image": f"{ADDRESS}/{image}"}, None, {"web": web})
+    deploy_program(t, f"{ADDRESS}/{image}", {"image": f"{ADDRESS}/{image}"}, None, {"web": web}, options)
 
 
 @operation(weight=8)
-def deploy_directory(t):
+def deploy_directory(t, options=()):
     begin_deploy(t, "site")
     t.sources.version = t.sources.version if t.chance("same_code", 3) else t.fresh("version")
     t.sources.has_worker ^= t.chance("toggle_worker", 5)
     names = ["web", "worker"][:1 + t.sources.has_worker]
     t.log(f"# site has the version {t.sources.version}, and the processes {', '.join(names)}")
     deploy_program(t, "site", {}, t.sources.site_files(),
-                   {name: Service(files={"version": t.sources.version}) for name in names})
+                   {name: Service(files={"version": t.sources.version}) for name in names}, options)
+
+
+@operation(weight=0)
+def add_http_check(t):
+    name = t.pick("app", sorted(t.model.owners.keys() - {"shop"}))
+    (deploy_image if name == "cache" else deploy_directory)(t, ["--health", "/"])
+
+
+@operation(weight=1)
+def link_site(t):
+    """The model does not follow links. They are here for the copies of backups, which must not have them."""
+    t.require("site" in t.model.apps)
+    deploy_directory(t, ["--link", "cache"])
 
 
 def reconfigure(t, option, value, route, body):
