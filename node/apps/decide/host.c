@@ -248,7 +248,7 @@ static void fill(const struct app_share *s, const Fly__V1__AppProcess *p, uint32
         (void)add(out, APP_FETCH, p, NULL);
     }
     out->attention = out->attention || (present < slots && p->completed &&
-                                        depends_must_keep_running(app_release_of(s->app, p), p));
+                                        depends_is_replaced(app_release_of(s->app, p), p));
     const bool failed =
         app_rollout_has_failed(s->app) && app_release_of(s->app, p) != s->app->current;
     if (present >= slots || p->waiting || p->completed || failed) {

@@ -250,6 +250,12 @@ bool depends_has_quit(const Fly__V1__App *app, const struct app_view *v,
            (p->n_publish > 0 || depends_ran_long(v, p));
 }
 
+bool depends_is_replaced(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p)
+{
+    return depends_must_keep_running(release, p) ||
+           (!p->one_off && !depends_is_job(release, p) && (p->n_publish > 0 || p->ran_long));
+}
+
 const char *depends_goal(Fly__V1__ServiceCondition condition)
 {
     return condition == CONDITION(STARTED)   ? "start"

@@ -43,6 +43,8 @@ bool depends_has_completed(const Fly__V1__App *app, const struct app_view *v,
                            const Fly__V1__AppProcess *p);
 /* Whether a replica of the service has run for too long to be taken for a one-off. */
 bool depends_ran_long(const struct app_view *v, const Fly__V1__AppProcess *p);
+/* Whether a service that has completed starts again once its replica is destroyed. */
+bool depends_is_replaced(const Fly__V1__AppRelease *release, const Fly__V1__AppProcess *p);
 /* Whether a live service that has completed should have kept running: nothing declares it a
  * one-off, and it publishes a port or has run for long. */
 bool depends_has_quit(const Fly__V1__App *app, const struct app_view *v,

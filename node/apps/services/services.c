@@ -159,7 +159,7 @@ static bool needs_replacement(const Fly__V1__App *app, const struct app_view *v,
         const uint32_t slice = v->hosts[i].slice;
         if (host_acts(&v->hosts[i], app) &&
             view_replicas(v, p, slice) < app_slots(app, p, slice, SLOTS_RUNNING)) {
-            return depends_must_keep_running(app_release_of(app, p), p);
+            return depends_is_replaced(app_release_of(app, p), p);
         }
     }
     return false;
