@@ -74,7 +74,7 @@ class Alarms:
         return (status == 404 or status == 200 and not web_service(app)) and not (self.outage and self.outage.strict)
 
     def judge(self, name, visitor):
-        """A node measures its time limits in memory, so they begin again when it restarts."""
+        """A node that restarts counts failed requests anew, and sends no alert at first."""
         lasted_s = min(visitor.failing_for(), time.monotonic() - self.driver.cluster.restarted_at)
         if lasted_s >= LIMIT_S and not visitor.left.is_set() and not self.is_taken_offline(name):
             self.require_report(name, "admin", f"requests to {name} have failed for {visitor.failing_for():.0f} s:"
