@@ -14,6 +14,7 @@ def expected_copy(backup, name):
     """Has the names of the original."""
     app = deepcopy(backup.apps[name])
     app.schedules, app.collaborators, app.protection_s, app.public = {}, set(), 0, False
+    app.stopped = app.stopped if app.is_project else set()  # a copy starts, except for its stopped services
     for service in app.services.values():
         service.ports = {}
     volumes = {volume: deepcopy(backup.volumes[volume]) for volume in app.volumes() & backup.volumes.keys()}
@@ -73,14 +74,18 @@ def with_domain(t):
 def restore_copy(t):
     backup = pick_backup(t)
     app = t.app = backup.apps[t.pick("app", backup.apps)]
+    # The model cannot tell a project that is stopped from one whose services are all stopped.
+    t.require(not app.is_project or app.stopped != app.services.keys())
     has_domain = app.name in t.alarms.visitors and t.chance("domain", 3)
     backup = with_domain(t) if has_domain else backup
     name, expected, t.explicit = t.fresh(f"{app.name}-copy"), expected_copy(backup, app.name), True
     live = record_of(t, app.name), domains(t)
     t.send(["backup", "restore", "--app", app.name, "--from", backup.id, "--as", name])
-    volumes = compare_copy(t, name, expected, eventually(lambda: observe_copy(t, name)))
-    t.driver.output(app.owner, "env", "set", name, "COPY=1")  # nothing may return with the next release
     compare_copy(t, name, expected, eventually(lambda: observe_copy(t, name)))
+    t.driver.output(app.owner, "env", "set", name, "COPY=1")  # nothing may return with the next release
+    expected.apps[app.name].stopped = set()
+    expected.start_replicas()
+    volumes = compare_copy(t, name, expected, eventually(lambda: observe_copy(t, name)))
     if any(process.get("links") for process in record_of(t, name)["current"]["processes"]):
         raise Violation("a copy has links", json.dumps(record_of(t, name)))
     if (record_of(t, app.name), domains(t)) != live:
