@@ -12,6 +12,7 @@ struct scope {
     struct compose_reader *reader;
     const json_t *first; /* takes precedence over the project's variables; may be NULL */
     const char *place;
+    unsigned line; /* 0: `place` includes it */
 };
 
 const char *compose_variable(const struct compose_reader *r, const char *name)
@@ -31,17 +32,26 @@ static const char *find(void *user, const char *name, bool braces)
     return value != NULL ? value : compose_variable(scope->reader, name);
 }
 
-static void warn_unset(void *user, const char *name)
+/* Without braces, the name may be the rest of a password, so the warning has only its place. */
+static void warn_unset(void *user, const char *name, bool braces)
 {
     const struct scope *scope = user;
     struct compose_reader *r = scope->reader;
+    const char *place = scope->place != NULL ? scope->place : "";
+    const char *colon = scope->line != 0 ? ":" : "";
+    json_t *warning =
+        braces ? json_sprintf("%s%s%.0u: the variable %s is not set, so it is empty", place, colon,
+                              scope->line, name)
+               : json_sprintf("%s%s%.0u: the variable after a $ is not set, so it is empty: write "
+                              "$$ for a literal $",
+                              place, colon, scope->line);
+    const char *key = braces || warning == NULL ? name : json_string_value(warning);
 
-    if (json_object_get(r->unset, name) == NULL) {
-        (void)json_object_set_new(r->unset, name, json_true());
-        (void)json_array_append_new(r->warnings,
-                                    json_sprintf("%s: the variable %s is not set, so it is empty",
-                                                 scope->place != NULL ? scope->place : "", name));
+    if (json_object_get(r->unset, key) == NULL) {
+        (void)json_object_set_new(r->unset, key, json_true());
+        (void)json_array_append(r->warnings, warning);
     }
+    json_decref(warning);
 }
 
 static bool is_secret(void *user, const char *name)
@@ -107,7 +117,7 @@ bool compose_env_file(struct compose_reader *r, const json_t *origin, const char
 {
     struct scope scope = {.reader = r, .first = into, .place = path};
     const struct interpolation with = {find, &scope, warn_unset, is_secret};
-    struct envfile file = {.path = path, .compose = &with};
+    struct envfile file = {.path = path, .compose = &with, .line = &scope.line};
     const char *name = NULL;
     const json_t *one = NULL;
 

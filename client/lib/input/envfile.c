@@ -98,11 +98,11 @@ static const char *find(void *user, const char *name, bool braces)
     return earlier != NULL || !braces ? earlier : outside;
 }
 
-static void report_unset(void *user, const char *name)
+static void report_unset(void *user, const char *name, bool braces)
 {
     const struct reader *r = user;
 
-    r->file->compose->unset(r->file->compose->user, name);
+    r->file->compose->unset(r->file->compose->user, name, braces);
 }
 
 static bool is_secret(void *user, const char *name)
@@ -258,6 +258,9 @@ static enum fly_status read_variable(struct reader *r, char *name, struct fly_er
                              r->file->path, line);
     }
     r->unquoted.data = NULL;
+    if (r->file->line != NULL) {
+        *r->file->line = line;
+    }
     if (strncmp(name, "export", 6) == 0 && strspn(name + 6, blanks) > 0) {
         name += 6 + strspn(name + 6, blanks);
     }

@@ -31,6 +31,7 @@ struct envfile {
      * these variables take precedence in references, $$ is a dollar sign, NAME: VALUE is accepted,
      * and a bare name that is unset is skipped. */
     const struct interpolation *compose;
+    unsigned *line; /* if present, receives the line of each variable before it is expanded */
 };
 
 /* An object that maps each name to {"value": …, "line": …}, in the order of the file. If a name has

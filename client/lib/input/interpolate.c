@@ -107,7 +107,7 @@ static enum fly_status expand(const struct interpolation *with, const char **at,
         return fly_error_set(error, FLY_NOT_FOUND, "%.64s is not set", name);
     }
     if (kind == TEMPLATE_UNSET) {
-        with->unset(with->user, name);
+        with->unset(with->user, name, braces);
     }
     put_open(with, out, kind, name);
     if (kind == TEMPLATE_VALUE && value != NULL) {

@@ -17,7 +17,7 @@ struct interpolation {
     const char *(*find)(void *user, const char *name, bool braces);
     void *user;
     /* If present, an unset variable without a default is reported here and expands to nothing. */
-    void (*unset)(void *user, const char *name);
+    void (*unset)(void *user, const char *name, bool braces);
     /* If present, the result is a template (template.h), and so are the values from `find`. A name
      * for which it returns true counts as set, because a secret will fill it. */
     bool (*is_secret)(void *user, const char *name);

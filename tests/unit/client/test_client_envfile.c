@@ -35,7 +35,7 @@ static void read_all(const char *text, char out[static TEXT_SIZE])
 
     FLY_CHECK(fly_copy_string(copy, sizeof copy, text));
     json_t *found =
-        envfile_read(&(struct envfile){"f", copy, strlen(copy), environment, NULL}, &error);
+        envfile_read(&(struct envfile){"f", copy, strlen(copy), environment, NULL, NULL}, &error);
     (void)snprintf(out, TEXT_SIZE, "%s", found == NULL ? error.text : "");
     json_object_foreach(found, name, one)
     {

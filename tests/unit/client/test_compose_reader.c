@@ -158,6 +158,28 @@ static void test_examples(void **state)
     }
 }
 
+static void test_warnings_omit_passwords(void **state)
+{
+    char directory[SCRATCH_PATH_SIZE];
+    struct compose_project project;
+
+    (void)state;
+    assert_true(scratch_folder(directory));
+    put(directory, "compose.yaml", WEB("environment: [A=ab$hush1, 'B=${NAMED}']"));
+    put(directory, ".env", "A=1\nPASSWORD=ab$hush2\nOTHER=\"$hush2\"\n");
+    assert_int_equal(
+        compose_read(&(struct compose_request){.directory = directory}, &project, NULL), FLY_OK);
+    char *text = json_dumps(project.warnings, 0);
+    assert_null(strstr(text, "hush"));
+    assert_non_null(strstr(text, ".env:2: the variable after a $ is not set"));
+    assert_non_null(strstr(text, ".env:3: the variable after a $ is not set"));
+    assert_non_null(strstr(text, "compose.yaml:4: the variable after a $ is not set"));
+    assert_non_null(strstr(text, "compose.yaml:4: the variable NAMED is not set"));
+    free(text);
+    compose_free(&project);
+    scratch_remove(directory);
+}
+
 static void test_origins_and_warnings(void **state)
 {
     char directory[SCRATCH_PATH_SIZE];
@@ -223,9 +245,9 @@ static void test_confined(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_examples),
-                                       cmocka_unit_test(test_origins_and_warnings),
-                                       cmocka_unit_test(test_confined)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_examples), cmocka_unit_test(test_origins_and_warnings),
+        cmocka_unit_test(test_warnings_omit_passwords), cmocka_unit_test(test_confined)};
 
     (void)clearenv();
     (void)setenv("OUTER", "shell", 1);
