@@ -489,7 +489,8 @@ const char *deploy_source_build(const struct deploy_source *source, struct comma
                                            .target = source->build_target,
                                            .args = source->build_args,
                                            .arch = arch != NULL ? arch : host_arch_find(command),
-                                           .name = name};
+                                           .name = name,
+                                           .cloned = source->is_copy};
     const char *image = dockerfile_build(&build, &error);
     if (image == NULL) {
         command_usage("%s", error.text);

@@ -157,6 +157,51 @@ static enum fly_status write_registries(struct job *job)
     return status;
 }
 
+/* An ARG, or an ONBUILD instruction of a base image, can name an image too. So buildah itself must
+ * reject local files: it gets the user's signature policy with that addition. */
+static enum fly_status write_policy(struct job *job)
+{
+    const char *home = getenv("HOME");
+    char path[PATH_SIZE];
+    json_error_t cause;
+
+    (void)snprintf(path, sizeof path, "%s/.config/containers/policy.json",
+                   home != NULL ? home : "");
+    const char *own = access(path, F_OK) == 0 ? path : "/etc/containers/policy.json";
+    json_t *policy = json_load_file(own, 0, &cause);
+    if (policy == NULL) {
+        return fly_error_set(job->error, FLY_FAILED_PRECONDITION, "%.100s: %.120s", own,
+                             cause.text);
+    }
+    json_t *transports = json_object();
+    (void)json_object_update(transports, json_object_get(policy, "transports"));
+    for (const char *const *name = dockerfile_local_transports; *name != NULL; name++) {
+        if (strcmp(*name, "containers-storage") != 0) { /* buildah keeps each step there */
+            (void)json_object_set_new(transports, *name,
+                                      json_pack("{s:[{s:s}]}", "", "type", "reject"));
+        }
+    }
+    (void)json_object_set_new(policy, "transports", transports);
+    char *text = json_dumps(policy, 0);
+    FLY_CHECK(text != NULL);
+    const enum fly_status status = write_text(job, "policy.json", text, "");
+    free(text);
+    json_decref(policy);
+    return status;
+}
+
+static enum fly_status refuse_local_image(const struct job *job, const char *text)
+{
+    struct dockerfile_feature found;
+
+    return job->build->cloned && dockerfile_find_local_image(text, &found)
+               ? fly_error_set(job->error, FLY_INVALID_ARGUMENT,
+                               "%.100s:%u: a repository can name only registry images, and '%s' "
+                               "reads this computer: deploy from a local clone",
+                               job->build->file, found.line, found.name)
+               : FLY_OK;
+}
+
 /* The builder gets a filtered copy and an empty ignore file, because builders differ in which
  * ignore files they read and in how they match patterns. */
 static enum fly_status prepare_context(struct job *job, const char *text)
@@ -199,6 +244,9 @@ static json_t *make_command(const struct job *job, const char *tag)
     if (!job->docker) {
         add_word(words, "--registries-conf=", job->directory, "/registries.conf");
         add_word(words, "--ignorefile=", job->file, ".dockerignore");
+    }
+    if (!job->docker && build->cloned) {
+        add_word(words, "--signature-policy=", job->directory, "/policy.json");
     }
     add_word(words, "--file=", job->file, "");
     add_word(words, "--tag=", tag, "");
@@ -249,7 +297,10 @@ static enum fly_status run_builder(struct job *job)
                          build->arch != NULL ? " for " : "", build->arch != NULL ? build->arch : "",
                          build->arch != NULL ? "; after an 'exec format error', install an "
                                                "emulator: apt install qemu-user-static"
-                                             : "");
+                         : build->cloned && !job->docker
+                             ? "; 'rejected by policy' means that the repository names an image "
+                               "on this computer"
+                             : "");
 }
 
 const char *dockerfile_build(const struct dockerfile_build *build, struct fly_error *error)
@@ -274,9 +325,11 @@ const char *dockerfile_build(const struct dockerfile_build *build, struct fly_er
     }
     FLY_CHECK(jobs != NULL || atexit(remove_directories) == 0);
     jobs = job;
-    enum fly_status status = choose_builder(job, text);
+    enum fly_status status = refuse_local_image(job, text);
+    status = status == FLY_OK ? choose_builder(job, text) : status;
     status = status == FLY_OK ? prepare_context(job, text) : status;
     status = status == FLY_OK && !job->docker ? write_registries(job) : status;
+    status = status == FLY_OK && !job->docker && build->cloned ? write_policy(job) : status;
     status = status == FLY_OK ? run_builder(job) : status;
     free(text);
     return status == FLY_OK ? job->image : NULL;

@@ -109,7 +109,46 @@ static bool check_instruction(const char *text, unsigned version, struct dockerf
     return false;
 }
 
-bool dockerfile_find_unsupported(const char *text, unsigned version, struct dockerfile_feature *out)
+const char *const dockerfile_local_transports[] = {"containers-storage",
+                                                   "dir",
+                                                   "docker-archive",
+                                                   "docker-daemon",
+                                                   "oci",
+                                                   "oci-archive",
+                                                   "ostree",
+                                                   "sif",
+                                                   "tarball",
+                                                   NULL};
+
+static bool is_local(const char *image, struct dockerfile_feature *out)
+{
+    image += strspn(image, "\"'");
+    for (const char *const *name = dockerfile_local_transports; *name != NULL; name++) {
+        if (strncmp(image, *name, strlen(*name)) == 0 && image[strlen(*name)] == ':') {
+            (void)snprintf(out->name, sizeof out->name, "%s:", *name);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool names_local_image(const char *text, unsigned version, struct dockerfile_feature *out)
+{
+    const char *at = next_word(text);
+
+    (void)version;
+    for (; strncmp(at, "--", 2) == 0; at = next_word(at)) {
+        const char *from = memmem(at, strcspn(at, blanks), "from=", strlen("from="));
+        if (from != NULL && is_local(from + strlen("from="), out)) {
+            return true;
+        }
+    }
+    return starts_with_word(text, "FROM") && is_local(at, out);
+}
+
+static bool find(const char *text, unsigned version,
+                 bool (*check)(const char *, unsigned, struct dockerfile_feature *),
+                 struct dockerfile_feature *out)
 {
     char *instruction = malloc(strlen(text) + 1);
     unsigned line = 0;
@@ -119,8 +158,18 @@ bool dockerfile_find_unsupported(const char *text, unsigned version, struct dock
     *out = (struct dockerfile_feature){.line = 0};
     while (!found && *text != '\0') {
         text = read_instruction(text, instruction, &line, &out->line);
-        found = check_instruction(instruction, version, out);
+        found = check(instruction, version, out);
     }
     free(instruction);
     return found;
+}
+
+bool dockerfile_find_unsupported(const char *text, unsigned version, struct dockerfile_feature *out)
+{
+    return find(text, version, check_instruction, out);
+}
+
+bool dockerfile_find_local_image(const char *text, struct dockerfile_feature *out)
+{
+    return find(text, 0, names_local_image, out);
 }

@@ -161,15 +161,16 @@ static enum fly_status build(const struct loading *l, const struct stack_service
     if (paths.file == NULL) {
         return fly_error_set(error, FLY_INVALID_ARGUMENT, "the repository lacks the Dockerfile");
     }
-    const struct dockerfile_build job = {.context = paths.context,
-                                         .file = paths.file,
-                                         .text = text,
-                                         .target = target[0] != '\0' ? target : NULL,
-                                         .args = collect_arguments(l, service),
-                                         .arch = arch != NULL ? arch : host_arch_find(l->command),
-                                         .name = make_tag(service),
-                                         .no_cache =
-                                             value_is_true(json_object_get(settings, "no_cache"))};
+    const struct dockerfile_build job = {
+        .context = paths.context,
+        .file = paths.file,
+        .text = text,
+        .target = target[0] != '\0' ? target : NULL,
+        .args = collect_arguments(l, service),
+        .arch = arch != NULL ? arch : host_arch_find(l->command),
+        .name = make_tag(service),
+        .cloned = service->stack->root != NULL || has_git_context(service),
+        .no_cache = value_is_true(json_object_get(settings, "no_cache"))};
 
     command_say(l->command, "%s: building the image", service->name);
     const char *file = dockerfile_build(&job, error);

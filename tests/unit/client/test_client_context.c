@@ -138,11 +138,35 @@ static void test_features(void **state)
     }
 }
 
+static void test_local_images(void **state)
+{
+    static const char *const rows[][2] = {
+        {"FROM oci:/srv/image", "1 oci:"},
+        {"# a\nfrom --platform=linux/amd64 \\\n  \"dir:a\" AS b", "2 dir:"},
+        {"FROM a\nCOPY --chown=1 --from=docker-archive:/a.tar / /", "2 docker-archive:"},
+        {"FROM a\nRUN --mount=type=bind,from=containers-storage:b,target=/b c",
+         "2 containers-storage:"},
+        {"FROM docker:27 AS dir\nCOPY --from=dir / /\nRUN skopeo copy oci:a --from=dir:b", ""},
+        {"FROM ocinet:1", ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < FLY_ARRAY_COUNT(rows); i++) {
+        struct dockerfile_feature feature;
+        char found[64] = "";
+        if (dockerfile_find_local_image(rows[i][0], &feature)) {
+            (void)snprintf(found, sizeof found, "%u %s", feature.line, feature.name);
+        }
+        assert_string_equal(found, rows[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_patterns), cmocka_unit_test(test_against_regex),
-        cmocka_unit_test(test_invalid_patterns), cmocka_unit_test(test_features)};
+        cmocka_unit_test(test_invalid_patterns), cmocka_unit_test(test_features),
+        cmocka_unit_test(test_local_images)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
