@@ -1,8 +1,10 @@
 #include "client/stack/local_path.h"
 
 #include <errno.h>
+#include <fts.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "client/stack/mount_list.h"
@@ -29,4 +31,39 @@ struct local_path local_path_find(const struct stack *stack, const char *written
     }
     return (struct local_path){.real = stack_format("%s", real),
                                .is_directory = S_ISDIR(info.st_mode)};
+}
+
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+json_t *local_path_list_files(const char *directory, size_t count_max, uint64_t bytes_max)
+{
+    char *const roots[] = {stack_format("%s", directory), NULL};
+    FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, by_name);
+    json_t *files = json_array();
+    uint64_t bytes = 0;
+    int previous = 0;
+    bool plain = walk != NULL;
+
+    for (const FTSENT *entry; plain && (entry = fts_read(walk)) != NULL;) {
+        if (entry->fts_info == FTS_F) {
+            const char *path = mount_path_below(entry->fts_path, directory);
+            bytes += (uint64_t)entry->fts_statp->st_size;
+            plain = json_array_append_new(files, json_string(path)) == 0 &&
+                    json_array_size(files) <= count_max && bytes <= bytes_max;
+        } else {
+            plain = entry->fts_info == FTS_D || (entry->fts_info == FTS_DP && previous != FTS_D);
+        }
+        previous = entry->fts_info;
+    }
+    if (walk != NULL) {
+        (void)fts_close(walk);
+    }
+    if (!plain) {
+        json_decref(files);
+        return NULL;
+    }
+    return files;
 }

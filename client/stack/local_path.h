@@ -14,4 +14,8 @@ struct local_path {
  * stack->root counts as missing. */
 struct local_path local_path_find(const struct stack *stack, const char *written);
 
+/* The relative paths of all files below a directory, sorted. The caller frees the array. NULL: the
+ * directory exceeds a limit, or has a symlink, a special file or an empty directory. */
+json_t *local_path_list_files(const char *directory, size_t count_max, uint64_t bytes_max);
+
 #endif

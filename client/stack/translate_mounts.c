@@ -6,6 +6,7 @@
  * read-only from the release.
  */
 #include <string.h>
+#include <unistd.h>
 
 #include "client/stack/attributes.h"
 #include "client/stack/local_path.h"
@@ -17,6 +18,9 @@
 
 enum {
     SECRET_MODE = 0444,
+    SECRET_PROGRAM_MODE = 0555,
+    SECRET_FILES_MAX = 64, /* a service gets no more mounts than this from directories */
+    SECRET_DIRECTORY_BYTES_MAX = 1 << 20,
     ID_MAX = 65535,
     NAME_HASH_SIZE = 13 /* with its hyphen */,
     HYPHENS_MAX = 10
@@ -342,6 +346,38 @@ static bool find_content(const struct stack *stack, const char *section, const c
     return false;
 }
 
+/* Hosts decrypt only single files, so each file of the directory gets a mount. Unlike one mount,
+ * these would not hide the image's files, which is why they must be in /run/secrets. */
+static bool mount_each_file(struct stack_service *service, const struct stack_source *directory,
+                            Fly__V1__FileMount whole)
+{
+    Fly__V1__Workload *w = stack_workload(service);
+    json_t *files =
+        mount_path_below(whole.path, "/run/secrets") != NULL && w->n_files <= SECRET_FILES_MAX
+            ? local_path_list_files(directory->part.path, SECRET_FILES_MAX + 1 - w->n_files,
+                                    SECRET_DIRECTORY_BYTES_MAX)
+            : NULL;
+    const bool listed = files != NULL;
+
+    w->n_files -= listed; /* `whole` is the last mount */
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *name = json_string_value(json_array_get(files, i));
+        struct stack_source source = *directory;
+        source.part.name = name_from(stack_format("%s/%s", directory->part.name, name));
+        source.part.path = stack_format("%s/%s", directory->part.path, name);
+        Fly__V1__FileMount *file =
+            add_file(service, source.part.name, stack_format("%s/%s", whole.path, name));
+        const uint32_t usual =
+            access(source.part.path, X_OK) == 0 ? SECRET_PROGRAM_MODE : SECRET_MODE;
+        file->mode = whole.mode != 0 ? whole.mode : usual;
+        file->uid = whole.uid;
+        file->gid = whole.gid;
+        add_source(service, source);
+    }
+    json_decref(files);
+    return listed;
+}
+
 static void mount_secret(struct stack_service *service, const char *section, const json_t *entry)
 {
     const struct stack_key key = SERVICE_KEY(service, section);
@@ -371,9 +407,14 @@ static void mount_secret(struct stack_service *service, const char *section, con
     file->uid = (uint32_t)uid;
     file->gid = (uint32_t)gid;
     local.is_secret = strcmp(section, "secrets") == 0 || local.part.path == NULL;
+    if (local.is_secret && is_directory && mount_each_file(service, &local, *file)) {
+        return;
+    }
     if (local.is_secret && file->mode == 0) {
         stack_note(key, "hosts store %.80s unencrypted, because %s", source,
-                   is_directory ? "it is a directory" : "its mode is 0");
+                   is_directory ? "it is not a small directory of regular files in /run/secrets: "
+                                  "make each file a secret"
+                                : "its mode is 0");
     }
     add_source(service, local);
 }

@@ -32,6 +32,8 @@ for name in updated removed edited both; do echo one >"$box/data/$name"; done
 echo 15 >"$box/data/pg/PG_VERSION"
 echo one | tee "$box"/{data/pg/base/table,data/pg/postgresql.conf,conf/a,single.ini,inner.txt} >/dev/null
 echo hunter2 >"$box/password"
+mkdir -p "$box/keys/old"
+echo hunter2-old >"$box/keys/old/key"
 sql data/store "create table t(x)"
 mkdir -p "$box/uploads/2020"
 touch -d @1500000000 "$box"/{uploads/2020/photo,acme.json,key}
@@ -54,7 +56,7 @@ services:
     init: true
     user: app
     depends_on: [reader]
-    secrets: [{source: password, uid: "1000", mode: 0400}]
+    secrets: [{source: password, uid: "1000", mode: 0400}, keys]
     volumes:
       - site.files:/srv/site
       - {type: volume, source: site.files, target: /assets, volume: {subpath: assets}}
@@ -72,6 +74,7 @@ services:
 $(for i in {1..17}; do echo "      - /anonymous/$i"; done)
 secrets:
   password: {file: ./password}
+  keys: {file: ./keys}
 volumes:
   site.files:
   $long:
@@ -97,6 +100,7 @@ expect_json '.started == 0 and .release == 1'
 
 step "only its owner reads a secret"
 says writer 'cat /run/secrets/password; stat -c "%u %a" /run/secrets/password' $'hunter2\n1000 400'
+says writer 'cat /run/secrets/keys/old/key' hunter2-old
 refuses many 'cat /run/secrets/password'
 expect_equal "$(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l hunter2 {} +)" "" "unencrypted copies"
 mapfile -t stored < <(find "$tmp" -path '*/folders/*' -type f -size -2 -exec grep -l flylight-sealed {} +)

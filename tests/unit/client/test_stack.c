@@ -381,6 +381,31 @@ static void test_private_files(void **state)
     assert_int_equal(mode_of_key(0600, "other"), 0);
 }
 
+static void test_secret_directories(void **state)
+{
+    static const char definition[] = "\nsecrets: {s: {file: certs}}";
+
+    (void)state;
+    assert_int_equal(mkdir(stack_format("%s/certs", directory), 0700), 0);
+    assert_int_equal(mkdir(stack_format("%s/certs/old", directory), 0700), 0);
+    write_file("certs/key", "secret");
+    write_file("certs/old/key", "secret");
+    const struct stack *stack = translate_web(stack_format("secrets: [s]%s", definition));
+    const Fly__V1__Workload *w = stack_workload(&stack->services[0]);
+    assert_int_equal(json_array_size(stack->notes), 0);
+    assert_int_equal(w->n_files, 2);
+    assert_string_equal(w->files[1]->path, "/run/secrets/s/old/key");
+    assert_int_equal(w->files[1]->mode, 0444);
+    assert_true(stack->services[0].sources[1].is_secret);
+
+    stack = translate_web(stack_format("secrets: [{source: s, target: /etc/ssl}]%s", definition));
+    assert_true(contains(stack->notes, "hosts store s unencrypted"));
+    assert_int_equal(symlink("key", stack_format("%s/certs/link", directory)), 0);
+    stack = translate_web(stack_format("secrets: [s]%s", definition));
+    assert_true(contains(stack->notes, "hosts store s unencrypted"));
+    assert_string_equal(stack_workload(&stack->services[0])->files[0]->path, "/run/secrets/s");
+}
+
 static void test_confinement(void **state)
 {
     (void)state;
@@ -436,6 +461,7 @@ int main(void)
         cmocka_unit_test(test_left_over_database),
         cmocka_unit_test(test_dockers_volume_name),
         cmocka_unit_test(test_private_files),
+        cmocka_unit_test(test_secret_directories),
         cmocka_unit_test(test_confinement),
         cmocka_unit_test(test_clean_paths),
     };
