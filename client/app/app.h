@@ -50,7 +50,7 @@ struct app {
     char image[APP_WORD_SIZE];
     char build[APP_WORD_SIZE]; /* a Dockerfile below the folder */
 
-    char exports[APP_WORD_SIZE * 2]; /* shell commands that set variables before `start` */
+    char exports[APP_WORD_SIZE * 4]; /* shell commands that set variables before `start` */
     bool installs_own;               /* the installation reads source files, so it is not cached */
     bool single_page;                /* a built site answers unknown paths with index.html */
     const char *dockerfile;          /* of a refused app: one to start from; NULL: none */
@@ -103,6 +103,9 @@ void app_fini(struct app *app);
 enum fly_status app_find(struct app *app, const char *folder, struct fly_error *error);
 /* Adds notes about the configuration files in the directory that app_find does not read. */
 void app_note_other_files(struct app *app, const char *folder);
+
+/* The start command that versions before 0.14.0 detected for Django. */
+#define APP_OLD_DJANGO_START "python3 manage.py runserver --noreload 0.0.0.0:$PORT"
 
 /* Where in its folder an app has the packages of Python. */
 #define APP_PYTHON_PACKAGES ".packages"

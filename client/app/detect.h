@@ -19,6 +19,10 @@
 /* Follows a command whose output is a warning. A deploy from the cache repeats the warning. */
 #define STEP_WARN " | tee -a " APP_WARNINGS " >&2"
 
+#define PYTHON_PIP_TARGET                                                                          \
+    "run python3 -m pip install --no-cache-dir --disable-pip-version-check "                       \
+    "--root-user-action=ignore --target "
+
 /* Appends a step to app->build_npm. */
 void detect_add_build(struct app *app, const char *commands);
 /* Writes `text` as one shell word. False: it does not fit. */
@@ -48,6 +52,18 @@ enum fly_status go_find(struct app *app, const char *folder, struct fly_error *e
 /* Takes a site generator's output as a site, or a bundler's as a single-page app. */
 void frontend_find_bundler(struct app *app, const json_t *package);
 
+struct python_lock {
+    const char *name;
+    const char *manifest;             /* the file that lists the dependencies */
+    const char *install;              /* shell commands for a step */
+    const char *install_with_project; /* these also install the app itself as a package */
+};
+/* NULL: no lock file applies. Each lock file that is not used gets a note. */
+const struct python_lock *python_choose_lock(struct app *app, const char *folder,
+                                             bool has_requirements);
+
+/* Starts a Django project with DEBUG off. `needs` is the text that lists its dependencies. */
+void python_start_django(struct app *app, const char *needs);
 /* Takes a Python file with a usual name. NOT_FOUND: the file starts a debugger. */
 enum fly_status python_find_file(struct app *app, const char *folder, struct fly_error *error);
 /* Whether the Python code starts a server with a call such as app.run(debug=True). */

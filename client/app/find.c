@@ -202,7 +202,8 @@ static bool is_server(const char *folder, const json_t *package)
     }
     for (size_t i = 0; i < FLY_ARRAY_COUNT(python); i++) {
         if (detect_contains(folder, "requirements.txt", python[i]) ||
-            detect_contains(folder, "pyproject.toml", python[i])) {
+            detect_contains(folder, "pyproject.toml", python[i]) ||
+            detect_contains(folder, "Pipfile", python[i])) {
             return true;
         }
     }

@@ -1,4 +1,4 @@
-/* python_debug - recognizes Python apps whose debug pages would show visitors their source. */
+/* python_debug - keeps the debug pages of Python apps, which show their source, from visitors. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,4 +110,62 @@ enum fly_status python_refuse_django_debug(const struct app *app, const char *fo
                                  "set it to False and set ALLOWED_HOSTS, or give a start command",
                                  settings)
                  : FLY_OK;
+}
+
+/* Only the running app knows the value of DEBUG, so this program runs manage.py and steps in once
+ * the settings are loaded. It keeps the static files, media URLs and local host names that DEBUG
+ * enables. Its arguments are the server and the address. */
+static const char django_program[] =
+    "import runpy, sys\n"
+    "_, server, address = sys.argv\n"
+    "def execute(self, *args, **options):\n"
+    " from django.conf import settings as s\n"
+    " if \"use_reloader\" in options:\n"
+    "  if s.DEBUG:\n"
+    "   print(\"warning: DEBUG would show visitors the source code, so Flylight turned it off\")\n"
+    "   __import__(s.ROOT_URLCONF)\n"
+    "   from django.contrib.staticfiles.storage import staticfiles_storage as files\n"
+    "   options[\"insecure_serving\"] = not hasattr(files, \"hashed_name\")\n"
+    "   s.DEBUG = False\n"
+    "   s.ALLOWED_HOSTS = s.ALLOWED_HOSTS or [\".localhost\", \"127.0.0.1\", \"[::1]\"]\n"
+    "  if server == \"gunicorn\":\n"
+    "   serve(self.get_handler(**options))\n"
+    " return original(self, *args, **options)\n"
+    "def serve(handler):\n"
+    " try:\n"
+    "  from gunicorn.app.base import BaseApplication\n"
+    " except ImportError:\n"
+    "  return print(\"warning: gunicorn is not installed, so the built-in server runs\")\n"
+    " class Server(BaseApplication):\n"
+    "  def load_config(self):\n"
+    "   for pair in (\"bind\", address), (\"threads\", 32), (\"accesslog\", \"-\"):\n"
+    "    self.cfg.set(*pair)\n"
+    "  def load(self):\n"
+    "   return handler\n"
+    " from django.db import connections\n"
+    " connections.close_all()\n"
+    " sys.exit(Server().run())\n"
+    "try:\n"
+    " from django.core.management.base import BaseCommand\n"
+    " original, BaseCommand.execute = BaseCommand.execute, execute\n"
+    "except ImportError:\n"
+    " pass\n"
+    "sys.argv = [\"manage.py\", \"runserver\", \"--noreload\", address]\n"
+    "runpy.run_path(\"manage.py\", run_name=\"__main__\")\n";
+
+void python_start_django(struct app *app, const char *needs)
+{
+    /* these two replace runserver with a server that also handles WebSockets */
+    const bool asgi = strcasestr(needs, "daphne") != NULL || strcasestr(needs, "channels") != NULL;
+    const bool gunicorn = !asgi && strcasestr(needs, "gunicorn") != NULL;
+
+    FLY_CHECK((size_t)snprintf(app->exports, sizeof app->exports, "manage_without_debug='%s'; ",
+                               django_program) < sizeof app->exports);
+    app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" %s 0.0.0.0:$PORT",
+              gunicorn ? "gunicorn" : "runserver");
+    if (!gunicorn && !asgi) {
+        app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
+                 "Django's built-in server is not meant for production, and runs with DEBUG off: "
+                 "add gunicorn to the dependencies to use that server instead");
+    }
 }

@@ -7,28 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/check.h"
 
-#define PIP                                                                                        \
-    "run python3 -m pip install --no-cache-dir --disable-pip-version-check "                       \
-    "--root-user-action=ignore --target "
-#define PIP_INSTALL "need pip3 python3-pip && " PIP APP_PYTHON_PACKAGES
-
-#define UV_VENV "/data/.build/venv"
-
-/* Only `uv sync` takes each package from the locked index and verifies the locked hash. It needs a
- * virtual environment, from which the packages and their commands are then copied. */
-static const char uv_install[] =
-    "export UV_PYTHON=$(command -v python3) UV_PYTHON_DOWNLOADS=never UV_LINK_MODE=copy "
-    "SSL_CERT_FILE=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt} "
-    "PATH=$PATH:/data/.build/tool/bin UV_PROJECT_ENVIRONMENT=" UV_VENV " && "
-    "{ command -v uv >/dev/null || { need pip3 python3-pip && " PIP "/data/.build/tool uv; }; } && "
-    "run uv sync --locked --no-dev --no-editable && "
-    "(cd " UV_VENV " && rm -rf bin/python bin/python3 bin/python3.* bin/activate* bin/*.bat "
-    "lib/*/site-packages/_virtualenv.* lib/*/site-packages/__pycache__/_virtualenv.* && "
-    "find bin -type f -exec sed -i '1s,^#!" UV_VENV
-    "/bin/python.*,#!/usr/bin/env python3,' {} + && "
-    "mv lib/*/site-packages ../packages && rm -rf lib lib64 pyvenv.cfg CACHEDIR.TAG) && "
-    "mkdir -p " APP_PYTHON_PACKAGES " && "
-    "cp -al /data/.build/packages/. " UV_VENV "/* " APP_PYTHON_PACKAGES " --remove-destination";
+#define PIP_INSTALL "need pip3 python3-pip && " PYTHON_PIP_TARGET APP_PYTHON_PACKAGES
 
 /* Its arguments are a file's name and a version specifier. */
 static const char check_version[] =
@@ -181,19 +160,38 @@ static bool names_files(const char *requirements)
     return false;
 }
 
+/* Such a project can be imported, or has its commands, only once it is installed. */
+static bool needs_installation(const char *folder, const json_t *root, const json_t *project)
+{
+    return project != NULL && json_object_get(root, "build-system") != NULL &&
+           (app_has(folder, "src") || json_object_get(project, "scripts") != NULL);
+}
+
+static void add_lock(struct commands *c, const struct python_lock *lock, const char *folder,
+                     const json_t *root)
+{
+    const json_t *tool = json_object_get(root, "tool");
+    const json_t *poetry = json_object_get(tool, "poetry");
+    const bool is_package =
+        !json_is_false(json_object_get(poetry, "package-mode")) &&
+        !json_is_false(json_object_get(json_object_get(tool, "pdm"), "distribution")) &&
+        (needs_installation(folder, root, json_object_get(root, "project")) ||
+         needs_installation(folder, root, poetry));
+
+    add_command(c, is_package ? lock->install_with_project : lock->install);
+}
+
 static void add_project(struct app *app, struct commands *c, const char *folder, const json_t *root)
 {
     const json_t *project = json_object_get(root, "project");
     const json_t *list = json_object_get(project, "dependencies");
     const json_t *poetry = json_object_get(json_object_get(root, "tool"), "poetry");
-    const struct app_file file = {.app = app, .name = "pyproject.toml"};
     const json_t *one = NULL;
     size_t i = 0;
 
-    /* such a project can be imported, or has its commands, only once it is installed */
-    if (project != NULL && json_object_get(root, "build-system") != NULL &&
-        (app_has(folder, "src") || json_object_get(project, "scripts") != NULL ||
-         (list == NULL && json_object_get(project, "dynamic") != NULL))) {
+    if (needs_installation(folder, root, project) ||
+        (json_object_get(root, "build-system") != NULL && list == NULL &&
+         json_object_get(project, "dynamic") != NULL)) {
         add_command(c, PIP_INSTALL " .");
         app->installs_own = true;
     } else if (json_array_size(list) > 0) {
@@ -205,12 +203,8 @@ static void add_project(struct app *app, struct commands *c, const char *folder,
             app->installs_own = app->installs_own || names_files(requirement);
         }
     } else if (json_object_get(poetry, "dependencies") != NULL) {
-        app_note(&file, 0,
-                 "Poetry's dependencies are not installed: run poetry export -o requirements.txt");
-        return;
-    }
-    if (app_has(folder, "poetry.lock")) {
-        app_note(&file, 0, "poetry.lock is ignored: run poetry export -o requirements.txt");
+        app_note(&(struct app_file){.app = app, .name = "pyproject.toml"}, 0,
+                 "Poetry's dependencies are not installed without poetry.lock: run poetry lock");
     }
 }
 
@@ -220,14 +214,18 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
 {
     const enum fly_status listed = app_read(folder, "requirements.txt", needs, error);
     const enum fly_status declared = app_read(folder, "pyproject.toml", text, error);
-    const bool uv = declared == FLY_OK && app_has(folder, "uv.lock");
+    const bool has_requirements = listed == FLY_OK && needs[strspn(needs, " \t\r\n")] != '\0';
     struct fly_error why = {0};
     struct toml toml = {0};
 
     if (listed == FLY_INVALID_ARGUMENT || declared == FLY_INVALID_ARGUMENT) {
         return FLY_INVALID_ARGUMENT;
     }
-    if (declared == FLY_OK && (listed != FLY_OK || uv)) {
+    const struct python_lock *lock = python_choose_lock(app, folder, has_requirements);
+    if (lock != NULL && app_read(folder, lock->manifest, needs, error) != FLY_OK) {
+        return FLY_INVALID_ARGUMENT;
+    }
+    if (declared == FLY_OK && listed != FLY_OK && lock == NULL) {
         (void)fly_copy_string(needs, APP_FILE_MAX, text);
     }
     if (declared == FLY_OK && toml_read(&toml, text, &why) != FLY_OK) {
@@ -239,21 +237,18 @@ static enum fly_status find_packages(struct app *app, struct commands *c, const 
         add_version_check(c, "pyproject.toml", version);
     }
     check_pinned_version(c, folder, text);
-    if (uv) {
-        add_command(c, uv_install);
+    if (lock != NULL) {
+        add_lock(c, lock, folder, toml.root);
         app->installs_own = true;
-    } else if (listed == FLY_OK && needs[strspn(needs, " \t\r\n")] != '\0') {
+    } else if (has_requirements) {
         add_command(c, PIP_INSTALL " -r requirements.txt");
         app->installs_own = app->installs_own || names_files(needs);
     } else if (declared == FLY_OK) {
         add_project(app, c, folder, toml.root);
-    } else if (app_has(folder, "Pipfile")) {
-        app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
-                 "its packages are not installed: run pipenv requirements >requirements.txt");
     }
-    if (!uv && listed != FLY_OK && app_has(folder, "pdm.lock")) {
-        app_note(&(struct app_file){.app = app, .name = "pdm.lock"}, 0,
-                 "its versions are ignored: run pdm export -o requirements.txt");
+    if (lock == NULL && !has_requirements && app_has(folder, "Pipfile")) {
+        app_note(&(struct app_file){.app = app, .name = "Pipfile"}, 0,
+                 "its packages are not installed without Pipfile.lock: run pipenv lock");
     }
     if (declared == FLY_OK) {
         toml_fini(&toml);
@@ -313,7 +308,7 @@ enum fly_status python_find(struct app *app, const char *folder, struct fly_erro
         status = python_refuse_django_debug(app, folder, error);
     }
     if (status == FLY_OK && app->kind == APP_UNKNOWN && app_has(folder, "manage.py")) {
-        app_start(app, "manage.py", "python3 manage.py runserver --noreload 0.0.0.0:$PORT");
+        python_start_django(app, needs);
     }
     if (status == FLY_OK) {
         find_framework(app, folder, needs, text);

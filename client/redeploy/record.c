@@ -199,7 +199,8 @@ json_t *record_infer(const Fly__V1__Workload *workload, const struct app *detect
     if (health[0] != '\0' && !any_port && strcmp(health, detected->health) != 0) {
         record_set(options, "health", health);
     }
-    if (start != NULL && strcmp(start, detected->start) != 0) {
+    if (start != NULL && strcmp(start, detected->start) != 0 &&
+        (strcmp(start, APP_OLD_DJANGO_START) != 0 || strcmp(detected->why, "manage.py") != 0)) {
         (void)json_object_set_new(options, "command", split_shell_text(start));
     }
     if (workload->disk_bytes != 0) {

@@ -16,7 +16,7 @@ enum { CONFIG_SIZE = 32768, NAME_SIZE = 128 };
 static const char *const npm_variables[] = {"NPM_CONFIG_REGISTRY", "NPM_TOKEN",  "NODE_AUTH_TOKEN",
                                             "YARN_REGISTRY",       "YARN_NPM_*", NULL};
 static const char *const pip_variables[] = {"PIP_*INDEX_URL", "PIP_TRUSTED_HOST", "UV_*INDEX*",
-                                            NULL};
+                                            "POETRY_HTTP_BASIC_*", NULL};
 static const char *const go_variables[] = {"GOPROXY",   "GOPRIVATE", "GONOPROXY",
                                            "GONOSUMDB", "GOSUMDB",   NULL};
 static const char *const npm_keys[] = {"registry",      "@*:registry", "//*:_auth*", "//*:username",

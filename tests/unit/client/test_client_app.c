@@ -154,7 +154,10 @@ static void test_found(void **state)
          "site '' by index.html npm"},
         {{{"pyproject.toml", "[tool.poetry.dependencies]\nflask = '3'"}, {"app.py", ""}},
          "program 'python3 app.py' by app.py\npyproject.toml: Poetry's dependencies are not "
-         "installed: run poetry export -o requirements.txt"},
+         "installed without poetry.lock: run poetry lock"},
+        {{{"pdm.lock", ""}, {"app.py", ""}},
+         "program 'python3 app.py' by app.py\npdm.lock: its versions are not installed, because "
+         "pyproject.toml is missing"},
     };
     char got[ROOM];
 

@@ -12,7 +12,7 @@
 #include "client/lib/scratch.h"
 #include "proto/base/check.h"
 
-enum { FILES_MAX = 3, TEXT_SIZE = 2 * APP_SCRIPT_SIZE };
+enum { FILES_MAX = 4, TEXT_SIZE = 2 * APP_SCRIPT_SIZE };
 
 struct row {
     const char *files[FILES_MAX][2];
@@ -82,6 +82,20 @@ static void test_tools(void **state)
         {{{"package.json", "{" SERVER ", \"version\": \"1'\"}"}}, "npm_package_version='1'\\''';"},
         {{{"pyproject.toml", "[project]"}, {"uv.lock", ""}, {"app.py", ""}},
          "run uv sync --locked"},
+        {{{"pyproject.toml", "[tool.poetry]"}, {"poetry.lock", ""}, {"app.py", ""}},
+         "run poetry install --only main --no-root --no-interaction) && (cd"},
+        {{{"pyproject.toml", "[build-system]\n[tool.poetry.scripts]"},
+          {"poetry.lock", ""},
+          {"app.py", ""}},
+         "--no-deps . && (cd"},
+        {{{"pyproject.toml", "[project]\ndependencies = ['a']"}, {"pdm.lock", ""}, {"app.py", ""}},
+         "run pdm lock --check && run pdm sync"},
+        {{{"Pipfile", "gunicorn"}, {"Pipfile.lock", ""}, {"app.py", "a = Flask(b)"}},
+         "gunicorn -b 0.0.0.0:$PORT app:a] uncached"},
+        {{{"Pipfile", ""}, {"Pipfile.lock", ""}, {"app.py", ""}},
+         "run pipenv verify && run pipenv sync"},
+        {{{"Pipfile", ""}, {"Pipfile.lock", ""}, {"requirements.txt", "a"}, {"app.py", ""}},
+         "-r requirements.txt"},
         {{{"go.mod", ""}, {"a.go", "package main\nfunc main() {}"}}, "run go build -o bin/app '.'"},
         {{{"go.mod", ""}, {"Procfile", "web: shop"}}, "run go install ./..."},
     };
@@ -123,7 +137,7 @@ static void test_start(void **state)
                            "\"dependencies\": {\"react-scripts\": \"5\"}}"}},
          "single page []"},
         {{{"index.html", "<script src=\"app.js\">"}, {"app.js", ""}}, "site []"},
-        {{{"package.json", BUILDS("vite")}, {"manage.py", ""}}, "program [python3 manage.py"},
+        {{{"package.json", BUILDS("vite")}, {"manage.py", ""}}, "\" runserver 0.0.0.0"},
         {{{"requirements.txt", "flask\ngunicorn"}, {"wsgi.py", "a = create_app()"}}, "wsgi:a]"},
         {{{"requirements.txt", "flask"}, {"app.py", "def create_app():"}}, "app:'create_app()'"},
         {{{"package.json", BUILDS("vite")}, {"composer.json", ""}}, "PHP apps need a Dockerfile"},
@@ -172,7 +186,9 @@ static void test_source_is_not_published(void **state)
         {{{"manage.py", MANAGE}, {"settings.py", "A = 1\nDEBUG = True # !\n"}},
          "sets DEBUG = True"},
         {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True\nif a:\n  DEBUG = False"}},
-         "runserver"},
+         "[python3 -c \"$manage_without_debug\" runserver"},
+        {{{"manage.py", MANAGE}, {"requirements.txt", "gunicorn"}}, "debug\" gunicorn"},
+        {{{"manage.py", MANAGE}, {"requirements.txt", "gunicorn\ndaphne"}}, "debug\" runserver"},
         {{{"manage.py", MANAGE}, {"settings.py", "DEBUG = True"}, {"Procfile", "web: a"}}, "[a]"},
     };
 
