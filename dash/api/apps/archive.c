@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "client/lib/output/exits.h"
 #include "dash/api/apps/changes.h"
 #include "dash/api/apps/deploys.h"
 #include "dash/api/apps/upgrade.h"
@@ -45,6 +46,11 @@ static void proceed(struct http_call *call, const Fly__V1__Deploy *deploy)
         api_refuse_input(call, "archive_size must be the size of the file in bytes",
                          "the archive has %" PRIu64 " bytes, which is less than archive_size",
                          http_upload_size(call));
+    } else if (!complete && deploy->exit_code == EXIT_NOT_PERMITTED) {
+        api_refuse(call, &(struct api_refusal){.status = 403,
+                                               .code = "PERMISSION_DENIED",
+                                               .message = deploy->error,
+                                               .hint = ""});
     } else if (complete) {
         changes_started(archive->api, call, archive->id);
     } else {

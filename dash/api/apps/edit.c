@@ -329,6 +329,9 @@ static void on_read(struct edit *edit, struct task *task)
     } else if (status == NULL ||
                (status->app->current == NULL && !rolling && !upgrade_pending(edit->api))) {
         fail_text(edit, EXIT_ERROR, FLY_NOT_FOUND, "there is no app with this name");
+    } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling && !may_change) {
+        fail_text(edit, exit_code(FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING),
+                  FLY_PERMISSION_DENIED, "the app belongs to another user");
     } else if (change == FLY__V1__APP_CHANGE__APP_CHANGE_CANCEL && !rolling) {
         fail_text(edit, EXIT_ERROR, FLY_FAILED_PRECONDITION, "the app has no rollout in progress");
     } else if (waits && rolling && may_change && fly_clock_boot_ms() < edit->deadline_ms) {

@@ -243,11 +243,14 @@ static bool find_remaining(const struct change *c, const Fly__V1__AppStandby *en
 
 static bool turn_off(const struct change *c, Fly__V1__AppStandby *entry)
 {
+    if (!change_may_unprotect(c)) {
+        return false;
+    }
     if (!pause_forget(c->d, c->q->standby->volume) && entry->standby == 0 &&
         entry->failure[0] == '\0') {
         return REFUSE(c, NULL, "volume '%s' has no standby", c->q->standby->volume);
     }
-    if (!change_may_unprotect(c) || !is_settled(c, entry)) {
+    if (!is_settled(c, entry)) {
         return false;
     }
     struct volume_names names;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/front/apps/app_access.h"
 #include "node/front/core/front_parts.h"
 #include "proto/base/check.h"
 #include "proto/base/id.h"
@@ -20,6 +21,7 @@ enum {
     UPLOAD_IDLE_MS = 60000,
     KEPT_MS = 600000,
     EXIT_TRY_AGAIN = 75,
+    EXIT_NOT_PERMITTED = 77,
     EXIT_DEADLINE = 124,
     EXIT_INTERRUPTED = 130,
 };
@@ -130,7 +132,7 @@ static void end(struct front *f, struct deploy_job *job, int exit_code, const ch
     (void)snprintf(job->error, sizeof job->error, "%s", exit_code != 0 ? error : "");
     sodium_memzero(job->token, sizeof job->token);
     drop_input(job);
-    fly_log_info("deploy.ended", F_STR("id", job->id), F_STR("subject", job->subject),
+    fly_log_info("deploy.ended", F_STR("id", job->id), F_STR("subject", job->user.subject),
                  F_U64("exit_code", job->exit_code));
     answer_waiters(f, job, now_ms);
 }
@@ -192,9 +194,12 @@ static void on_worker_ended(struct front *f, struct deploy_job *job, int64_t now
 static void advance(struct front *f, struct deploy_job *job, int64_t now_ms)
 {
     const bool late = now_ms >= job->deadline_ms;
+    struct fly_error error;
 
     if (job->state == FLY__V1__DEPLOY_STATE__DEPLOY_STATE_UPLOADING) {
-        if (late) {
+        if (app_access_change(f, &job->user, job->app, NULL, 0, &error) != FLY_OK) {
+            end(f, job, EXIT_NOT_PERMITTED, error.text, now_ms); /* after an unshare */
+        } else if (late) {
             end(f, job, EXIT_DEADLINE, "no part of the archive arrived for 60 s", now_ms);
         }
     } else if (deploy_worker_poll(&job->worker, &job->output)) {
@@ -250,7 +255,7 @@ static enum fly_status make_room(struct deploy_jobs *jobs, const char *subject,
         struct deploy_job *job = job_at(at);
         count++;
         active += !has_ended(job);
-        own += !has_ended(job) && strcmp(job->subject, subject) == 0;
+        own += !has_ended(job) && strcmp(job->user.subject, subject) == 0;
         oldest = oldest == NULL && has_ended(job) ? job : oldest;
     }
     if (active >= ACTIVE_MAX || own >= ACTIVE_PER_USER_MAX) {
@@ -275,10 +280,11 @@ static struct deploy_job *job_create(struct front *f, const struct front_request
     randombytes_buf(id, sizeof id);
     memcpy(id, f->config.identity->credential.id.bytes, DEPLOY_ID_NODE_BYTES);
     fly_hex_encode(id, sizeof id, job->id);
-    (void)fly_copy_string(job->subject, sizeof job->subject, in->user->subject);
+    job->user = *in->user;
     (void)fly_copy_string(job->token, sizeof job->token, in->token);
     job->arguments = deploy_request_arguments(q);
     job->plans = q->action == FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN;
+    (void)fly_copy_string(job->app, sizeof job->app, job->plans ? "" : q->app);
     job->archive = -1;
     job->archive_size = q->archive_size;
     job->deadline_ms = in->now.boot_ms + UPLOAD_IDLE_MS;
@@ -323,7 +329,7 @@ struct deploy_job *deploy_job_find(const struct front *f, const char *id, const 
     const struct fly_list *list = &f->deploys->list;
 
     for (const struct fly_list *at = list->next; at != list; at = at->next) {
-        if (strcmp(job_at(at)->id, id) == 0 && strcmp(job_at(at)->subject, subject) == 0) {
+        if (strcmp(job_at(at)->id, id) == 0 && strcmp(job_at(at)->user.subject, subject) == 0) {
             return job_at(at);
         }
     }

@@ -26,7 +26,8 @@ struct deploy_waiter {
 struct deploy_job {
     struct fly_list link;
     char id[DEPLOY_ID_SIZE];
-    char subject[TOKEN_SUBJECT_SIZE];
+    struct gate_peer user;
+    char app[FLY_NAME_SIZE]; /* that it changes; "": unknown, or none */
     char token[TOKEN_TEXT_MAX + 1];
     Fly__V1__DeployState state;
     int64_t deadline_ms; /* of the next part, of the command, or of the ended job */

@@ -56,7 +56,7 @@ static void start(struct front *f, const struct front_request *in)
                      busy ? "try again in a moment" : NULL, "%s", error.text);
         return;
     }
-    fly_log_info("deploy.started", F_STR("id", job->id), F_STR("subject", job->subject),
+    fly_log_info("deploy.started", F_STR("id", job->id), F_STR("subject", job->user.subject),
                  F_STR("app", q->app));
     deploy_job_reply(job, in->call, 0);
 }

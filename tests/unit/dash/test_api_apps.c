@@ -70,6 +70,7 @@ static void on_apps(struct rpc_call *call)
     script.calls++;
     changed.app = status.app = &app;
     got.status = &status;
+    got.may_change = true;
     if (rpc_call_method(call) == &rpc_apps_get) {
         const Fly__V1__GetAppRequest *q = (const void *)rpc_call_request(call);
         script.reads_after += script.revision > 0;
