@@ -12,6 +12,7 @@
  *              --forward TOKEN                with a user's token in each call's metadata
  *
  *              --nng                          N is the port of its nng door
+ *              --pause                        prints "connected", and calls after a line on stdin
  *
  * The folders are of nodes that do not run, or copies of theirs. Prints one line a method: its
  * name, the status's number, the refusal's reason, its words; or one line "HELLO …" when it was not
@@ -43,6 +44,7 @@ enum { DAY_MS = 86400000, TIMEOUT_MS = 5000 };
 struct caller {
     const char *port;
     bool nng;
+    bool pause;
     const char *token;
     const char *state; /* NULL: no node */
     const char *server;
@@ -224,6 +226,7 @@ enum {
     OPTION_FORWARD,
     OPTION_ROLES,
     OPTION_NNG,
+    OPTION_PAUSE,
 };
 
 static error_t parse_option(int key, char *value, struct argp_state *state)
@@ -236,6 +239,9 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         return 0;
     case OPTION_NNG:
         c->nng = true;
+        return 0;
+    case OPTION_PAUSE:
+        c->pause = true;
         return 0;
     case OPTION_TOKEN:
         c->token = value;
@@ -273,6 +279,7 @@ int main(int argc, char **argv)
     static const struct argp_option options[] = {
         {"port", OPTION_PORT, "N", 0, "of the RPC listener on 127.0.0.1", 0},
         {"nng", OPTION_NNG, NULL, 0, "it is that of the nng door", 0},
+        {"pause", OPTION_PAUSE, NULL, 0, "wait for a line on stdin after connecting", 0},
         {"token", OPTION_TOKEN, "TOKEN", 0, "a user's", 0},
         {"state", OPTION_STATE, "DIR", 0, "be this node", 0},
         {"server", OPTION_SERVER, "DIR", 0, "whom to reach", 0},
@@ -308,6 +315,9 @@ int main(int argc, char **argv)
     if (rpc_channel_open_detailed(&channel, &config, &refusal) != FLY_OK) {
         print("HELLO", &refusal);
     } else {
+        if (caller.pause) {
+            FLY_CHECK(puts("connected") >= 0 && fflush(stdout) == 0 && getchar() == '\n');
+        }
         for (size_t i = 0; i < rpc_method_count; i++) {
             call(channel, rpc_methods[i]);
         }

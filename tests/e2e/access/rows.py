@@ -1,0 +1,319 @@
+"""Who may use each RPC method and HTTP route, according to docs/guides/ACCESS.md.
+
+rpc(METHOD, RULE, FIELDS) and http(ROUTE, RULE, URL, BODY) add a row. An entry may have several rows. The request must be
+valid, and may contain the placeholders of world.py. The URL defaults to the route's path. Options:
+
+  hidden=TEXT   The other users get "not found", or an answer without TEXT, instead of a refusal. The answers of the
+                permitted users contain TEXT.
+  unmet=WORDS   The permitted users may get an error with these words, because the cluster cannot satisfy the request.
+  holds=FIELDS  With these fields, or this "url", the call stays open. A stream must have this option.
+"""
+from dataclasses import dataclass
+
+from world import DOMAIN, PRIVATE, text
+
+# The permitted users. ada owns the apps, bob is a collaborator, and eve is another user.
+PUBLIC = ("eve", "bob", "ada", "nobody")
+USERS = ("eve", "bob", "ada")
+SHARED = ("bob", "ada")
+OWNER = ("ada",)
+ADMIN = ("admin",)
+NODES = ()
+
+# Each value of these fields needs a row.
+VARIANTS = {"Apps/Change": "change", "Deploys/Start": "action", "Edge/ChangeVolume": "change",
+            "Domains/Change": "change"}
+
+
+@dataclass
+class Row:
+    entry: str
+    rule: tuple
+    request: dict
+    hidden: str = None
+    unmet: str = None
+    holds: object = None
+
+    @property
+    def is_http(self):
+        return " " in self.entry
+
+
+ROWS = []
+
+
+def rpc(methods, rule, fields=None, **options):
+    ROWS.extend(Row(method, rule, fields or {}, **options) for method in methods.split())
+
+
+def http(route, rule, url=None, body=None, headers=None, **options):
+    ROWS.append(Row(route, rule, {"url": url or route.split()[1], "body": body, "headers": headers or {}}, **options))
+
+
+def app(route, rule, name, body=None, query="", **options):
+    """A route below /v1/apps/{name}."""
+    method, _, rest = route.partition(" ")
+    http(f"{method} /v1/apps/{{name}}{rest}", rule, f"/v1/apps/{name}{rest}{query}", body, **options)
+
+
+def change(kind, rule, fields=None, name="idle", **options):
+    rpc("Apps/Change", rule, {"name": name, "owner": "ada", "change": "APP_CHANGE_" + kind, "id": "{number}",
+                              "any_revision": True} | (fields or {}), **options)
+
+
+def deploy(action, rule, fields=None, **options):
+    rpc("Deploys/Start", rule, {"action": "DEPLOY_ACTION_" + action, "app": "idle"} | (fields or {}), **options)
+
+
+def volume(kind, fields=None, **options):
+    rpc("Edge/ChangeVolume", OWNER, {"name": "cold", "subject": "ada", "change": "VOLUME_CHANGE_" + kind} |
+        (fields or {}), **options)
+
+
+def workload(**fields):
+    return lambda world: world.rpc.packed("fly.v1.Workload", {"command": ["true"], "disk_bytes": 10**7} | fields)
+
+
+def launch(**fields):
+    return {"region": "SIN", "cores": 1, "memory_bytes": 32 * 10**6, "reserved_memory_bytes": 10**6, "key": "{key}"} | fields
+
+
+def rollout(world, **process):
+    release = world.current()
+    release["number"] += 100
+    release["processes"][0] |= {"release": release["number"]} | process
+    return {"release": release}
+
+
+# --- without a token ---
+rpc("Health/Check Edge/Authority", PUBLIC)
+rpc("Health/Watch", PUBLIC)
+rpc("Edge/Login", PUBLIC, {"invite": lambda w: w.ask("Edge/Invite", "admin", subject="new", scope="read")["invite"]})
+rpc("SignInCodes/Redeem", PUBLIC, {"code": lambda w: w.ask("SignInCodes/Create", "eve")["code"]})
+rpc("Join/Begin Join/Admit Keys/Sync", PUBLIC, unmet="")  # these check a join token or a node's signature instead
+http("POST /v1/login", PUBLIC, body={"code": lambda w: w.ask("SignInCodes/Create", "eve")["code"]})
+http("POST /v1/session", PUBLIC, body={"token": lambda w: w.tokens["eve"]})
+
+# --- between nodes ---
+rpc("""AppLogs/HostRetained AppMetrics/NodeRead AppNodes/Exchange AppNodes/Sync AppNodes/Commit BackupNodes/Exchange
+    Council/Carry Council/Sit DomainNodes/Store DomainNodes/Sync DomainNodes/Report DomainNodes/Commit
+    Notifications/Exchange StandbyNodes/Exchange StandbyNodes/Copies TrashNodes/Ask Work/At Work/Keep Work/Cron
+    Work/Plans Slice/Present Slice/Call Slice/Run Slice/Upload Slice/Layer Slice/Images Slice/Volumes Slice/Releases
+    Slice/Stage Slice/CopyRelease Slice/Folder Slice/Logs Slice/DeleteLog Slice/Stats Slice/Exec Slice/Dial
+    Slice/Replay Slice/Machines Slice/Host Slice/List Slice/Seen Slice/Forget Slice/Cordon Slice/Lead Slice/Trace
+    Slice/Past Slice/Uses Slice/TokenNotes""", NODES)
+
+# --- administration ---
+rpc("Admin/ListJoinTokens Edge/PruneImages Edge/Tokens Notifications/Get Notifications/Set Notifications/SetHeartbeat",
+    ADMIN)
+rpc("Admin/CreateJoinToken", ADMIN, {"roles": ["edge"]})
+rpc("Edge/Invite", ADMIN, {"subject": "new", "scope": "read"})
+rpc("Edge/CreateToken", ADMIN, {"subject": "somebody", "scope": "read"})
+rpc("Edge/RevokeToken", ADMIN, {"kind": "TOKEN_NOTE_SUBJECT", "value": "somebody"})
+rpc("Edge/Cordon", ADMIN, {"name": "a"})
+rpc("Edge/Set", ADMIN, {"quota": {"subject": "somebody", "max": {"vms": 1}}})
+# The admin's request names nothing to act on.
+rpc("""Admin/ForgetSlice Admin/ForgetMember Admin/RevokeJoinToken BackupNodes/ReadFile BackupNodes/RestoreDomain
+    Backups/Start Backups/Job Council/Rescue Edge/MoveSlice Keys/Change Notifications/Test""", ADMIN, unmet="")
+rpc("Council/Settle", ADMIN, {"home": True})
+http("GET /v1/webhook", ADMIN)
+http("PUT /v1/webhook", ADMIN, body={}, unmet="url")
+http("DELETE /v1/webhook", ADMIN)
+http("POST /v1/webhook/test", ADMIN, unmet="webhook")
+http("POST /v1/backups", ADMIN, unmet="backup")
+
+# --- the cluster, and the lists that every user may read ---
+rpc("""Admin/Members Admin/Slices Apps/List Backups/Status Council/Replicas Edge/History Edge/Images Edge/List
+    Edge/Machines Edge/Quotas Edge/Regions Health/Echo Keys/List Metrics/Read Reflection/List
+    SignInCodes/Create""", USERS)
+rpc("Reflection/Describe", USERS, {"symbol": "fly.v1.Edge"})
+rpc("Edge/Candidates", USERS, {"cores": 1, "memory_bytes": 10**7})
+rpc("Edge/Status", USERS, {"vm": "{vm}"})
+rpc("Edge/Trace", USERS, {"vm": "{vm}"})
+rpc("Edge/Watch", USERS, holds={})
+rpc("Edge/Events", USERS, holds={"since": lambda w: w.ask("Edge/Events")["cursor"], "wait_ms": 120000,
+                                 "types": ["EVENT_MACHINE_REMOVED"]})
+rpc("Edge/CreateToken", OWNER, {"subject": "ada", "scope": "read"})
+rpc("Apps/Get", USERS, {"name": "shop", "owner": "ada"})
+rpc("AppMetrics/Read", USERS, {"apps": [{"name": "shop", "owner": "ada"}]})
+rpc("Checks/Get", USERS)
+rpc("Edge/Renew", USERS, unmet="cannot be renewed")
+http("DELETE /v1/session", USERS)
+for path in "apps checks fleet history limits machines members regions session vms".split():
+    http("GET /v1/" + path, USERS)
+http("GET /v1/apps", USERS, "/v1/apps?events=20")
+http("GET /v1/candidates", USERS, "/v1/candidates?cores=1&memory=10000000")
+http("GET /v1/metrics", USERS, "/v1/metrics?apps=shop")
+http("GET /v1/vms/{id}", USERS, "/v1/vms/{vm}")
+http("GET /v1/events", USERS, holds={})
+http("GET /v1/live", USERS, holds={}, headers={"Connection": "Upgrade", "Upgrade": "websocket",
+                                               "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "=="})
+app("GET", USERS, "shop")
+app("GET /metrics", USERS, "shop")
+
+# --- a user's own VMs ---
+rpc("Edge/Launch", USERS, launch())
+rpc("Edge/LaunchMany", USERS, {"launch": launch(), "count": 1})
+rpc("Edge/Run", USERS, {"launch": launch(), "workload": workload(restart="RESTART_NO")})
+rpc("Edge/KeepRelease", USERS, {"launch": launch(), "workload": workload()})
+rpc("Edge/Cancel", USERS, {"key": "{key}"})
+rpc("Edge/Upload", USERS, {"slice": "{slice}", "digest": text(bytes(32)), "size": 100})
+http("POST /v1/vms", USERS, body={"region": "SIN", "cores": 1, "memory": 10**7})
+
+# --- the replicas of an app ---
+rpc("Edge/Logs", SHARED, {"vm": "{logged_vm}"}, holds={"follow": True})
+rpc("Edge/Exec", SHARED, {"start": {"vm": "{vm}", "command": ["sh"]}}, holds={})
+rpc("Edge/Stats", SHARED, {"vm": "{vm}"})
+rpc("Edge/Want", SHARED, {"vm": "{vm}", "want": "VM_WANT_RUN"})
+http("GET /v1/vms/{id}/logs", SHARED, "/v1/vms/{logged_vm}/logs", holds={"url": "/v1/vms/{vm}/logs?follow=true"})
+http("GET /v1/vms/{id}/stats", SHARED, "/v1/vms/{vm}/stats")
+app("GET /logs", SHARED, "shop")
+for verb in "stop", "start", "restart":
+    http("POST /v1/vms/{id}/" + verb, SHARED, "/v1/vms/{vm}/" + verb)
+rpc("Edge/DeleteLog", OWNER, {"vm": "{vm}"})
+http("DELETE /v1/vms/{id}/logs", OWNER, "/v1/vms/{vm}/logs")
+rpc("Edge/Destroy", OWNER, {"vm": "{vm}"})
+http("DELETE /v1/vms/{id}", OWNER, "/v1/vms/{vm}")
+rpc("AppLogs/Retained", SHARED, {"app": "shop", "owner": "ada"})
+
+# --- releases and settings ---
+rpc("Edge/Releases", SHARED, {"app": "idle", "subject": "ada", "number": "{release}", "key": "{public_key}"},
+    hidden=PRIVATE)
+app("GET /releases", SHARED, "idle")
+app("GET /config", SHARED, "idle")
+app("GET /diff", SHARED, "idle", query="?from={release}&to={release}")
+STAGED = {"slice": "{slice}", "owner": "ada"}
+RELEASE = {"app": "idle", "number": 900, "digest": "aa"}
+rpc("Apps/Stage", SHARED, STAGED | {"workload": workload(release=RELEASE | {"digest": "a1"})})
+rpc("Apps/Stage", OWNER, STAGED | {"workload": workload(release=RELEASE, volumes=[{"name": "data", "path": "/d"}])})
+rpc("Apps/Stage", OWNER, STAGED | {"workload": workload(release=RELEASE | {"digest": "a2"}, links=[{"name": "shop"}])})
+rpc("Edge/DropReleases", SHARED, {"app": "idle", "subject": "ada", "number": 900}, hidden="idle")
+
+DRY = {"dry_run": True, "any_revision": False, "revision": "{revision}"}
+change("DEPLOY", SHARED, DRY | {"rollout": rollout})
+change("DEPLOY", OWNER, DRY | {"rollout": lambda w: rollout(w, volumes=["cold", "other"])})
+change("CANCEL", SHARED, {"number": "{release}"}, unmet="")
+change("SUMMARY", SHARED, {"number": "{release}", "summary": {}}, unmet="")
+change("SCALE", SHARED, {"counts": [{"count": 0}]})
+change("STOP", SHARED)
+change("START", SHARED)
+change("RESTART", SHARED, unmet="")
+change("MOVE", SHARED, {"slice": "{slice}"})
+change("FOLLOW", SHARED)
+change("COLLABORATORS", OWNER, {"add": ["carol"]})
+change("UNMANAGE", OWNER, {"dry_run": True})
+change("RESTORE", ADMIN, {"dry_run": True, "restoring": {"backup": "abcd", "pending": ["cold"]}})
+change("STANDBY", SHARED, {"standby": {"action": "STANDBY_ACTION_ON", "volume": "cold"}}, unmet="host")
+change("STANDBY", OWNER, {"standby": {"action": "STANDBY_ACTION_OFF", "volume": "cold"}}, unmet="no standby")
+change("PROTECT", SHARED, {"protection": {}}, unmet="host")
+change("PROTECT", OWNER)
+change("DESTROY", OWNER, name="{spare}")
+
+VARIABLE = [{"name": "A", "value": "{number}-" + PRIVATE}]
+deploy("PLAN", SHARED, {"archive_size": lambda w: len(w.archive())}, hidden="cold")
+deploy("DEPLOY", SHARED, {"archive_size": lambda w: len(w.archive())})
+deploy("SET_ENV", SHARED, {"env": VARIABLE})
+deploy("UNSET_ENV", SHARED, {"names": ["A"]}, unmet="")
+deploy("SET_SECRETS", SHARED, {"secrets": VARIABLE})
+deploy("UNSET_SECRETS", SHARED, {"names": ["A"]}, unmet="")
+deploy("ROLLBACK", SHARED)
+deploy("SCALE", SHARED, {"count": [0]})
+deploy("RESTART", SHARED, unmet="no replica")
+deploy("CONFIGURE", SHARED, {"settings": {"schedule": ["report=0 4 1 1 * true {number}"]}})
+deploy("CONFIGURE", OWNER, {"settings": {"volume": ["extra:/extra:10MB"]}})
+rpc("Deploys/Get", OWNER, {"id": "{upload}"}, hidden="")
+rpc("Deploys/Upload", OWNER, {"id": "{upload}", "offset": 1}, hidden="")
+rpc("Deploys/Cancel", OWNER, {"id": "{upload}"}, hidden="")
+
+ARCHIVE = {"name": "idle", "archive_size": lambda w: len(w.archive())}
+http("POST /v1/apps", SHARED, body=ARCHIVE)
+http("POST /v1/apps", OWNER, body=ARCHIVE | {"volumes": ["more:/more:10MB"]})
+http("POST /v1/apps/plan", SHARED, body=ARCHIVE, hidden="cold")
+app("PUT /archive", SHARED, "idle", "{archive}",
+    holds={"body": None, "headers": {"Content-Length": "1000", "Expect": "100-continue"}})
+http("GET /v1/changes/{id}", OWNER, "/v1/changes/{upload}", hidden="")
+http("PUT /v1/changes/{id}/archive", OWNER, "/v1/changes/{upload}/archive", "{archive}", hidden="")
+http("DELETE /v1/changes/{id}", OWNER, "/v1/changes/{upload}", hidden="")
+app("POST /env", SHARED, "idle", {"set": {"B": "{number}-" + PRIVATE}})
+app("POST /secrets", SHARED, "idle", {"set": {"C": "{number}-" + PRIVATE}})
+app("POST /ports", SHARED, "idle", {"publish": ["{port}"]})
+app("POST /schedules", SHARED, "idle", {"set": {"report": "0 4 1 1 * true {number}"}})
+app("POST /mounts", SHARED, "idle", {"mount": ["cold:/store{number}"]})
+app("POST /mounts", OWNER, "idle", {"mount": ["other:/other:10MB"]})
+app("POST /rollback", SHARED, "idle", {})
+app("POST /scale", SHARED, "idle", {"copies": 0})
+app("POST /stop", SHARED, "idle")
+app("POST /start", SHARED, "idle")
+app("POST /restart", SHARED, "idle", unmet="no replica")
+app("POST /cancel", SHARED, "idle", unmet="rollout")
+app("POST /protection", SHARED, "idle", {"enabled": True}, unmet="host")
+app("POST /protection", OWNER, "idle", {"enabled": False})
+app("POST /standby", SHARED, "idle", {"volume": "cold", "action": "on"}, unmet="host")
+app("POST /standby", OWNER, "idle", {"volume": "cold", "action": "off"}, unmet="no standby")
+app("POST /collaborators", OWNER, "idle", {"remove": ["carol"]})
+
+# --- domains ---
+NAMED = {"app": "shop", "owner": "ada", "id": "{number}"}
+rpc("Domains/List", SHARED, {"name": "{domain}"}, hidden="shop")
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_ADD", "name": "www." + DOMAIN,
+                                       "method": "DOMAIN_METHOD_NONE"})
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_RENEW", "name": "{domain}"}, unmet="certificate")
+rpc("Domains/Change", SHARED, NAMED | {"change": "DOMAIN_CHANGE_REMOVE", "name": "{domain}"})
+app("POST /domains", SHARED, "shop", {"name": "b." + DOMAIN, "method": "none"})
+app("GET /domains", SHARED, "shop")
+http("GET /v1/domains", SHARED, hidden=DOMAIN)
+http("GET /v1/domains/{domain}", SHARED, hidden="shop")
+http("POST /v1/domains/{domain}/renew", SHARED, "/v1/domains/{domain}/renew?app=shop", unmet="certificate")
+http("DELETE /v1/domains/{domain}", SHARED, "/v1/domains/{domain}?app=shop")
+http("DELETE /v1/domains/{domain}", SHARED, hidden="shop")
+
+# --- volumes ---
+TRANSFER = {"slice": "{slice}", "id": "{key}"}
+rpc("Edge/Volumes", SHARED, {"subject": "ada"})
+rpc("Standby/List", SHARED, {"owner": "ada"}, hidden="cold")
+rpc("Standby/RemoveOld", OWNER, {"volume": "cold", "owner": "ada"})
+volume("SNAPSHOT")
+volume("RESTORE", {"snapshot": "{snapshot}"})
+volume("REMOVE", {"snapshot": "{snapshot}"})
+volume("GROW", {"size_bytes": "{larger_mb}000000"})
+rpc("VolumeTransfers/Export", OWNER, TRANSFER | {"open": {"name": "cold", "subject": "ada", "snapshot": "{snapshot}"}})
+rpc("VolumeTransfers/Import", OWNER, TRANSFER | {"open": {"name": "imported", "subject": "ada", "size_bytes": 10**7}})
+app("GET /volumes", SHARED, "idle")
+app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "snapshot"})
+app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "restore", "snapshot": "{snapshot}"})
+app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "delete_snapshot", "snapshot": "{snapshot}"})
+app("POST /volumes", OWNER, "idle", {"volume": "cold", "action": "grow", "size_mb": "{larger_mb}"})
+
+# --- the trash ---
+rpc("Trash/List", OWNER, {"subject": "ada"})
+rpc("Trash/List", OWNER, {"id": "{trashed_app}"}, hidden="spare")
+rpc("Trash/Read", OWNER, {"id": "{trashed_app}"}, hidden="bob")
+http("GET /v1/trash", OWNER, hidden="spare")
+deploy("RESTORE_TRASH", OWNER, {"app": "", "trash_id": "{trashed_app}"}, hidden="")
+app("DELETE", OWNER, "{spare}")
+rpc("Trash/Restore", OWNER, {"id": "{trashed_snapshot}", "subject": "ada", "name": "restored"})
+http("POST /v1/trash/{id}/restore", OWNER, "/v1/trash/{trashed_snapshot}/restore", {"name": "restored2"}, hidden="")
+rpc("Trash/Empty", OWNER, {"ids": ["{trashed_snapshot}"]}, hidden="cold")
+http("DELETE /v1/trash/{id}", OWNER, "/v1/trash/{trashed_snapshot}", hidden="cold")
+http("DELETE /v1/trash", OWNER, "/v1/trash?user=ada")
+
+# --- job queues, of which only schedules and the queues of apps have an owner ---
+rpc("Work/Change", USERS, {"kind": "WORK_KIND_LEASE", "queue": "empty", "worker": "walk"}, holds={"wait_ms": 120000})
+rpc("Work/Change", OWNER, {"kind": "WORK_KIND_CANCEL", "id": "{schedule}"})
+rpc("Work/Change", SHARED, {"kind": "WORK_KIND_SET", "queue": "{app_queue}", "settings": {"attempts": 2}})
+rpc("Work/Read", USERS, {"kind": "WORK_KIND_GET", "id": "{job}"}, holds={"wait_ms": 120000})
+rpc("Work/Read", USERS, {"kind": "WORK_KIND_LIST", "queue": "{app_queue}"})
+for path in "/v1/work", "/v1/jobs", "/v1/workers":
+    http("GET " + path, USERS)
+http("POST /v1/work/{queue}", USERS, "/v1/work/jobs", b"job")
+http("POST /v1/work/{queue}/lease", USERS, "/v1/work/empty/lease", holds={"url": "/v1/work/empty/lease?wait=2m"})
+http("PUT /v1/work/{id}/lease", USERS, "/v1/work/{leased_job}/lease?lease={lease}")
+http("PUT /v1/work/{id}/result", USERS, "/v1/work/{leased_job}/result?lease={lease}", b"done")
+http("GET /v1/work/{id}", USERS, "/v1/work/{job}", holds={"url": "/v1/work/{job}?wait=2m"})
+http("GET /v1/work/{id}/result", USERS, "/v1/work/{done_job}/result")
+http("POST /v1/work/{id}/retry", USERS, "/v1/work/{failed_job}/retry")
+http("DELETE /v1/work/{id}", USERS, "/v1/work/{job}")
+http("DELETE /v1/work/{id}", OWNER, "/v1/work/{schedule}")
+http("POST /api/v1/work", USERS, body={"data": 1})
+http("GET /api/v1/work", USERS, unmet="")
+http("GET /api/v1/work/{id}", USERS, "/api/v1/work/{job}")
