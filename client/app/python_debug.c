@@ -124,8 +124,9 @@ static const char django_program[] =
     "  if s.DEBUG:\n"
     "   print(\"warning: DEBUG would show visitors the source code, so Flylight turned it off\")\n"
     "   __import__(s.ROOT_URLCONF)\n"
-    "   from django.contrib.staticfiles.storage import staticfiles_storage as files\n"
-    "   options[\"insecure_serving\"] = not hasattr(files, \"hashed_name\")\n"
+    "   if \"insecure_serving\" in options:\n"
+    "    from django.contrib.staticfiles.storage import staticfiles_storage as files\n"
+    "    options[\"insecure_serving\"] = not hasattr(files, \"hashed_name\")\n"
     "   s.DEBUG = False\n"
     "   s.ALLOWED_HOSTS = s.ALLOWED_HOSTS or [\".localhost\", \"127.0.0.1\", \"[::1]\"]\n"
     "  if server == \"gunicorn\":\n"
@@ -163,7 +164,7 @@ void python_start_django(struct app *app, const char *needs)
                                django_program) < sizeof app->exports);
     app_start(app, "manage.py", "python3 -c \"$manage_without_debug\" %s 0.0.0.0:$PORT",
               gunicorn ? "gunicorn" : "runserver");
-    if (!gunicorn && !asgi) {
+    if (!gunicorn && !asgi && app->command == NULL) {
         app_note(&(struct app_file){.app = app, .name = "manage.py"}, 0,
                  "Django's built-in server is not meant for production, and runs with DEBUG off: "
                  "add gunicorn to the dependencies to use that server instead");
