@@ -85,6 +85,22 @@ expect_json '.build_target == "first" and .build_args == {A: "from file", B: "1"
 expect_exit 64 deploy "$app" --unset build-target
 expect_text "$err" "own error"
 
+step "a repository builds from a registry, and reads no image from this computer's files"
+git init -q "$tmp/cloned"
+cloned() { # EXIT-CODE DOCKERFILE
+    printf '%b' "$2" >"$tmp/cloned/Dockerfile"
+    git -C "$tmp/cloned" add .
+    git -C "$tmp/cloned" -c user.name=a -c user.email=a@example.org commit -q -m a
+    expect_exit "$1" deploy "file://$tmp/cloned"
+}
+cloned 64 "FROM oci:$tmp/oci:base"
+expect_text "$err" "Dockerfile:1: a repository can name only registry images"
+expect_exit 0 skopeo copy -q "oci:$tmp/oci:base" "docker-archive:$tmp/own.tar:own:1"
+cloned 64 "ARG A=docker\nFROM \${A}-archive:$tmp/own.tar"
+expect_text "$err" "is rejected by policy"
+cloned 0 'FROM golang:1.22 AS first\nFROM first\nCOPY --from=golang:1.22 /bin/cat /cat'
+expect_exit 0 flyrpc apps destroy cloned
+
 step "syntax that buildah lacks is named, or built with Docker"
 printf 'FROM golang:1.22\nRUN --security=insecure true\n' >"$app/Dockerfile"
 rm "$app/fly.toml"
