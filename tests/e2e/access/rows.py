@@ -1,7 +1,7 @@
 """Who may use each RPC method and HTTP route, according to docs/guides/ACCESS.md.
 
-rpc(METHOD, RULE, FIELDS) and http(ROUTE, RULE, URL, BODY) add a row. An entry may have several rows. The request must be
-valid, and may contain the placeholders of world.py. The URL defaults to the route's path. Options:
+rpc(METHOD, RULE, FIELDS) and http(ROUTE, RULE, URL, BODY) add a row. An entry may have several rows. The request must
+be valid, and may contain the placeholders of world.py. The URL defaults to the route's path. Options:
 
   hidden=TEXT   The other users get "not found", or an answer without TEXT, instead of a refusal. The answers of the
                 permitted users contain TEXT.
@@ -74,8 +74,8 @@ def workload(**fields):
     return lambda world: world.rpc.packed("fly.v1.Workload", {"command": ["true"], "disk_bytes": 10**7} | fields)
 
 
-def launch(**fields):
-    return {"region": "SIN", "cores": 1, "memory_bytes": 32 * 10**6, "reserved_memory_bytes": 10**6, "key": "{key}"} | fields
+def launch():
+    return {"region": "SIN", "cores": 1, "memory_bytes": 32 * 10**6, "reserved_memory_bytes": 10**6, "key": "{key}"}
 
 
 def rollout(world, **process):

@@ -27,7 +27,8 @@ def check_table():
         problems.append(f"{entry} has no row: add {line} to {TABLE}. {RULES}")
     problems.extend(f"{entry} is not served: remove its rows from {TABLE}" for entry in sorted(listed - served))
     for entry, field in VARIANTS.items():
-        values = world.rpc.message(world.rpc.methods[entry].input_type).DESCRIPTOR.fields_by_name[field].enum_type.values
+        message = world.rpc.message(world.rpc.methods[entry].input_type)
+        values = message.DESCRIPTOR.fields_by_name[field].enum_type.values
         covered = {row.request[field] for row in ROWS if row.entry == entry}
         problems.extend(f'{entry} has no row for {value.name}: add rpc("{entry}", RULE, {{"{field}": "{value.name}", '
                         f"FIELDS}}) to {TABLE}. {RULES}"
