@@ -94,6 +94,19 @@ enum fly_status app_access_change(const struct front *f, const struct gate_peer 
     return FLY_OK;
 }
 
+enum fly_status app_access_public(const struct front *f, const struct gate_peer *user,
+                                  const char *name, struct fly_error *error)
+{
+    const Fly__V1__App *app = apps_resolve(f, user, "", name);
+
+    if (app == NULL || app->current == NULL || app->public_ports ||
+        owns_or_administers(user, app->owner)) {
+        return FLY_OK;
+    }
+    return fly_error_set(error, FLY_PERMISSION_DENIED, "a collaborator cannot make %s public",
+                         app->name);
+}
+
 bool app_access_may_grow(const struct gate_peer *user, const Fly__V1__Workload *w)
 {
     bool sized = false;

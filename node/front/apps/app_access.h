@@ -26,5 +26,8 @@ enum fly_status app_access_sizes(const Fly__V1__Workload *w, const Fly__V1__Volu
 enum fly_status app_access_change(const struct front *f, const struct gate_peer *user,
                                   const char *name, char *const *mounts, size_t mount_count,
                                   struct fly_error *error);
+/* PERMISSION_DENIED: the app is not public yet, and the user may not make it so. */
+enum fly_status app_access_public(const struct front *f, const struct gate_peer *user,
+                                  const char *name, struct fly_error *error);
 
 #endif

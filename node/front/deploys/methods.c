@@ -41,8 +41,10 @@ static void start(struct front *f, const struct front_request *in)
     }
     const Fly__V1__DeploySettings *s = q->settings;
     if (q->action != FLY__V1__DEPLOY_ACTION__DEPLOY_ACTION_PLAN &&
-        app_access_change(f, in->user, q->app, s != NULL ? s->volume : q->volumes,
-                          s != NULL ? s->n_volume : q->n_volumes, &error) != FLY_OK) {
+        (app_access_change(f, in->user, q->app, s != NULL ? s->volume : q->volumes,
+                           s != NULL ? s->n_volume : q->n_volumes, &error) != FLY_OK ||
+         (q->public_ports == FLY__V1__APP_PUBLIC__APP_PUBLIC_ON &&
+          app_access_public(f, in->user, q->app, &error) != FLY_OK))) {
         front_turn_away(in->call, error.status, FLY__V1__REASON__REASON_SCOPE_MISSING, false,
                         "ask the app's owner, or use a token with the scope admin", "%s",
                         error.text);
