@@ -36,7 +36,10 @@ struct app_view {
     bool may_regroup;   /* no member predates SOFTWARE_PROTECTION */
     bool has_store; /* the records are in etcd; unlike `store`, an edge without a slice knows this
                        too */
-    bool store_at_risk; /* etcd would lose its quorum with one more member */
+    bool store_at_risk;                   /* etcd would lose its quorum with one more member */
+    uint32_t peers;                       /* that are alive */
+    uint32_t etcd_peers;                  /* those of them that can run an etcd member */
+    char without_etcd[APP_TEXT_SIZE / 2]; /* the names of the first others */
 };
 
 /* In the order in which they describe a process. */

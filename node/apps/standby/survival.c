@@ -9,7 +9,7 @@
 #include "node/apps/standby/protection.h"
 #include "node/apps/standby/standbys.h"
 
-enum { BEHIND_INTERVALS = 3, BEHIND_MIN_MS = 30000 };
+enum { BEHIND_INTERVALS = 3, BEHIND_MIN_MS = 30000, QUORUM_PEERS = 3 };
 
 /* The status names the first cause of the highest rank. Work in progress outranks what will remain
  * afterwards, so that a client can wait for it. */
@@ -39,6 +39,24 @@ __attribute__((format(printf, 3, 4))) static void object(const struct judge *j, 
         va_start(arguments, format);
         (void)vsnprintf(j->out->cause, sizeof j->out->cause, format, arguments);
         va_end(arguments);
+    }
+}
+
+/* Names what keeps the records out of etcd. */
+static void object_to_store(const struct judge *j, enum rank rank)
+{
+    const struct app_view *v = j->v;
+
+    if (!v->has_store && v->etcd_peers < QUORUM_PEERS && v->without_etcd[0] != '\0') {
+        object(j, rank,
+               "failover needs %s, and etcd is missing or disabled on %s: `apt install "
+               "etcd-server`, and do not set `members` to 0",
+               v->peers < QUORUM_PEERS ? "a quorum of three peers with etcd" : "etcd",
+               v->without_etcd);
+    } else if (v->peers < QUORUM_PEERS) {
+        object(j, rank, "failover needs a quorum of three peers");
+    } else {
+        object(j, rank, "failover needs etcd, which the peers do not use now: see `flyrpc store`");
     }
 }
 
@@ -100,7 +118,7 @@ static void judge_failover(const struct judge *j, const Fly__V1__AppStandby *ent
     const bool follows = j->app->protection != NULL && !j->app->protection->paused;
 
     if (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS || entry->suspended) {
-        object(j, RANK_DATA, "failover needs a quorum of three peers");
+        object_to_store(j, RANK_DATA);
     } else if (entry->failover_s == 0 && !follows) {
         object(j, RANK_DATA, "volume %s has a standby without failover", entry->volumes[0]);
     } else if (!entry->armed) {
@@ -186,8 +204,9 @@ static void judge_replicas(const struct judge *j, const Fly__V1__AppProcess *p)
         object(j, RANK_REPLICA, "no other host is reachable");
     } else if (app->current->failover == FLY__V1__APP_FAILOVER__APP_FAILOVER_OFF) {
         object(j, RANK_REPLICA, "%s was deployed with --failover off", p->name);
-    } else if (app_is_leased(app, p) &&
-               (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS || j->v->store_at_risk)) {
+    } else if (app_is_leased(app, p) && (!j->v->has_store || j->v->store == ENTRY_STORE_ENDS)) {
+        object_to_store(j, RANK_REPLICA);
+    } else if (app_is_leased(app, p) && j->v->store_at_risk) {
         object(j, RANK_REPLICA, "the failover of %s needs a quorum without its host", p->name);
     } else if (!p->web && !app_is_leased(app, p) && !app_fails_over(app)) {
         object(j, RANK_REPLICA, "%s is not replaced automatically", p->name);

@@ -213,6 +213,23 @@ struct app_host *members_hosts(struct reconciler *r, const Fly__V1__App *app, in
     return hosts;
 }
 
+static void count_peer(const struct gossip_member *m, struct app_view *view)
+{
+    const size_t size = strlen(view->without_etcd);
+
+    if (m->credential.slice_tag == 0 ||
+        (m->credential.roles & m->meta.roles & NODE_ROLE_PEER) == 0) {
+        return;
+    }
+    view->peers++;
+    if (m->meta.may_sit) {
+        view->etcd_peers++;
+    } else if (size + strlen(m->credential.name) + sizeof ", " <= sizeof view->without_etcd) {
+        (void)snprintf(view->without_etcd + size, sizeof view->without_etcd - size, "%s%s",
+                       size > 0 ? ", " : "", m->credential.name);
+    }
+}
+
 void members_describe(const struct reconciler *r, struct app_view *view)
 {
     const struct directory *d = r->f->config.directory;
@@ -220,6 +237,8 @@ void members_describe(const struct reconciler *r, struct app_view *view)
     uint32_t absent = 0;
     bool shared = false;
 
+    view->peers = view->etcd_peers = 0;
+    view->without_etcd[0] = '\0';
     for (uint32_t i = 0; i < d->member_count; i++) {
         const struct gossip_member *m = &d->members[i];
         const bool alive = m->state == GOSSIP_ALIVE;
@@ -227,6 +246,9 @@ void members_describe(const struct reconciler *r, struct app_view *view)
         voters += m->meta.seat != 0 && votes;
         absent += m->meta.seat != 0 && !votes;
         shared = shared || (alive && directory_shares_slice(m));
+        if (alive) {
+            count_peer(m, view);
+        }
     }
     view->may_regroup = front_older_than(r->f, SOFTWARE_PROTECTION) == NULL;
     view->has_store = r->f->host != NULL ? store_is_used(r) : shared;

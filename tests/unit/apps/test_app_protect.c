@@ -146,6 +146,15 @@ static void test_failover_follows_the_quorum(void **state)
     protect();
     assert_int_equal(entry()->failover_s, 0);
     (void)expect_survival("", "needs a quorum");
+    x.view.peers = 3;
+    x.view.etcd_peers = 2;
+    memcpy(x.view.without_etcd, "two", sizeof "two");
+    (void)expect_survival("", "needs etcd, and etcd is missing or disabled on two: `apt install");
+    x.view.peers = 2;
+    (void)expect_survival("", "three peers with etcd, and etcd is missing");
+    x.view.peers = 4;
+    x.view.etcd_peers = 3;
+    (void)expect_survival("", "see `flyrpc store`");
     x.view.has_store = true;
     x.view.store = ENTRY_STORE_LASTS;
     assert_false(app_is_steady(x.app, &x.view));
