@@ -58,19 +58,26 @@ static bool mounts(const struct deploy_process *p, const char *volume)
     return false;
 }
 
-/* Whether a wanted process mounts the volume, and the live release has it on that host. */
-static bool stays_on(const struct deploy_target *t, const char *volume, uint32_t slice)
+static bool is_wanted(const struct deploy_target *t, const char *volume)
 {
-    bool wanted = false;
-
     for (size_t i = 0; i < t->process_count; i++) {
-        wanted = wanted || mounts(&t->processes[i], volume);
+        if (mounts(&t->processes[i], volume)) {
+            return true;
+        }
     }
+    return false;
+}
+
+/* Whether the live release has the volume on another host. */
+static bool has_left(const struct deploy_target *t, const char *volume, uint32_t slice)
+{
     for (size_t i = 0; i < t->live->n_processes; i++) {
         const Fly__V1__AppProcess *p = t->live->processes[i];
-        wanted = wanted && (p->slice == slice || !has_name(p->volumes, p->n_volumes, volume));
+        if (p->slice != slice && has_name(p->volumes, p->n_volumes, volume)) {
+            return true;
+        }
     }
-    return wanted;
+    return false;
 }
 
 /* Whether the snapshot has data that the wanted release's image has left. */
@@ -90,7 +97,7 @@ static bool fits(const struct deploy_target *t, const Fly__V1__AppSnapshot *s, u
         }
     }
     for (size_t i = 0; i < s->n_volumes; i++) {
-        meant = meant && stays_on(t, s->volumes[i], s->slice);
+        meant = meant && is_wanted(t, s->volumes[i]);
     }
     return meant && (has_failed(s) ? s->release == number : s->release >= number && same_image);
 }
@@ -105,7 +112,8 @@ static bool covers(const struct selection *choice, const char *volume)
     return false;
 }
 
-/* Each volume gets its newest snapshot that fits, and never an older one in its place. */
+/* Each volume gets its newest snapshot that fits, on any host, and never an older one in its place.
+ */
 static struct selection find_snapshots(const struct deploy_target *t, uint32_t number)
 {
     const Fly__V1__App *app = t->view.app;
@@ -125,14 +133,15 @@ static struct selection find_snapshots(const struct deploy_target *t, uint32_t n
     return choice;
 }
 
-static bool has_entry(const Fly__V1__TrashReply *told, const char *id)
+/* `told` may be NULL. */
+static const Fly__V1__TrashEntry *find_entry(const Fly__V1__TrashReply *told, const char *id)
 {
-    for (size_t i = 0; i < told->n_entries; i++) {
+    for (size_t i = 0; told != NULL && i < told->n_entries; i++) {
         if (strcmp(told->entries[i]->id, id) == 0 && told->entries[i]->evicted_ms == 0) {
-            return true;
+            return told->entries[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 /* A volume whose snapshot is known to have left the trash; NULL: there is none. `seen` is set if
@@ -148,7 +157,7 @@ static const char *find_deleted(struct deploy_target *t, const struct selection 
         const Fly__V1__AppSnapshot *s = choice->snapshots[i];
         for (size_t k = 0; k < s->n_volumes; k++) {
             snapshot_entry(s->id, k, id);
-            missing = has_entry(told, id) ? missing : s->volumes[k];
+            missing = find_entry(told, id) != NULL ? missing : s->volumes[k];
         }
     }
     *seen = told != NULL && missing == NULL;
@@ -158,6 +167,43 @@ static const char *find_deleted(struct deploy_target *t, const struct selection 
 }
 
 /* --- what the user is told --- */
+
+/* Says where each snapshot is that a move or a failover has left behind. Returns one of their
+ * volumes; NULL: there is none. */
+static const char *say_stranded(struct deploy_target *t, const struct selection *choice)
+{
+    struct rpc_reply reply = {0};
+    const Fly__V1__TrashReply *told = NULL;
+    const char *volume = NULL;
+    char id[SNAPSHOT_ENTRY_SIZE];
+
+    for (size_t i = 0; i < choice->count; i++) {
+        const Fly__V1__AppSnapshot *s = choice->snapshots[i];
+        for (size_t k = 0; k < s->n_volumes; k++) {
+            if (!has_left(t, s->volumes[k], s->slice)) {
+                continue;
+            }
+            told = volume == NULL ? trash_look(t->command, t->owner, &reply, NULL) : told;
+            volume = s->volumes[k];
+            snapshot_entry(s->id, k, id);
+            const Fly__V1__TrashEntry *entry = find_entry(told, id);
+            if (entry != NULL) {
+                command_say(t->command,
+                            "the snapshot of volume %s stayed on %s: `flyrpc volume move %s %s` "
+                            "lets a rollback restore it, and `flyrpc trash restore %s --name NEW` "
+                            "makes it a new volume",
+                            volume, entry->machine, volume, entry->machine, id);
+            } else {
+                command_say(t->command,
+                            "the snapshot of volume %s stayed on its former host: try again when "
+                            "`flyrpc trash list` shows the entry %s",
+                            volume, id);
+            }
+        }
+    }
+    rpc_reply_fini(&reply);
+    return volume;
+}
 
 /* "volume data (TIME), volume wal (TIME)". */
 static void list_volumes(const struct selection *choice, char out[static LIST_SIZE])
@@ -243,11 +289,13 @@ int rollback_data_choose(struct deploy_target *t, const struct rollback_data *da
     const struct selection choice = find_snapshots(t, number);
     bool seen = false;
     const char *deleted = choice.count > 0 ? find_deleted(t, &choice, &seen) : NULL;
+    const char *stranded =
+        deleted == NULL && (data->wanted || seen) ? say_stranded(t, &choice) : NULL;
     char list[LIST_SIZE];
 
     list_volumes(&choice, list);
     if (!data->wanted) {
-        if (seen) {
+        if (seen && stranded == NULL) {
             command_say(t->command,
                         "the data stays as it is; `flyrpc rollback %s%s%s %u --with-data` also "
                         "restores %s",
@@ -261,6 +309,12 @@ int rollback_data_choose(struct deploy_target *t, const struct rollback_data *da
                              "the snapshot of volume %s is no longer in the trash, so nothing was "
                              "changed",
                              deleted);
+    }
+    if (stranded != NULL) {
+        return deploy_refuse(t->command, FLY_FAILED_PRECONDITION, FLY__V1__REASON__REASON_NONE,
+                             "volume %s is no longer on the host of its snapshot, so nothing was "
+                             "changed",
+                             stranded);
     }
     if (choice.count == 0) {
         return deploy_refuse(t->command, FLY_NOT_FOUND, FLY__V1__REASON__REASON_NONE,
