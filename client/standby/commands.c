@@ -9,7 +9,6 @@
 #include "client/lib/output/shape_standby.h"
 #include "client/standby/group.h"
 #include "client/standby/options.h"
-#include "fly/v1/standby.rpc.h"
 #include "proto/base/time.h"
 #include "proto/model/placement.h"
 
@@ -25,7 +24,6 @@ enum {
     KEY_NO_WAIT,
     KEY_YES = 'y',
     FAILOVER_S = 15,
-    REMOVE_MS = 120000,
 };
 
 struct input {
@@ -363,54 +361,4 @@ int standby_promote_command(int argc, char **argv)
     code = code == EXIT_DONE ? group_change(&view, &in.change) : code;
     code = code == EXIT_DONE ? group_await_primary(&view, epoch) : code;
     return end(&view, code, "promoted");
-}
-
-/* --- old copies --- */
-
-static int show_removed(struct command *command, const char *volume,
-                        const Fly__V1__RemoveOldCopiesReply *reply)
-{
-    char text[RPC_TEXT_SIZE];
-
-    for (size_t i = 0; i < reply->n_unreachable; i++) {
-        command_say(command, "host %.63s did not answer, and may still have an old copy",
-                    reply->unreachable[i]);
-    }
-    if (reply->n_removed == 0 && reply->n_unreachable == 0) {
-        (void)snprintf(text, sizeof text,
-                       "volume '%.63s' has no old copy: see `flyrpc volume list`", volume);
-        return command_fail_text(command, text);
-    }
-    if (command->json) {
-        command_put_json_lines(shape_volume_copies(reply->removed, reply->n_removed));
-    }
-    for (size_t i = 0; !command->json && i < reply->n_removed; i++) {
-        (void)snprintf(text, sizeof text, "an old copy of volume %.63s on %.63s", volume,
-                       reply->removed[i]->machine);
-        command_put_line("removed", text);
-    }
-    return reply->n_unreachable > 0 ? EXIT_TRY_AGAIN : EXIT_DONE;
-}
-
-int standby_remove_old(struct command *command, const char *volume, const char *owner,
-                       const char *machine)
-{
-    Fly__V1__RemoveOldCopiesRequest request = FLY__V1__REMOVE_OLD_COPIES_REQUEST__INIT;
-    struct rpc_reply reply = {0};
-    struct failure failure = {0};
-    int code = EXIT_DONE;
-
-    request.volume = (char *)(uintptr_t)volume;
-    request.owner = (char *)(uintptr_t)owner;
-    request.machine = (char *)(uintptr_t)machine;
-    if (session_call(&command->session, &rpc_standby_remove_old, &request.base, REMOVE_MS, &reply,
-                     &failure) == FLY_OK) {
-        code = show_removed(command, volume, (const Fly__V1__RemoveOldCopiesReply *)reply.message);
-    } else {
-        command_explain_old(command, &failure);
-        code = command_fail(command, &failure);
-    }
-    failure_fini(&failure);
-    rpc_reply_fini(&reply);
-    return code;
 }

@@ -9,8 +9,5 @@
 int standby_command(int argc, char **argv);
 int standby_move_command(int argc, char **argv);
 int standby_promote_command(int argc, char **argv);
-/* For `volume remove --old`. `owner` and `machine` may be empty. Returns the exit code. */
-int standby_remove_old(struct command *command, const char *volume, const char *owner,
-                       const char *machine);
 
 #endif

@@ -125,8 +125,8 @@ void group_say_snapshots(const struct group_view *view)
         for (size_t k = 0; v->slice == g->slice && v->n_snapshots > 0 && k < g->n_volumes; k++) {
             if (strcmp(v->name, g->volumes[k]) == 0) {
                 command_say(command,
-                            "the snapshots of volume '%.63s' stay on %.63s, and cannot be restored "
-                            "on another host",
+                            "the snapshots of volume '%.63s' stay on %.63s: `flyrpc volume list` "
+                            "says how to use them",
                             v->name, g->machine);
             }
         }

@@ -7,6 +7,7 @@
 #include "client/cli/print.h"
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape_standby.h"
+#include "client/standby/stranded.h"
 #include "fly/v1/standby.rpc.h"
 #include "proto/base/check.h"
 
@@ -135,6 +136,9 @@ json_t *standby_listing_shape(const struct standby_listing *listing,
     const Fly__V1__VolumeGroup *g = group_of(listing, volume);
 
     (void)json_object_set_new(object, "standby", g != NULL ? shape_volume_group(g) : json_null());
+    (void)json_object_set_new(
+        object, "stranded_snapshots",
+        shape_stranded_snapshots(listing->list, volume->subject, volume->name));
     return object;
 }
 
@@ -162,20 +166,23 @@ void standby_listing_notes(const struct standby_listing *listing, const struct c
             const Fly__V1__VolumeCopy *copy = g->others[k];
             progress_size_text(copy->size_bytes, size);
             command_age_text((uint64_t)copy->age_ms, age);
-            if (copy->old) {
+            if (copy->old && copy->size_bytes != 0) {
                 command_say(command,
                             "%.63s keeps an old copy of volume '%.63s' (%s, set aside %s ago): "
-                            "%sremove it with `flyrpc volume remove %.63s --old`, which also "
-                            "deletes any snapshots in it",
+                            "%s`flyrpc volume remove %.63s --old` moves it to the trash, from "
+                            "which you can restore it as a new volume",
                             copy->machine, g->volumes[0], size, age,
                             copy->expires_ms != 0 ? "it expires after a week, or " : "",
                             g->volumes[0]);
-            } else if (g->standby_machine[0] == '\0') {
+            } else if (!copy->old && g->standby_machine[0] == '\0') {
                 command_say(command,
                             "%.63s still has a former standby of volume '%.63s' (%s): "
                             "`flyrpc volume remove %.63s --old` removes it",
                             copy->machine, g->volumes[0], size, g->volumes[0]);
             }
         }
+    }
+    if (listing->list != NULL) {
+        stranded_say(command, listing->list);
     }
 }

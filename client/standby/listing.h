@@ -29,10 +29,11 @@ void standby_listing_fini(struct standby_listing *listing);
 const char *standby_listing_cell(const struct standby_listing *listing,
                                  const Fly__V1__HostVolume *volume,
                                  char out[static STANDBY_CELL_SIZE]);
-/* Adds the field "standby" to the volume's object, and returns the object. */
+/* Adds the fields "standby" and "stranded_snapshots" to the volume's object, and returns the
+ * object. */
 json_t *standby_listing_shape(const struct standby_listing *listing,
                               const Fly__V1__HostVolume *volume, json_t *object);
-/* Names old copies and failures. */
+/* Names old copies, stranded snapshots and failures. */
 void standby_listing_notes(const struct standby_listing *listing, const struct command *command);
 
 #endif

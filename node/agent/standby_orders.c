@@ -16,6 +16,7 @@
 #include "proto/base/id.h"
 
 enum { PATH_SIZE = PATH_MAX + 256, PAGE_COPIES = 64, ANSWER_MAX = 16384, RUNS_MAX = 64 };
+enum { SNAPSHOTS_MAX = 512 };         /* of a copy, so that it fits into a page */
 enum { SMALL_FILE_BYTES = 32 << 20 }; /* may use the host's reserve */
 
 struct run {
@@ -180,6 +181,37 @@ static void delegate(struct agent *a, const Fly__V1__StandbyOrder *order, struct
 
 /* --- the list --- */
 
+static void observe_snapshots(int dir, Fly__V1__StandbyCopy *copy, size_t volume)
+{
+    const size_t prefix = strlen(LAYOUT_SNAPSHOT);
+    char path[PATH_SIZE];
+    struct stat info;
+
+    (void)snprintf(path, sizeof path, "volumes/%s", copy->volumes[volume]);
+    DIR *list = store_list(dir, path);
+    if (list == NULL) {
+        return;
+    }
+    for (const struct dirent *e = readdir(list); e != NULL && copy->n_snapshots < SNAPSHOTS_MAX;
+         e = readdir(list)) {
+        if (strncmp(e->d_name, LAYOUT_SNAPSHOT, prefix) != 0 ||
+            fstatat(dirfd(list), e->d_name, &info, 0) != 0) {
+            continue;
+        }
+        Fly__V1__StandbySnapshot *snapshot = malloc(sizeof *snapshot);
+        copy->snapshots = (Fly__V1__StandbySnapshot **)reallocarray(
+            (void *)copy->snapshots, copy->n_snapshots + 1, sizeof(void *));
+        FLY_CHECK(snapshot != NULL && copy->snapshots != NULL);
+        fly__v1__standby_snapshot__init(snapshot);
+        snapshot->volume = (uint32_t)volume;
+        snapshot->number = (uint32_t)strtoul(e->d_name + prefix, NULL, 10);
+        snapshot->time_ms = (int64_t)info.st_mtim.tv_sec * 1000;
+        snapshot->bytes = (uint64_t)info.st_blocks * S_BLKSIZE;
+        copy->snapshots[copy->n_snapshots++] = snapshot;
+    }
+    (void)closedir(list);
+}
+
 static void observe_volume(const struct agent *a, int dir, Fly__V1__StandbyCopy *copy, size_t i)
 {
     char path[PATH_SIZE];
@@ -188,6 +220,9 @@ static void observe_volume(const struct agent *a, int dir, Fly__V1__StandbyCopy 
     (void)snprintf(path, sizeof path, "volumes/%s/disk", copy->volumes[i]);
     if (fstatat(dir, path, &info, 0) == 0) {
         copy->size_bytes += (uint64_t)info.st_blocks * S_BLKSIZE;
+    }
+    if (copy->role != ROLE_PRIMARY) {
+        observe_snapshots(dir, copy, i);
     }
     if (copy->tracked && !copy->sealed && !copy->permitted && !copy->in_use) {
         (void)snprintf(path, sizeof path, "%s/volumes/%s/%s/disk", a->dir, copy->owner,

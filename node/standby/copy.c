@@ -138,7 +138,7 @@ int64_t copy_expiry_ms(const Fly__V1__StandbyCopy *copy, const Fly__V1__AppStand
         covered += index_of(copy, entry->volumes[i]) < copy->n_volumes;
     }
     for (size_t i = 0; i < count; i++) {
-        if (all[i]->id == copy->id && all[i]->role == ROLE_OLD &&
+        if (all[i]->id == copy->id && all[i]->role == ROLE_OLD && all[i]->size_bytes != 0 &&
             all[i]->retired_ms > copy->retired_ms && all[i]->retired_ms < expires_ms) {
             expires_ms = all[i]->retired_ms;
         }

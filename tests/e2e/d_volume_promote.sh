@@ -107,7 +107,7 @@ expect_equal "$(modified "$(group_get '.other_copies[] | select(.old).directory'
     "the time of the last write to the old copy"
 expect_word three
 expect_exit 0 fly volume list
-expect_text "$err" "also deletes any snapshots"
+expect_text "$err" "--old\` moves it to the trash"
 
 step "a move names the volumes whose snapshots stay behind"
 await_current

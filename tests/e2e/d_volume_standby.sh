@@ -133,6 +133,7 @@ expect_equal "$(cksum <"$(group_get '.other_copies[0].directory')/db/disk")" "$s
 expect_exit 0 fly volume list
 expect_text "$err" "host$from keeps an old copy"
 expect_exit 0 fly volume remove db --old
+expect_text "$err" "flyrpc trash restore"
 await_group '.other_copies == []'
 
 step "both copies are equal"

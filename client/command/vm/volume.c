@@ -14,6 +14,8 @@
 #include "client/lib/output/text.h"
 #include "client/standby/commands.h"
 #include "client/standby/listing.h"
+#include "client/standby/old_copies.h"
+#include "client/standby/stranded.h"
 #include "client/trash/deletion.h"
 #include "fly/v1/edge.rpc.h"
 #include "proto/base/bytes.h"
@@ -339,7 +341,9 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
     (void)fly_copy_string(machine, sizeof machine, (*v)->machine);
     q->machine = machine;
     q->change = wanted;
-    if (!deletion_confirm_volume(command, deletion, *v, q)) {
+    if ((wanted == FLY__V1__VOLUME_CHANGE__VOLUME_CHANGE_RESTORE &&
+         !stranded_allow_restore(command, *v, q->snapshot)) ||
+        !deletion_confirm_volume(command, deletion, *v, q)) {
         return EXIT_ERROR;
     }
     const Fly__V1__VolumesReply *told = ask(command, q, &replies[1], &code);
@@ -364,22 +368,6 @@ static int change(struct command *command, Fly__V1__ChangeVolumeRequest *q,
         deletion_report_volume(command, deletion, q->name);
     }
     return code;
-}
-
-static int remove_old_copies(struct command *command, const struct target *target)
-{
-    const char *name = command->words[0];
-
-    if (command->word_count > 1) {
-        command_usage("--old takes no snapshot number");
-    }
-    return target->deletion.yes ||
-                   command_confirm(
-                       command,
-                       "Remove the old copies of %s, with any snapshots in them, permanently?",
-                       name)
-               ? standby_remove_old(command, name, target->user, target->machine)
-               : EXIT_ERROR;
 }
 
 /* A removal has all options, and a restore those from --yes on. */
@@ -424,7 +412,8 @@ static int run(int argc, char **argv, size_t which)
 
     command_begin(&command, &spec, argc, argv);
     if (target.old) {
-        return command_end(&command, remove_old_copies(&command, &target));
+        return command_end(
+            &command, old_copies_remove(&command, &target.deletion, target.user, target.machine));
     }
     q.name = (char *)(uintptr_t)command.words[0];
     q.machine = (char *)(uintptr_t)target.machine;

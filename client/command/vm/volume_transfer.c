@@ -15,6 +15,7 @@
 #include "client/lib/output/progress.h"
 #include "client/lib/output/shape.h"
 #include "client/lib/volume/transfer.h"
+#include "client/standby/stranded.h"
 #include "client/trash/deletion.h"
 #include "proto/base/time.h"
 #include "proto/model/volume/mounts.h"
@@ -197,6 +198,9 @@ int command_volume_export(int argc, char **argv)
         /* the host should hear that the export is over */
         (void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
         code = job.file != NULL ? export_to_file(&job) : run(&job);
+        if (code != EXIT_DONE && code != EXIT_INTERRUPTED && job.transfer.snapshot != 0) {
+            (void)stranded_look(&job.command, job.wish.subject, job.name);
+        }
     }
     return command_end(&job.command, code);
 }

@@ -1,5 +1,7 @@
 #include "client/lib/output/shape_standby.h"
 
+#include <string.h>
+
 #include "client/lib/output/shape.h"
 #include "proto/base/time.h"
 
@@ -63,4 +65,23 @@ json_t *shape_volume_group(const Fly__V1__VolumeGroup *group)
         (int)group->failover_suspended, "move_failure", optional_text(group->move_failure),
         "last_round", "changed_bytes", (json_int_t)group->round_bytes, "sent_bytes",
         (json_int_t)group->round_sent_bytes, "duration_ms", (json_int_t)group->round_ms);
+}
+
+json_t *shape_stranded_snapshots(const Fly__V1__ListStandbysReply *list, const char *owner,
+                                 const char *volume)
+{
+    json_t *snapshots = json_array();
+    char time[FLY_TIME_TEXT_SIZE];
+
+    for (size_t i = 0; list != NULL && i < list->n_snapshots; i++) {
+        const Fly__V1__StrandedSnapshot *s = list->snapshots[i];
+        if (strcmp(s->owner, owner) == 0 && strcmp(s->volume, volume) == 0) {
+            fly_time_format(s->time_ms, time);
+            (void)json_array_append_new(
+                snapshots, json_pack("{s:I, s:s, s:I, s:o, s:b}", "number", (json_int_t)s->number,
+                                     "made_at", time, "bytes", (json_int_t)s->bytes, "machine",
+                                     shape_text(s->machine), "in_standby", (int)s->in_standby));
+        }
+    }
+    return snapshots;
 }

@@ -10,5 +10,8 @@
 
 json_t *shape_volume_copies(Fly__V1__VolumeCopy *const *copies, size_t count);
 json_t *shape_volume_group(const Fly__V1__VolumeGroup *group);
+/* Those of one volume. `list` may be NULL. */
+json_t *shape_stranded_snapshots(const Fly__V1__ListStandbysReply *list, const char *owner,
+                                 const char *volume);
 
 #endif

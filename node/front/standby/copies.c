@@ -16,6 +16,7 @@
 struct removal {
     struct standby *standby;
     Fly__V1__StandbyCopiesReply *reply;
+    bool purge;
     size_t pending;
     copies_done *done;
     void *user;
@@ -150,6 +151,7 @@ static void remove_all(struct removal what)
         order.verb = STANDBY_VERB(REMOVE);
         order.copy = what.reply->groups[i]->copy;
         order.name = (char *)(uintptr_t)copy_name(order.copy);
+        order.purge = what.purge;
         calls_order(what.standby, &order, on_removed, r, 0);
     }
     on_removed(r, 0, NULL, NULL);
@@ -170,6 +172,7 @@ void copies_answer(struct front *f, const Fly__V1__StandbyCopiesRequest *q, copi
     if (q->remove_old) {
         remove_all((struct removal){.standby = s,
                                     .reply = message_copy(&reply.base),
+                                    .purge = q->purge,
                                     .done = done,
                                     .user = user,
                                     .context = context});

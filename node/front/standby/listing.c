@@ -69,6 +69,9 @@ static void answer(const struct inquiry *inquiry, struct rpc_call *call)
             overview_add(&o, app);
         }
     }
+    if (!q->remove_old) {
+        overview_snapshots(&o, front_user(call), &list);
+    }
     list.groups = o.groups;
     list.n_groups = o.count;
     rpc_call_reply(call, q->remove_old ? &removed.base : &list.base);
@@ -186,6 +189,7 @@ static void remove_old(struct front *f, const struct front_request *in)
     q.volume = asked->volume;
     q.owner = front_whose(in->user, q.volume, asked->owner);
     q.remove_old = true;
+    q.purge = asked->purge;
     if (asked->owner[0] != '\0' && strcmp(q.owner, asked->owner) != 0) {
         front_turn_away(in->call, FLY_PERMISSION_DENIED, FLY__V1__REASON__REASON_SCOPE_MISSING,
                         false, "ask the owner, or use a token with the scope admin",

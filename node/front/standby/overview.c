@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/apps/standby/groups.h"
+#include "node/front/apps/apps.h"
 #include "node/front/standby/calls.h"
 #include "proto/base/check.h"
 
@@ -204,4 +205,70 @@ void overview_add(struct overview *o, const Fly__V1__App *app)
             add_group(o, app, first, app->standbys[i]->volumes[k]);
         }
     }
+}
+
+/* --- snapshots --- */
+
+static void add_snapshots(struct overview *o, const struct gate_peer *user, uint32_t slice,
+                          const Fly__V1__StandbyCopy *copy, Fly__V1__ListStandbysReply *reply)
+{
+    const Fly__V1__App *app = apps_find(o->front, copy->owner, copy->app);
+    const Fly__V1__AppStandby *entry = groups_entry(app, copy->id);
+    const bool visible = app != NULL ? apps_may_change(app, user)
+                                     : strcmp(copy->owner, user->subject) == 0 ||
+                                           (user->scopes & TOKEN_SCOPE_ADMIN) != 0;
+
+    for (size_t i = 0; visible && i < copy->n_snapshots; i++) {
+        const Fly__V1__StandbySnapshot *told = copy->snapshots[i];
+        if (told->volume >= copy->n_volumes ||
+            (o->volume[0] != '\0' && strcmp(o->volume, copy->volumes[told->volume]) != 0)) {
+            continue;
+        }
+        Fly__V1__StrandedSnapshot *s =
+            pool_message(&o->pool, &fly__v1__stranded_snapshot__descriptor);
+        s->owner = copy->owner;
+        s->volume = copy->volumes[told->volume];
+        s->number = told->number;
+        s->time_ms = told->time_ms;
+        s->bytes = told->bytes;
+        s->machine = name_of(o, slice);
+        s->in_standby = copy->role == ROLE_STANDBY && entry != NULL && entry->standby != 0;
+        reply->snapshots[reply->n_snapshots++] = s;
+    }
+}
+
+static int by_place(const void *x, const void *y)
+{
+    const Fly__V1__StrandedSnapshot *a = *(const Fly__V1__StrandedSnapshot *const *)x;
+    const Fly__V1__StrandedSnapshot *b = *(const Fly__V1__StrandedSnapshot *const *)y;
+    int order = strcmp(a->owner, b->owner);
+
+    order = order != 0 ? order : strcmp(a->volume, b->volume);
+    order = order != 0 ? order : strcmp(a->machine, b->machine);
+    order = order != 0 ? order : a->in_standby - b->in_standby;
+    order = order != 0 ? order : (a->time_ms > b->time_ms) - (a->time_ms < b->time_ms);
+    return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
+}
+
+void overview_snapshots(struct overview *o, const struct gate_peer *user,
+                        Fly__V1__ListStandbysReply *reply)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < o->host_count; i++) {
+        const Fly__V1__StandbyCopiesReply *told = o->hosts[i].reply;
+        for (size_t k = 0; told != NULL && k < told->n_groups; k++) {
+            count += told->groups[k]->copy != NULL ? told->groups[k]->copy->n_snapshots : 0;
+        }
+    }
+    reply->snapshots = (Fly__V1__StrandedSnapshot **)pool_take(&o->pool, count + 1, sizeof(void *));
+    for (size_t i = 0; i < o->host_count; i++) {
+        const Fly__V1__StandbyCopiesReply *told = o->hosts[i].reply;
+        for (size_t k = 0; told != NULL && k < told->n_groups; k++) {
+            if (told->groups[k]->copy != NULL) {
+                add_snapshots(o, user, o->hosts[i].slice, told->groups[k]->copy, reply);
+            }
+        }
+    }
+    qsort((void *)reply->snapshots, reply->n_snapshots, sizeof(void *), by_place);
 }

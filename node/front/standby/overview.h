@@ -23,6 +23,9 @@ struct overview {
 };
 
 void overview_add(struct overview *o, const Fly__V1__App *app);
+/* Sets the snapshots of the reply to those that the user may see, ordered by their place. */
+void overview_snapshots(struct overview *o, const struct gate_peer *user,
+                        Fly__V1__ListStandbysReply *reply);
 Fly__V1__VolumeCopy *overview_copy(struct overview *o, uint32_t slice,
                                    const Fly__V1__StandbyHostGroup *told);
 

@@ -13,7 +13,8 @@
  *   in-ROUND          the same from the other host
  *   round             the round that `state` names, until the images have it
  *
- * An old copy is the same directory under the name old-ID-TIME.
+ * An old copy is the same directory under the name old-ID-TIME. It may have snapshots but no
+ * images.
  */
 #ifndef FLY_NODE_STANDBY_FILES_LAYOUT_H
 #define FLY_NODE_STANDBY_FILES_LAYOUT_H
@@ -24,6 +25,7 @@
 #define LAYOUT_GONE ".gone-"
 #define LAYOUT_IN "in-"
 #define LAYOUT_OUT "out-"
+#define LAYOUT_SNAPSHOT "snapshot-"
 
 enum { LAYOUT_NAME_SIZE = 48 };
 

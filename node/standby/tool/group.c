@@ -222,6 +222,14 @@ enum place group_place(const struct group *g, size_t volume)
                                                                             : PLACE_LIVE;
 }
 
+void group_delete_parked(const char *volume)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "volumes/%s", volume);
+    require(remove_tree(path) || errno == ENOENT, "delete an image");
+}
+
 void group_lock_volumes(const struct group *g)
 {
     char path[PATH_MAX];

@@ -15,14 +15,13 @@
  *   OFFER      prepares a standby for the primary that `round` names, with the volumes of `copy`
  *   HASH       writes a standby's hashes
  *   APPLY      stores and applies a round
- *   REMOVE     deletes the old copy in the directory `name`, or only its images if it has snapshots
- *              and `keep_snapshots` is set
+ *   REMOVE     moves the old copy in the directory `name` to the trash, or with `purge` deletes it;
+ *              with `keep_snapshots`, its snapshots stay
  *
  * An order that was interrupted can be repeated, or its effect is completed by the next one.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -36,6 +35,7 @@
 #include "node/standby/tool/cut.h"
 #include "node/standby/tool/hashes.h"
 #include "node/standby/tool/keepers.h"
+#include "node/standby/tool/old.h"
 #include "node/standby/tool/qmp.h"
 #include "node/standby/tool/regroup.h"
 #include "node/standby/tool/snapshot.h"
@@ -178,17 +178,14 @@ static void activate(struct group *g, const Fly__V1__StandbyOrder *order)
     }
 }
 
-static void retire(struct group *g, const Fly__V1__StandbyOrder *order)
+static void set_aside(struct group *g, const Fly__V1__StandbyOrder *order)
 {
     char name[LAYOUT_NAME_SIZE];
 
-    if (g->copy->role == ROLE_STANDBY && copy_whole_volumes(g->copy) == 0) {
-        group_delete(g);
-        return;
-    }
     apply_recover(g);
-    const bool live = g->copy->role == ROLE_PRIMARY;
-    if (live) {
+    if (g->copy->role == ROLE_STANDBY) {
+        old_delete_incomplete(g);
+    } else if (g->copy->role == ROLE_PRIMARY) {
         (void)layout_set_lease(AT_FDCWD, 1);
         tracker_stop(g);
         regroup_leave_out(g, order->copy);
@@ -204,17 +201,14 @@ static void retire(struct group *g, const Fly__V1__StandbyOrder *order)
     group_rename(g, name);
 }
 
-static bool has_snapshots(const struct group *g)
+static void retire(struct group *g, const Fly__V1__StandbyOrder *order)
 {
-    char path[PATH_MAX];
-    bool any = false;
-
-    for (size_t i = 0; i < g->copy->n_volumes && !any; i++) {
-        glob_t found;
-        any = glob(group_path(g, i, PLACE_PARKED, "snapshot-*", path), 0, NULL, &found) == 0;
-        globfree(&found);
+    if (g->copy->role == ROLE_STANDBY && copy_whole_volumes(g->copy) == 0 &&
+        !old_has_snapshots(g)) {
+        group_delete(g);
+    } else {
+        set_aside(g, order);
     }
-    return any;
 }
 
 /* Snapshots do not move with their volume, so a copy that has some stays until it is removed. */
@@ -227,7 +221,7 @@ static void drop(struct group *g, const Fly__V1__StandbyOrder *order)
     if (keepers_any(g)) { /* without the copy, the agent would give that VM an empty volume */
         fail("a VM on the former host still names the volumes");
     }
-    if (has_snapshots(g)) {
+    if (old_has_snapshots(g)) {
         retire(g, order);
     } else {
         group_delete(g);
@@ -289,13 +283,19 @@ static void remove_old(struct group *g, const Fly__V1__StandbyOrder *order)
     if (g->copy->role == ROLE_PRIMARY) {
         fail("the copy is the primary");
     }
-    if (!order->keep_snapshots || !has_snapshots(g)) {
-        group_delete(g);
+    if (!order->purge && g->copy->role == ROLE_STANDBY) {
+        set_aside(g, order); /* a standby that lacks images must not remain after a crash */
+    }
+    if (!order->purge) {
+        old_trash_images(g, order->keep_snapshots);
+    }
+    if (order->keep_snapshots && old_has_snapshots(g)) {
         return;
     }
-    for (size_t i = 0; i < g->copy->n_volumes; i++) {
-        regroup_delete_image(g->copy->volumes[i]);
+    if (!order->purge) {
+        old_trash_snapshots(g);
     }
+    group_delete(g);
 }
 
 static const struct {

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/standby/tool/old.h"
 #include "node/standby/tool/tracker.h"
 
 static bool includes(const Fly__V1__StandbyCopy *copy, const char *volume)
@@ -72,16 +73,6 @@ void regroup_primary(const struct group *g, const Fly__V1__StandbyCopy *wanted)
     group_store(&next);
 }
 
-void regroup_delete_image(const char *volume)
-{
-    char path[PATH_MAX];
-
-    (void)snprintf(path, sizeof path, "volumes/%s/disk", volume);
-    require(unlink(path) == 0 || errno == ENOENT, "delete an image");
-    *strrchr(path, '/') = '\0';
-    (void)rmdir(path);
-}
-
 static void create_empty_image(const struct group *g, size_t volume)
 {
     char path[PATH_MAX];
@@ -113,12 +104,17 @@ void regroup_standby(const struct group *g, const Fly__V1__StandbyCopy *wanted)
             fail("the host has another volume named '%s'", copy.volumes[i]);
         }
     }
+    for (size_t i = 0; i < before.n_volumes; i++) {
+        if (!includes(wanted, before.volumes[i])) {
+            old_keep_snapshots(g, i);
+        }
+    }
     remove_transfers();
     const size_t kept = copy_narrow(g->copy, wanted->volumes, wanted->n_volumes);
     group_store(g);
     for (size_t i = 0; i < before.n_volumes; i++) {
         if (!includes(wanted, before.volumes[i])) {
-            regroup_delete_image(before.volumes[i]);
+            group_delete_parked(before.volumes[i]);
         }
     }
     for (size_t i = kept; i < copy.n_volumes; i++) {

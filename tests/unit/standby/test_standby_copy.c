@@ -85,6 +85,8 @@ static void test_expiry(void **state)
     entry.failover_s = 15;
     assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 5);
     assert_int_equal(copy_expiry_ms(&second, &entry, all, 2), 5 + COPY_OLD_MS);
+    second.size_bytes = 0; /* a copy with only snapshots supersedes none */
+    assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 1 + COPY_OLD_MS);
     entry.n_volumes = 1;
     assert_int_equal(copy_expiry_ms(&first, &entry, all, 2), 0); /* only it has "b" */
 }
