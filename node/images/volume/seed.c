@@ -340,6 +340,16 @@ static void hand_over(const struct seed *s, uid_t uid, gid_t gid)
     take_from_root(s->data, "", uid, gid);
 }
 
+static bool has_files(const struct manifest *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        if (m->entries[i].version.kind != MERGE_DIRECTORY) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void volume_seed(char **arguments)
 {
     struct seed s = {.data = beneath_open_directory("data")};
@@ -348,6 +358,11 @@ void volume_seed(char **arguments)
     apply(&s);
     (void)manifest_load(&s.base, MANIFEST);
     manifest_scan(&s.project, PROJECT);
+    /* A rollback to a release whose directory was empty leaves the files, as a deploy does. */
+    if (!has_files(&s.project) && has_files(&s.base)) {
+        manifest_fini(&s.project);
+        (void)manifest_load(&s.project, MANIFEST);
+    }
     const bool merges = differs(&s) || brings_first_attributes();
     if (merges) {
         plan(&s);
