@@ -290,8 +290,9 @@ static void on_tick(struct front *f, struct front_timer *timer)
     if (f->stopping) {
         return;
     }
-    if (!f->usage->asking && apps_count(f) > 0 &&
-        wall_ms / STEP_MS != f->usage->sampled_ms / STEP_MS) {
+    if (f->usage->asking) { /* an agent that hangs must not hide failing requests */
+        ingress_take_traffic(f->config.ingress, add_requests, f);
+    } else if (apps_count(f) > 0 && wall_ms / STEP_MS != f->usage->sampled_ms / STEP_MS) {
         sample(f, wall_ms);
     }
     front_timer_set(f, timer, STEP_MS - wall_ms % STEP_MS + PROXY_LEAD_MS, on_tick);

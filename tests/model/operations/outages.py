@@ -93,7 +93,7 @@ def break_service(t):
     t.require(service["desired"] == 1)
     fault = t.pick("fault", ["deaf", "exit0", "exit1", "hang", "errors", *["loop"] * (not app.is_project)])
     restarts = pick_restart(t)
-    agent = not restarts and t.chance("agent_dies", 4)
+    agent = not restarts and t.chance("agent_dies", 4) and t.pick("agent_signal", ["SIGKILL", "SIGSTOP"])
     replica = next(each["id"] for each in shown["replicas"] if each["process"] == service["name"])
 
     def repair():
@@ -104,7 +104,7 @@ def break_service(t):
     begin(t, None if agent else [app.name], repair)
     t.log(f"# {app.name}/{service['name']} gets the fault {fault}")
     if agent:
-        take_down(t, "agent", "SIGKILL")
+        take_down(t, "agent", agent)
     if visit(app.name, f"/fault/{fault}", 60):
         raise Violation("an app does not serve its visitors", app.name)
     if fault == "loop":  # some requests succeed
@@ -112,7 +112,7 @@ def break_service(t):
     elif not await_report(t, restarts):
         raise Violation("the test itself has failed", "the fault has no effect")
     if agent:
-        bring_back(t, "agent", "SIGKILL")
+        bring_back(t, "agent", agent)
         t.only_waits = True  # an agent that returns may need time before it accepts a command
 
 
