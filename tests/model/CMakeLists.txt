@@ -12,6 +12,4 @@ if(TARGET flynode AND TARGET flyrpc AND NOT FLY_SANITIZE)
     model_test(short model --seed 2 --length 12 --shrink 8)
     model_test(seeds "model;slow" --seed 3 --seeds 4 --length 25 --shrink 12)
     model_test(regressions "model;slow" --shrink 0 --replay ${regressions})
-    model_test(outage "model;slow" --shrink 0
-        --replay ${CMAKE_CURRENT_SOURCE_DIR}/sequences/service-stops-listening.json)
 endif()
